@@ -3,7 +3,8 @@
 import { join } from "node:path";
 import { nodeHost, silentLogger } from "../packages/host/src/index.ts";
 import { type Log, LogDirectory, type LogSettings } from "../packages/log/src/index.ts";
-import { encodeBatchSync, type FlushPolicy } from "../packages/protocol/src/index.ts";
+import { encodeBatchSync } from "../packages/protocol/src/index.ts";
+import type { FlushPolicy } from "../packages/settings/src/index.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
 

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettingRows } from "@ottla/protocol";
+import { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettingRows } from "@ottla/settings";
 
 const packages = fileURLToPath(new URL("../packages", import.meta.url));
-const schema = path.join("protocol", "src", "config");
+const schema = path.join("settings", "src");
 /** The files in which the settings of a topic, of a group and of a listener fall back to the node's. */
 const inheritance = ["topic-settings.ts", "group-config.ts", "per-listener.ts"].map((file) => path.join(schema, file));
 

@@ -1,5 +1,5 @@
 // Writes docs/reference/settings.md from the schema of the settings. With --check: says whether it is up to date instead.
-import { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettingRows, type SettingRow } from "@ottla/protocol";
+import { clusterSettingRows, groupSettingReference, nodeSettingRows, type SettingRow, topicSettingRows } from "@ottla/settings";
 import { writeGenerated } from "./support/write-generated.ts";
 
 const topics = topicSettingRows();
@@ -7,7 +7,7 @@ const groups = groupSettingReference();
 
 const text = `# Settings reference
 
-<!-- Generated from packages/protocol/src/config by npm run generate. Do not edit. -->
+<!-- Generated from packages/settings/src by npm run generate. Do not edit. -->
 
 Settings have Kafka's names wherever Kafka has the same setting.
 

@@ -2,14 +2,16 @@ import path from "node:path";
 
 /** The packages that each package may import: only those below it. */
 export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
-  ["@ottla/host", []],
-  ["@ottla/protocol", ["@ottla/host"]],
-  ["@ottla/log", ["@ottla/host", "@ottla/protocol"]],
+  ["@ottla/runtime", []],
+  ["@ottla/host", ["@ottla/runtime"]],
+  ["@ottla/protocol", ["@ottla/runtime"]],
+  ["@ottla/settings", ["@ottla/runtime", "@ottla/protocol"]],
+  ["@ottla/log", ["@ottla/host", "@ottla/protocol", "@ottla/settings"]],
   ["@ottla/metadata", ["@ottla/protocol"]],
   ["@ottla/quorum", ["@ottla/host", "@ottla/protocol", "@ottla/log", "@ottla/metadata"]],
-  ["@ottla/controller", ["@ottla/host", "@ottla/protocol", "@ottla/log", "@ottla/metadata", "@ottla/quorum"]],
-  ["@ottla/broker", ["@ottla/host", "@ottla/protocol", "@ottla/log", "@ottla/metadata"]],
-  ["@ottla/client", ["@ottla/host", "@ottla/protocol"]],
+  ["@ottla/controller", ["@ottla/host", "@ottla/protocol", "@ottla/settings", "@ottla/log", "@ottla/metadata", "@ottla/quorum"]],
+  ["@ottla/broker", ["@ottla/host", "@ottla/protocol", "@ottla/settings", "@ottla/log", "@ottla/metadata"]],
+  ["@ottla/client", ["@ottla/runtime", "@ottla/protocol"]],
   ["@ottla/records", ["@ottla/host", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/certificates", []],
   ["@ottla/console", []],
@@ -17,13 +19,23 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
   ["@ottla/streams", ["@ottla/host", "@ottla/protocol", "@ottla/client"]],
   [
     "@ottla/node",
-    ["@ottla/host", "@ottla/protocol", "@ottla/log", "@ottla/metadata", "@ottla/controller", "@ottla/broker", "@ottla/gateway"],
+    [
+      "@ottla/host",
+      "@ottla/protocol",
+      "@ottla/settings",
+      "@ottla/log",
+      "@ottla/metadata",
+      "@ottla/controller",
+      "@ottla/broker",
+      "@ottla/gateway",
+    ],
   ],
   [
     "@ottla/simulator",
     [
       "@ottla/host",
       "@ottla/protocol",
+      "@ottla/settings",
       "@ottla/log",
       "@ottla/metadata",
       "@ottla/controller",
@@ -41,6 +53,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/certificates",
       "@ottla/host",
       "@ottla/protocol",
+      "@ottla/settings",
       "@ottla/log",
       "@ottla/controller",
       "@ottla/client",
@@ -118,6 +131,8 @@ function forbidden(file: string, name: string, pack: PackageFiles, allowed: read
   if (!permitted.has(packageOf(name))) return null;
   if (name !== packageOf(name)) return "a package is imported by its name, without a path";
   if (name === pack.name) return "a package imports its own files by relative path";
+  // Any test may run on a simulated machine.
+  if (isTest && name === "@ottla/host") return null;
   return allowed.includes(name) ? null : `${pack.name} may import ${allowed.join(", ") || "no other package"}`;
 }
 

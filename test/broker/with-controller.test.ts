@@ -1,7 +1,8 @@
 import { Broker, KafkaAcceptor } from "@ottla/broker";
 import { Controller } from "@ottla/controller";
 import { createSessionPair, memoryHost, type MemoryHost, type Session, silentLogger } from "@ottla/host";
-import { encodeBatchSync, errors, loadNodeConfig, pb, services, testConfig } from "@ottla/protocol";
+import { encodeBatchSync, errors, pb, services } from "@ottla/protocol";
+import { loadNodeConfig, testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 
 // The broker against the real controller, over the frames that two processes would exchange, on one simulated machine.

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type LoadedConfig, loadNodeConfig } from "@ottla/protocol";
+import { type LoadedConfig, loadNodeConfig } from "@ottla/settings";
 import type { NetworkPolicy } from "kubernetes-types/networking/v1.js";
 import { beforeAll, describe, expect, test } from "vitest";
 import { type KubernetesObject, render, renderDocumented, serviceOf, statefulSetOf, whyNotRendered } from "./manifests.ts";

@@ -5,7 +5,7 @@ import { type Logger, nodeHost, NetworkError } from "@ottla/host";
 import { Node, type Settings } from "@ottla/node";
 import { services } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
+import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 import { dialNode } from "../../packages/node/src/cluster/dial.ts";
 import type { NodeTls } from "../../packages/node/src/tls/listener-security.ts";
 import { freePorts } from "../../scripts/support/node-process.ts";

@@ -1,8 +1,8 @@
 import { memoryHost, writeWhole } from "@ottla/host";
-import { loadNodeConfig } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
-import { serverPkcs12 } from "../../packages/host/src/node/network/tls/pkcs12.test.kit.ts";
+import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
+import { serverPkcs12 } from "../../packages/runtime/src/node/network/tls/pkcs12.test.kit.ts";
 import { Keystore } from "../../packages/node/src/tls/keystore.ts";
 
 const authority = await TestAuthority.create();

@@ -9,7 +9,7 @@ import { type Logger, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import { kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
+import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 import { run } from "../../packages/cli/src/program.ts";
 import { CertificateFiles } from "./secured-node.test.kit.ts";
 

@@ -1,7 +1,7 @@
 import { type Logger, memoryHost, writeWhole } from "@ottla/host";
-import { loadNodeConfig } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
-import { TestAuthority } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
+import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 import { Certificates } from "../../packages/node/src/tls/certificates.ts";
 
 const HOUR_MS = 3_600_000;

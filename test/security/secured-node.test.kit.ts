@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Issued, TestAuthority, type Wanted } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
+import { type Issued, TestAuthority, type Wanted } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 
 /** A directory with an authority, and certificates as `ottla cert` makes them: each with its key in one file. */
 export class CertificateFiles implements AsyncDisposable {

@@ -3,7 +3,7 @@ import { createServer as createPlainServer, type RequestListener } from "node:ht
 import { createServer } from "node:https";
 import type { AddressInfo, Server } from "node:net";
 import { afterAll, expect, test, vi } from "vitest";
-import { TestAuthority } from "../../packages/host/src/node/network/tls/certificates.test.kit.ts";
+import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 import { readTokenKeys } from "../../packages/node/src/http/read-token-keys.ts";
 
 const servers: Server[] = [];

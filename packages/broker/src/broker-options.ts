@@ -1,5 +1,6 @@
 import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
-import type { LoadedConfig, NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import type { LoadedConfig, NodeConfig } from "@ottla/settings";
 import type { ReadTokenKeys } from "./clients/authentication/token-keys.ts";
 import type { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 

@@ -10,7 +10,8 @@ import {
   type Session,
   silentLogger,
 } from "@ottla/host";
-import { loadNodeConfig, type NodeConfig, pb, services, testConfig, type Uuid, uuidToBytes } from "@ottla/protocol";
+import { pb, services, type Uuid, uuidToBytes } from "@ottla/protocol";
+import { loadNodeConfig, type NodeConfig, testConfig } from "@ottla/settings";
 import { Broker } from "./broker.ts";
 import type { ReadTokenKeys } from "./clients/authentication/token-keys.ts";
 import { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";

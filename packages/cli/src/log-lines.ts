@@ -1,5 +1,6 @@
 import type { Logger } from "@ottla/host";
-import { escapeControlCharacters, type NodeConfig } from "@ottla/protocol";
+import { escapeControlCharacters } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { pino } from "pino";
 import type { Terminal } from "./terminal.ts";
 

@@ -1,4 +1,4 @@
-import { type ConfigSources, type LoadedConfig, loadNodeConfig } from "@ottla/protocol";
+import { type ConfigSources, type LoadedConfig, loadNodeConfig } from "@ottla/settings";
 import type { CommandContext } from "./invocation.ts";
 import { readSettingsFile, readValueFile } from "./text-files.ts";
 import { nodeEnvironment } from "./security-flags.ts";

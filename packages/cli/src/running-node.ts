@@ -1,6 +1,7 @@
 import { basename, dirname } from "node:path";
 import type { Ottla } from "@ottla/client";
-import { formatAddress, type NodeConfig } from "@ottla/protocol";
+import { formatAddress } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { isPortFree } from "./free-port.ts";
 import { DEFAULT_BOOTSTRAP } from "./invocation.ts";
 

@@ -1,4 +1,4 @@
-import { loadNodeConfig } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { runtimeAdvice } from "./runtime-advice.ts";
 

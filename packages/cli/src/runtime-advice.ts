@@ -1,5 +1,6 @@
 import { releaseNeededForFix } from "@ottla/host";
-import { isLoopback, type NodeConfig } from "@ottla/protocol";
+import { isLoopback } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 
 /** The first release of each maintained Node version whose HTTP/2 has no known vulnerabilities: the security releases of 11 November 2026.
  * @see https://nodejs.org/en/blog/vulnerability */

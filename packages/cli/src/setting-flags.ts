@@ -1,4 +1,4 @@
-import { nodeSettingRows } from "@ottla/protocol";
+import { nodeSettingRows } from "@ottla/settings";
 import { UsageError } from "./exit-codes.ts";
 
 /**

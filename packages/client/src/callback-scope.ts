@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import type { Clock } from "@ottla/runtime";
 
 /** Enough for the async frames between a call of `close` and the callback that awaits it. */
 const MAX_FRAMES = 200;

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import { ProtocolError, type ErrorName } from "@ottla/protocol";
 import type { RecordMetadata } from "./producer/api.ts";
 

@@ -1,4 +1,4 @@
-import { NetworkError } from "@ottla/host";
+import { NetworkError } from "@ottla/runtime";
 import { services } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import type { RecordMetadata } from "./producer/api.ts";

@@ -1,4 +1,4 @@
-import { errorLogger, type Host, type Logger, nodeHost, silentLogger } from "@ottla/host";
+import { errorLogger, type Host, type Logger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
@@ -50,7 +50,7 @@ export interface OttlaOptions extends SecurityOptions {
  * @throws OptionError (the constructor) naming option, value and range
  */
 export class Ottla implements AsyncDisposable {
-  readonly #host: Host;
+  readonly #host: Runtime;
   readonly #ownsHost: boolean;
   readonly #cluster: Cluster;
   readonly #consumers = new Set<AsyncDisposable>();
@@ -95,7 +95,7 @@ export class Ottla implements AsyncDisposable {
         "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
       );
     this.#ownsHost = options.host === undefined;
-    this.#host = options.host ?? nodeHost();
+    this.#host = options.host ?? nodeRuntime();
     this.#cluster = new Cluster({
       host: this.#host,
       logger,

@@ -1,6 +1,7 @@
 import { memoryHost, silentLogger, type Address, type Logger, type MemoryHost } from "@ottla/host";
 import type { MetadataVersions } from "@ottla/metadata";
-import { services, testConfig, type NodeConfig } from "@ottla/protocol";
+import { services } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { Controller } from "./controller.ts";
 
 export const DIRECTORY = "/data/controller";

@@ -1,6 +1,7 @@
 import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
 import type { MetadataVersions } from "@ottla/metadata";
-import type { NodeConfig, Uuid } from "@ottla/protocol";
+import type { Uuid } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { Peer, QuorumStatus, Voters } from "@ottla/quorum";
 
 /** The options of `Controller.start`. */

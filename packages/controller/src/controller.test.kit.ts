@@ -1,6 +1,7 @@
 import { createSessionPair, diskForPrograms, silentLogger, type MemoryHost, type Session } from "@ottla/host";
 import { ClusterImage } from "@ottla/metadata";
-import { pb, services, testConfig, type NodeConfig } from "@ottla/protocol";
+import { pb, services } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { Controller } from "./controller.ts";
 import type { ControllerOptions } from "./controller-options.ts";
 import { registration } from "./commands/decisions.test.kit.ts";

@@ -1,6 +1,7 @@
 import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
 import type { MetadataVersions } from "@ottla/metadata";
-import type { NodeConfig, pb, Uuid } from "@ottla/protocol";
+import type { pb, Uuid } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { Peer, Suspension } from "@ottla/quorum";
 import type { DigestMismatch } from "./state/digest.ts";
 

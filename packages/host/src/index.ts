@@ -1,67 +1,12 @@
-// The `Host`: Ottla's interface to a machine (clock, disk, network, key-value stores, compression, random numbers), with a real
-// implementation (node/) and a simulated one (memory/).
+// A whole machine, real (node/) or simulated (memory/): the runtime, with a disk and key-value stores.
 
-export { coalescedTimer, type Clock, type Timer } from "./clock.ts";
-export { CodecUnavailableError, type CodecName, type Codecs, DecompressionLimitError } from "./codecs.ts";
-export { deadline, delay, type Deadline } from "./deadline.ts";
-export { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode } from "./disk.ts";
-export type { DeriveKey, HashName } from "./hashing.ts";
-export type { Host } from "./host.ts";
-export { asBuffer } from "./as-buffer.ts";
-export { parseDurationMs } from "./duration.ts";
-export { Limiter } from "./limiter.ts";
-export { silentLogger, type Logger } from "./logger.ts";
-export {
-  LARGE_FRAME_BYTES,
-  NetworkError,
-  type Address,
-  type Attributes,
-  type DialOptions,
-  type Frame,
-  type FramedConnection,
-  type FramedListenOptions,
-  type MemoryBudget,
-  type Listener,
-  type ListenOptions,
-  type Network,
-  type CertifiedConnection,
-  type DialTls,
-  type ListenTls,
-  type PeerCertificate,
-  type TlsKeys,
-  type Reason,
-  type Service,
-  type Session,
-} from "./network.ts";
-export { onAbort } from "./on-abort.ts";
-export { isThenable } from "./is-thenable.ts";
-export { messageOf } from "./message-of.ts";
-export { gauge, type Labels, type Metric } from "./metrics.ts";
-export type { Random } from "./random.ts";
-export { Debounced } from "./debounced.ts";
-export type { Store, StoreFactory, StoreOperation } from "./store.ts";
+export * from "@ottla/runtime";
 export type { KeepUnsynced } from "./memory/disk/file-node.ts";
 export { MemoryDisk, type DiskFault } from "./memory/disk/memory-disk.ts";
 export type { DiskOperation } from "./memory/disk/operation-log.ts";
-export { ManualClock } from "./memory/manual-clock.ts";
 export { diskForPrograms, memoryHost, type MachineImage, type MemoryHost, type MemoryHostOptions } from "./memory/memory-host.ts";
-export { MemoryNetwork } from "./memory/memory-network.ts";
-export type { NetworkFault } from "./memory/memory-wire.ts";
 export { MemoryStores } from "./memory/memory-stores.ts";
-export { SeededRandom } from "./memory/seeded-random.ts";
 export { makeDirectories } from "./node/disk/make-directories.ts";
-export { errorLogger } from "./node/error-logger.ts";
 export { exposedFiles } from "./node/exposed-files.ts";
-export { hashOf, hmacOf, sameSecret } from "./node/hashing.ts";
-export { GrpcNetwork } from "./node/network/grpc-network.ts";
-export { type Listening, listenAt } from "./node/network/listen-at.ts";
-export { inspectKeys, type OwnCertificate } from "./node/network/tls/inspect-keys.ts";
-export { acceptAtPort, PortNetwork } from "./node/network/port-network.ts";
-export { withPemLines } from "./node/network/tls/pem-lines.ts";
-export { readRevocationLists, type RevocationList, splitRevocationLists } from "./node/network/tls/revocation-lists.ts";
-export { secureServer } from "./node/network/tls/secure-server.ts";
 export { nodeHost } from "./node/node-host.ts";
-export { releaseNeededForFix } from "./node/node-releases.ts";
-export { ThreadFile } from "./node/thread-file.ts";
-export { createSessionPair, dialWithin } from "./session-pair.ts";
 export { isMissing, readWhole, removeIfExists, replaceFile, writeWhole } from "./whole-file.ts";

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
+import { DiskError, ManualClock } from "@ottla/runtime";
 import { diskContract } from "./contract/disk-contract.ts";
-import { DiskError } from "./disk.ts";
-import { ManualClock } from "./memory/manual-clock.ts";
 import { MemoryDisk } from "./memory/disk/memory-disk.ts";
 import { WindowsDisk } from "./windows-disk.ts";
 

@@ -1,7 +1,14 @@
 import { dirname, join } from "node:path";
-import type { Clock } from "./clock.ts";
-import { delay } from "./deadline.ts";
-import { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode, type OpenOptions } from "./disk.ts";
+import {
+  type Clock,
+  delay,
+  type DirectoryLock,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type OpenMode,
+  type OpenOptions,
+} from "@ottla/runtime";
 
 /**
  * How long an operation is retried while its file is held open by another program, such as a virus scanner, or by a read in flight in this

@@ -1,4 +1,4 @@
-import type { FlushPolicy } from "@ottla/protocol";
+import type { FlushPolicy } from "@ottla/settings";
 
 /** The settings of a log; `Log.configure` changes them while it is open. */
 export interface LogSettings {

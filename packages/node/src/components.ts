@@ -1,7 +1,7 @@
 import type { Broker } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
 import type { Address, Metric, Timer } from "@ottla/host";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { GrpcListeners } from "./listeners/grpc-listeners.ts";
 import { KafkaListeners } from "./listeners/kafka-listeners.ts";
 import { NodeListeners } from "./listeners/node-listeners.ts";

@@ -1,5 +1,6 @@
 import { memoryHost } from "@ottla/host";
-import { errorName, kafka, METADATA_TOPIC, type Uuid } from "@ottla/protocol";
+import { errorName, kafka, type Uuid } from "@ottla/protocol";
+import { METADATA_TOPIC } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { machines, start, voterSettings } from "./cluster.test.kit.ts";
 import { ask, KAFKA_PORT } from "./kafka.test.kit.ts";

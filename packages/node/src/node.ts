@@ -1,14 +1,7 @@
 import { resolve } from "node:path";
 import { type Address, exposedFiles, type Host, type Logger, type Metric, nodeHost } from "@ottla/host";
-import {
-  assert,
-  type LoadedConfig,
-  escapeControlCharacters,
-  loadNodeConfig,
-  type NodeConfig,
-  shellQuote,
-  uuidFromBytes,
-} from "@ottla/protocol";
+import { assert, escapeControlCharacters, shellQuote, uuidFromBytes } from "@ottla/protocol";
+import { type LoadedConfig, loadNodeConfig, type NodeConfig } from "@ottla/settings";
 import { destination, pino } from "pino";
 import { DataDirectory } from "./data-directory.ts";
 import { FatalSignal } from "./fatal.ts";

@@ -1,7 +1,8 @@
 import { Broker } from "@ottla/broker";
 import { Controller, UNKNOWN_NODE } from "@ottla/controller";
 import { type Attributes, createSessionPair, type Host, type Logger, type Session } from "@ottla/host";
-import { type LoadedConfig, services, version } from "@ottla/protocol";
+import { services, version } from "@ottla/protocol";
+import type { LoadedConfig } from "@ottla/settings";
 import { dialNode, type Dialler } from "./cluster/dial.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { GrpcListeners } from "./listeners/grpc-listeners.ts";

@@ -1,5 +1,4 @@
-// What brokers, controllers and clients share: record batches, the Kafka and gRPC protocols, error codes, settings and the names of access
-// control.
+// What brokers, controllers and clients share: record batches, the Kafka and gRPC protocols, error codes and the names of access control.
 
 export { type BatchOptions, BatchWriter, type WriterMemory } from "./batch/batch-writer.ts";
 export { batchCrcMatches } from "./batch/checksum.ts";
@@ -40,36 +39,8 @@ export { services } from "./services.ts";
 export { errors, type ErrorName, type ErrorRow } from "./error-table.ts";
 export { errorName, ProtocolError, type ProtocolErrorOptions } from "./errors.ts";
 
-export { formatAddress, type Voter } from "./config/addresses.ts";
-export { checkAllBrokersConfig } from "./config/all-brokers.ts";
-export { brokerSettings, checkBrokerConfig, perBrokerLogSettings, type BrokerSettings } from "./config/broker-settings.ts";
-export { openSslCiphers } from "./config/cipher-suites.ts";
-export { ConfigError, type ConfigProblem } from "./config/config-error.ts";
-export { isLoopback } from "./config/derived-defaults.ts";
-export { describeBrokerConfig, describeGroupConfig, describeNodeConfig, describeTopicConfig } from "./config/describe.ts";
-export type { FlushPolicy } from "./config/flush-policy.ts";
-export { checkGroupConfig, groupConfig, type GroupConfig, shareGroupStartMs } from "./config/group-config.ts";
-export { httpApiRequiresAuthentication, httpApiScope } from "./config/http-api.ts";
-export { type InitialUser, initialUsers } from "./config/initial-users.ts";
-export { ignoredKafkaSetting } from "./config/kafka-names.ts";
-export { type NamedListener, speaksTls } from "./config/listeners.ts";
-export { loadNodeConfig, type ConfigEntry, type LoadedConfig } from "./config/load.ts";
-export { editDistance } from "./config/nearest.ts";
-export { nodeDefaults, type NodeConfig } from "./config/node-settings.ts";
-export { resolveMinFreeBytes, maxBatchBytes } from "./config/node/logs.ts";
-export { RACK_AWARE_SELECTOR } from "./config/node/network.ts";
-export { keyConversionCommands } from "./config/node/tls.ts";
-export { clientAuthOf, configOfListener } from "./config/per-listener.ts";
-export type { PrincipalRule } from "./config/principal-rules.ts";
-export { parseProperties } from "./config/properties.ts";
-export { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettingRows, type SettingRow } from "./config/reference.ts";
-export { Secret } from "./config/secret.ts";
-export { brokerSettingName, topicSettingName } from "./config/setting-names.ts";
-export type { ConfigSources } from "./config/sources.ts";
-export { testConfig } from "./config/test-config.ts";
-export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./config/topic-name.ts";
-export type { TopicSettings } from "./config/topic-settings.ts";
-export { checkTopicConfig, initialClusterSettings, mergeTopicSettings, topicSettings } from "./config/topic.ts";
+export { formatAddress, isLoopback } from "./address.ts";
+export { didYouMean, editDistance, nearestName } from "./nearest.ts";
 
 export {
   accessOperations,

@@ -1,4 +1,4 @@
-import { type DeriveKey, type HashName, hashOf, hmacOf } from "@ottla/host";
+import { type DeriveKey, type HashName, hashOf, hmacOf } from "@ottla/runtime";
 import type { CredentialChange } from "./grpc/generated/index.ts";
 
 /** A mechanism by which users prove that they know their password without sending it (RFC 5802, RFC 7677). */

@@ -1,4 +1,4 @@
-import { ConfigError, loadNodeConfig } from "@ottla/protocol";
+import { ConfigError, loadNodeConfig } from "@ottla/settings";
 import { orRefused, type Target } from "../target.ts";
 
 const file = `# a node

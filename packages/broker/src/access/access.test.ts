@@ -1,6 +1,7 @@
 import { memoryHost, type MemoryHost } from "@ottla/host";
 import { Acls } from "@ottla/metadata";
-import { accessOperations, type NodeConfig, type pb, resourceTypes, testConfig } from "@ottla/protocol";
+import { accessOperations, type pb, resourceTypes } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { startBroker } from "../broker.test.kit.ts";
 import { recordingLogger } from "../clients/kafka/wire.test.kit.ts";

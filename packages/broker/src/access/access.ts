@@ -9,18 +9,18 @@ import {
   type ClusterImage,
 } from "@ottla/metadata";
 import {
+  type AccessOperation,
   accessOperations,
   ANONYMOUS,
+  type ErrorName,
   operationsOn,
+  type pb,
   ProtocolError,
+  type ResourceType,
   resourceTypes,
   WILDCARD,
-  type AccessOperation,
-  type ErrorName,
-  type NodeConfig,
-  type pb,
-  type ResourceType,
 } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { isBroker } from "../clients/authentication/identity.ts";
 import { hostOf, type RequestContext } from "../operations/context.ts";
 import { ClientWarnings } from "../client-warnings.ts";

@@ -9,15 +9,15 @@ import {
 } from "@ottla/metadata";
 import {
   accessOperations,
-  type NodeConfig,
   aclAsCommandArguments,
+  escapeControlCharacters,
   formatOperation,
   patternTypes,
   resourceTypes,
   resourceTypeWord,
-  escapeControlCharacters,
   WILDCARD,
 } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 
 /**
  * Advice for a client that lacks the right to describe a resource. Clients describe a resource before they use it, so granting only

@@ -1,5 +1,5 @@
 import { type FramedConnection, type Metric, type Service, type Timer, coalescedTimer } from "@ottla/host";
-import { configOfListener } from "@ottla/protocol";
+import { configOfListener } from "@ottla/settings";
 import { RequestMetrics } from "../metrics/requests.ts";
 import type { BrokerComponents } from "../operations/components.ts";
 import { Operations } from "../operations.ts";

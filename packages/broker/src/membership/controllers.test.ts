@@ -1,6 +1,7 @@
 import { createSessionPair } from "@ottla/host";
 import { ClusterImage } from "@ottla/metadata";
-import { type NodeConfig, type pb, testConfig } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { ControllerDirectory } from "./controllers.ts";
 

@@ -1,6 +1,7 @@
 import type { Address, Attributes, Session } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
-import { formatAddress, type NodeConfig } from "@ottla/protocol";
+import { formatAddress } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 
 /** A controller that may be reachable, and how to dial it. */
 export interface DialTarget {

@@ -1,7 +1,8 @@
 import type { Attributes, Host } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type ClusterImage, metadataVersions } from "@ottla/metadata";
-import { type NodeConfig, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { PROTOCOL_VERSIONS } from "../versions.ts";
 
 /** How this broker identifies itself: by its node id, its log directory, and an id of this start of the process (its incarnation). */

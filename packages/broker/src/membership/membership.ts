@@ -1,7 +1,8 @@
 import type { Address, Attributes, Host, Logger, NetworkError, Session } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
-import type { NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { Partitions } from "../partition/partitions.ts";
 import type { Timeouts } from "../timeouts.ts";
 import { AppliedIndex } from "./applied-index.ts";

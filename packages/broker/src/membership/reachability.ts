@@ -1,6 +1,7 @@
 import { type Address, deadline, type Host, type Logger } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
-import { formatAddress, type NodeConfig } from "@ottla/protocol";
+import { formatAddress } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 
 export interface ReachabilityOptions {
   readonly host: Host;

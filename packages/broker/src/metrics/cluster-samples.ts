@@ -1,6 +1,7 @@
 import { gauge, type Labels, type Metric } from "@ottla/host";
 import { type ClusterImage, minInSync } from "@ottla/metadata";
-import type { NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { effectiveSettings } from "../partition/settings.ts";
 
 /** Limit on the partitions and topics that have series of their own, so that the size of a scrape stays bounded. */

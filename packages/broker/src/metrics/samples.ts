@@ -1,7 +1,7 @@
 import { gauge, type Labels, type Metric } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { ClusterImage } from "@ottla/metadata";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { CompactionCounts } from "../partition/cleanup/compactor.ts";
 import type { Partition } from "../partition/partition.ts";
 import type { Partitions } from "../partition/partitions.ts";

@@ -1,7 +1,7 @@
 import type { Clock, Codecs, Logger, Random } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { ClusterImage } from "@ottla/metadata";
-import type { LoadedConfig, NodeConfig } from "@ottla/protocol";
+import type { LoadedConfig, NodeConfig } from "@ottla/settings";
 import type { Access } from "../access/access.ts";
 import type { AskBroker } from "../clients/grpc/ask-broker.ts";
 import type { Authentication } from "../clients/authentication/authentication.ts";

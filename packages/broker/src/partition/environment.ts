@@ -1,6 +1,7 @@
 import type { Clock, Codecs, Disk, Logger } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import type { pb, ProtocolError, RecordTimes, TopicSettings, Uuid } from "@ottla/protocol";
+import type { pb, ProtocolError, RecordTimes, Uuid } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "../metrics/topic-metrics.ts";
 import type { Timeouts } from "../timeouts.ts";
 import type { Follower } from "./follower/follower.ts";

@@ -1,5 +1,6 @@
 import type { ClusterImage, Topic } from "@ottla/metadata";
-import type { NodeConfig, TopicSettings, Uuid } from "@ottla/protocol";
+import type { Uuid } from "@ottla/protocol";
+import type { NodeConfig, TopicSettings } from "@ottla/settings";
 import { TopicMetrics } from "../metrics/topic-metrics.ts";
 import { effectiveSettings } from "./settings.ts";
 

@@ -1,6 +1,7 @@
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
-import { decodeBatchSync, encodeBatchSync, type NodeConfig, type pb, testConfig, topicSettings, type Uuid } from "@ottla/protocol";
+import { decodeBatchSync, encodeBatchSync, type pb, type Uuid } from "@ottla/protocol";
+import { type NodeConfig, testConfig, topicSettings } from "@ottla/settings";
 import { TopicMetrics } from "../metrics/topic-metrics.ts";
 import { Timeouts } from "../timeouts.ts";
 import { Partition } from "./partition.ts";

@@ -1,5 +1,6 @@
 import type { CompactionResult, Log, ReadResult } from "@ottla/log";
-import { type pb, ProtocolError, type TopicSettings, type Uuid } from "@ottla/protocol";
+import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "../metrics/topic-metrics.ts";
 import { type CompactionResources, compactLog, dirtyRatio, isCompacted } from "./cleanup/compaction.ts";
 import { deleteRecords } from "./cleanup/delete-records.ts";

@@ -1,6 +1,7 @@
 import { type Logger, type Timer, coalescedTimer, Limiter } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
-import { type NodeConfig, type pb, ProtocolError, topicSettings, type TopicSettings, type Uuid, uuidToText } from "@ottla/protocol";
+import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
+import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
 import { TopicMetrics } from "../metrics/topic-metrics.ts";
 import { damagedReplica } from "./damaged-replica.ts";
 import { FailedLogs } from "./failed-logs.ts";

@@ -3,13 +3,13 @@ import type { ClusterImage, Topic } from "@ottla/metadata";
 import {
   initialClusterSettings,
   type LoadedConfig,
-  type NodeConfig,
   mergeTopicSettings,
+  type NodeConfig,
   perBrokerLogSettings,
   topicSettingName,
   topicSettings,
   type TopicSettings,
-} from "@ottla/protocol";
+} from "@ottla/settings";
 import { isCompacted } from "./cleanup/compaction.ts";
 
 /** The settings of a partition's log. Without `delete` in cleanup.policy nothing expires. */

@@ -1,17 +1,8 @@
 import { type Listener, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { ClusterImage } from "@ottla/metadata";
-import {
-  encodeBatchSync,
-  errors,
-  type NodeConfig,
-  pb,
-  ProtocolError,
-  testConfig,
-  type Uuid,
-  uuidFromBytes,
-  uuidToBytes,
-} from "@ottla/protocol";
+import { encodeBatchSync, errors, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import type { Partition } from "../partition/partition.ts";
 import { Partitions } from "../partition/partitions.ts";
 import { Timeouts } from "../timeouts.ts";

@@ -1,5 +1,6 @@
 import type { ClusterImage, Topic } from "@ottla/metadata";
-import { type NodeConfig, ProtocolError } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { effectiveSettings } from "../partition/settings.ts";
 
 /**

@@ -1,15 +1,7 @@
 import { type Clock, type Codecs, delay, type Logger, messageOf } from "@ottla/host";
 import type { ClusterImage, Topic } from "@ottla/metadata";
-import {
-  encodeBatchSync,
-  errorName,
-  groupConfig,
-  type NodeConfig,
-  pb,
-  ProtocolError,
-  type RecordToEncode,
-  services,
-} from "@ottla/protocol";
+import { encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
+import { groupConfig, type NodeConfig } from "@ottla/settings";
 import type { AskBroker } from "../clients/grpc/ask-broker.ts";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { ControllerLink } from "../membership/link.ts";

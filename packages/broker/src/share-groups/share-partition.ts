@@ -1,5 +1,6 @@
 import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
-import { type GroupConfig, groupConfig, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
 import { encodeRuns } from "./blocks.ts";

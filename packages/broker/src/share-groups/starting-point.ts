@@ -1,5 +1,6 @@
 import type { Log } from "@ottla/log";
-import { type pb, ProtocolError, shareGroupStartMs } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
+import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";

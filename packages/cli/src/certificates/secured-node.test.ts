@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LoadedConfig } from "@ottla/protocol";
+import type { LoadedConfig } from "@ottla/settings";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeConfig } from "../node-config.ts";
 import { secureNode } from "./secured-node.ts";

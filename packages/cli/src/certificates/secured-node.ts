@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { LoadedConfig } from "@ottla/protocol";
+import type { LoadedConfig } from "@ottla/settings";
 import { CertificateDirectory } from "./directory.ts";
 import { certificateName, parseNode } from "./subject.ts";
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { assert, httpApiScope, type LoadedConfig, shellQuote, speaksTls } from "@ottla/protocol";
+import { assert, shellQuote } from "@ottla/protocol";
+import { httpApiScope, type LoadedConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";

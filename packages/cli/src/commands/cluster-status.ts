@@ -1,5 +1,6 @@
 import type { Admin, CallOptions } from "@ottla/client";
-import { CLUSTER_RESOURCE, resolveMinFreeBytes } from "@ottla/protocol";
+import { CLUSTER_RESOURCE } from "@ottla/protocol";
+import { resolveMinFreeBytes } from "@ottla/settings";
 import { Command } from "commander";
 import { missingRight } from "../acls/missing-right.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";

@@ -1,5 +1,5 @@
 import type { ConfigEntry, ConfigResource, GroupConfigEntry } from "@ottla/client";
-import { describeNodeConfig, loadNodeConfig } from "@ottla/protocol";
+import { describeNodeConfig, loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";

@@ -1,6 +1,7 @@
 import { join, resolve } from "node:path";
 import { type Disk, nodeHost } from "@ottla/host";
-import { formatAddress, loadNodeConfig, type NodeConfig } from "@ottla/protocol";
+import { formatAddress } from "@ottla/protocol";
+import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
 import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
 import { createLogger } from "../log-lines.ts";

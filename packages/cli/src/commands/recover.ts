@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { nodeHost } from "@ottla/host";
 import { type DamagedOffsets, type Log, LogDamagedError } from "@ottla/log";
-import { loadNodeConfig } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";

@@ -1,15 +1,7 @@
 import { resolve } from "node:path";
 import type { Node } from "@ottla/node";
-import {
-  clientAuthOf,
-  configOfListener,
-  httpApiScope,
-  type LoadedConfig,
-  type NodeConfig,
-  shellQuote,
-  speaksTls,
-  version,
-} from "@ottla/protocol";
+import { shellQuote, version } from "@ottla/protocol";
+import { clientAuthOf, configOfListener, httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
 import { exitCodes } from "../exit-codes.ts";
 import { createTopics } from "../kafka-emulation/environment/create-topics.ts";

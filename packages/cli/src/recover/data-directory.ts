@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type DirectoryLock, type Disk, DiskError, type Host, silentLogger } from "@ottla/host";
 import { type Log, LogDirectory } from "@ottla/log";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 
 /** Locks a data directory during a recovery command such as `ottla recover`, so that no node starts on it.
  * @throws Error when it is not a data directory, or in use */

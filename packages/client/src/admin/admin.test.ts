@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { AdminError } from "../errors.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";

@@ -1,4 +1,4 @@
-import { onAbort } from "@ottla/host";
+import { onAbort } from "@ottla/runtime";
 
 export { onAbort };
 

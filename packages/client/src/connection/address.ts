@@ -1,4 +1,4 @@
-import type { Address } from "@ottla/host";
+import type { Address } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { describeValue } from "../options.ts";
 

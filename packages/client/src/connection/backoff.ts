@@ -1,4 +1,4 @@
-import type { Random } from "@ottla/host";
+import type { Random } from "@ottla/runtime";
 
 export interface BackoffBounds {
   readonly firstMs: number;

@@ -1,4 +1,4 @@
-import { deadline, delay, messageOf, NetworkError, type Address, type Host, type Logger, type Session } from "@ottla/host";
+import { type Address, deadline, delay, type Logger, messageOf, NetworkError, type Runtime, type Session } from "@ottla/runtime";
 import { formatAddress, pb, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
 import { backoffMs } from "./backoff.ts";
@@ -18,7 +18,7 @@ const DIAL_SUSPECT_MS = 500;
 const NO_KEYS = {};
 
 export interface BrokerConnectionOptions {
-  readonly host: Host;
+  readonly host: Runtime;
   readonly logger: Logger;
   readonly clientId: string;
   readonly security: Security;

@@ -1,4 +1,4 @@
-import type { Address, Host, Logger } from "@ottla/host";
+import type { Address, Logger, Runtime } from "@ottla/runtime";
 import { BrokerConnection } from "./broker-connection.ts";
 import { isSecurityError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
@@ -11,7 +11,7 @@ import type { Security } from "./security.ts";
 const RECHECK_MS = 5_000;
 
 export interface BrokerConnectionsOptions {
-  readonly host: Host;
+  readonly host: Runtime;
   readonly logger: Logger;
   readonly bootstrap: readonly Address[];
   readonly clientId: string;

@@ -1,4 +1,4 @@
-import { deadline, delay, type Address, type Host, type Logger } from "@ottla/host";
+import { type Address, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
 import { errorName, formatAddress, pb, ProtocolError } from "@ottla/protocol";
 import { CallbackScope } from "../callback-scope.ts";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
@@ -32,7 +32,7 @@ type Answers = { readonly [A in Answer as A["case"]]: A["value"] };
 type AnswerTo<K extends CallName> = Answers[K];
 
 export interface ClusterOptions {
-  readonly host: Host;
+  readonly host: Runtime;
   readonly logger: Logger;
   readonly bootstrap: readonly [Address, ...Address[]];
   readonly clientId: string;
@@ -70,7 +70,7 @@ export interface CallLimits {
 
 /** Sends requests to the brokers of one cluster, for one client. */
 export class Cluster {
-  readonly host: Host;
+  readonly host: Runtime;
   readonly logger: Logger;
   readonly requestTimeoutMs: number;
   readonly threadOptions: ClusterOptions["threadOptions"];

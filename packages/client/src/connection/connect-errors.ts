@@ -1,4 +1,4 @@
-import { messageOf, type NetworkError } from "@ottla/host";
+import { messageOf, type NetworkError } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 
 /** Why the client can never use an address: a connection error that retrying does not fix. */

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@ottla/host";
+import type { Clock, Timer } from "@ottla/runtime";
 import type { BrokerConnection } from "./broker-connection.ts";
 
 const CHECK_INTERVAL_MS = 250;

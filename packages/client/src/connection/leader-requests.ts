@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { createChildSignal } from "./abortable.ts";
 import { backoffMs } from "./backoff.ts";

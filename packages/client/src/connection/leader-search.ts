@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@ottla/host";
+import type { Clock, Timer } from "@ottla/runtime";
 
 const FIRST_INTERVAL_MS = 100;
 /** The interval grows only after this many refreshes: most elections are over by then. */

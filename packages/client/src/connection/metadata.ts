@@ -1,4 +1,4 @@
-import { delay, type Address, type Clock, type Logger, type Timer, messageOf } from "@ottla/host";
+import { type Address, type Clock, delay, type Logger, messageOf, type Timer } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";

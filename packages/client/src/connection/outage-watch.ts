@@ -1,4 +1,4 @@
-import { type Clock, errorLogger, type Logger, type Timer } from "@ottla/host";
+import { type Clock, errorLogger, type Logger, type Timer } from "@ottla/runtime";
 
 /**
  * How long an outage lasts before it is logged: longer than a node takes to start, but short enough for a user who is watching a silent

@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import type { Clock } from "@ottla/runtime";
 import { onAbort } from "./abortable.ts";
 
 const MAX_CORRELATION_ID = 2 ** 31 - 1;

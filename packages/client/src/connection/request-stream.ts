@@ -1,4 +1,4 @@
-import { type Clock, type Frame, type Session, messageOf } from "@ottla/host";
+import { type Clock, type Frame, messageOf, type Session } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { ClosedError, connectionError } from "../errors.ts";
 import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";

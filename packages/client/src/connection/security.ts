@@ -7,7 +7,7 @@ import {
   splitRevocationLists,
   type TlsKeys,
   withPemLines,
-} from "@ottla/host";
+} from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions, describeValue } from "../options.ts";
 

@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Topics } from "./topics.ts";

@@ -1,5 +1,5 @@
 import { ottlaCommand } from "@ottla/protocol";
-import type { Logger } from "@ottla/host";
+import type { Logger } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { errorName, errors, ProtocolError, uuidFromBytes, type ErrorName, type Uuid } from "@ottla/protocol";
 

@@ -1,4 +1,4 @@
-import { deadline, delay, messageOf } from "@ottla/host";
+import { deadline, delay, messageOf } from "@ottla/runtime";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";

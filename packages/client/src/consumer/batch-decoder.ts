@@ -1,4 +1,4 @@
-import type { Codecs } from "@ottla/host";
+import type { Codecs } from "@ottla/runtime";
 import { openBatch, type RecordCursor, view } from "@ottla/protocol";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
 import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";

@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import type { Ottla } from "../ottla.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";

@@ -1,4 +1,4 @@
-import { deadline, type Timer } from "@ottla/host";
+import { deadline, type Timer } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
 import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";

@@ -1,4 +1,4 @@
-import { type Logger, silentLogger } from "@ottla/host";
+import { type Logger, silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import type { Producer } from "../producer/producer.ts";

@@ -1,4 +1,4 @@
-import { deadline, messageOf } from "@ottla/host";
+import { deadline, messageOf } from "@ottla/runtime";
 import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { Cluster } from "../connection/cluster.ts";

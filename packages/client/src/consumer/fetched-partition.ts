@@ -1,4 +1,4 @@
-import { type Logger, messageOf } from "@ottla/host";
+import { type Logger, messageOf } from "@ottla/runtime";
 import { batches, errorName, errors, type ErrorName, type pb } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
 import { AbortedRecords } from "./aborted-records.ts";

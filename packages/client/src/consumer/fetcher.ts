@@ -1,4 +1,4 @@
-import type { Frame, Timer } from "@ottla/host";
+import type { Frame, Timer } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../connection/pending-requests.ts";

@@ -1,4 +1,4 @@
-import { delay, silentLogger } from "@ottla/host";
+import { delay, silentLogger } from "@ottla/runtime";
 import { describe, expect, test } from "vitest";
 import { ClosedError, OptionError } from "../errors.ts";
 import { failure } from "../testing/failure.test.kit.ts";

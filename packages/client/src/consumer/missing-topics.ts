@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "@ottla/host";
+import type { Clock, Logger } from "@ottla/runtime";
 import { ConsumeError } from "../errors.ts";
 
 export const MISSING_TOPIC_LOG_INTERVAL_MS = 60_000;

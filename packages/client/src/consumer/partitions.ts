@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { abortable } from "../connection/abortable.ts";

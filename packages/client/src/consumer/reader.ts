@@ -1,4 +1,4 @@
-import { isThenable } from "@ottla/host";
+import { isThenable } from "@ottla/runtime";
 import { ClosedError } from "../errors.ts";
 import { onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";

@@ -1,4 +1,4 @@
-import type { Codecs } from "@ottla/host";
+import type { Codecs } from "@ottla/runtime";
 import type { ConsumeError } from "../errors.ts";
 import { BatchDecoder } from "./batch-decoder.ts";
 import type { Cursor, Partition } from "./partition.ts";

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import type { BatchHeader, RecordCursor, RecordView } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
 import { KeyValueDecoder } from "./key-value-decoder.ts";

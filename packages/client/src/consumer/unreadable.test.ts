@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { BATCH_HEADER_BYTES, stampAppendTime } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { ConsumeError, RecordDecodeError } from "../errors.ts";

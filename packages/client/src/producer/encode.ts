@@ -1,4 +1,4 @@
-import type { Codecs } from "@ottla/host";
+import type { Codecs } from "@ottla/runtime";
 import { compressBatch, type BatchOptions } from "@ottla/protocol";
 import type { Batch } from "./batch.ts";
 import type { ProducerId } from "./partition-queue.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@ottla/host";
+import type { Clock, Timer } from "@ottla/runtime";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import { DELIVER_AT, type Header, limits, type RecordToEncode } from "@ottla/protocol";
 import { OptionError, ProduceError } from "../errors.ts";
 import { encoded, type Codec } from "../topic/codec.ts";

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import { encodeField, murmur2 } from "@ottla/protocol";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";

@@ -1,4 +1,4 @@
-import type { Frame } from "@ottla/host";
+import type { Frame } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 
 const NO_BYTES = new Uint8Array(0);

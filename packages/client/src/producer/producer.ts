@@ -1,4 +1,4 @@
-import { deadline, type Timer, messageOf } from "@ottla/host";
+import { deadline, messageOf, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";

@@ -1,5 +1,5 @@
 import { BATCH_HEADER_BYTES } from "@ottla/protocol";
-import type { Clock } from "@ottla/host";
+import type { Clock } from "@ottla/runtime";
 import { Batch } from "./batch.ts";
 import { BatchMemory } from "./batch-memory.ts";
 import type { PartitionQueue } from "./partition-queue.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Random, Timer } from "@ottla/host";
+import type { Clock, Random, Timer } from "@ottla/runtime";
 import { backoffMs } from "../connection/backoff.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 

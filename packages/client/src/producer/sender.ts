@@ -1,4 +1,4 @@
-import type { Clock, Frame } from "@ottla/host";
+import type { Clock, Frame } from "@ottla/runtime";
 import { errors, pb } from "@ottla/protocol";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";

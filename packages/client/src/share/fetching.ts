@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";

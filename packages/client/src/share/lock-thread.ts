@@ -1,5 +1,5 @@
 import type { Worker } from "node:worker_threads";
-import { type Clock, messageOf, ThreadFile, type Timer } from "@ottla/host";
+import { type Clock, messageOf, ThreadFile, type Timer } from "@ottla/runtime";
 import type { OttlaOptions } from "../ottla.ts";
 
 /** What the thread needs to act on behalf of a member of a share group. */

@@ -1,4 +1,4 @@
-import { delay } from "@ottla/host";
+import { delay } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { HeldRecord } from "./held-record.ts";

@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";

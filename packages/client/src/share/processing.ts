@@ -1,4 +1,4 @@
-import { isThenable, messageOf } from "@ottla/host";
+import { isThenable, messageOf } from "@ottla/runtime";
 import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import { onAbort } from "../connection/abortable.ts";

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import { batches, openBatch, pb, ProtocolError, provesCorruption, view } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { ReceivedRecord } from "../consumer/api.ts";

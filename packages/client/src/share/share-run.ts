@@ -1,4 +1,4 @@
-import type { Timer } from "@ottla/host";
+import type { Timer } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import { abortable, onAbort } from "../connection/abortable.ts";

@@ -1,4 +1,5 @@
-import { NetworkError, type Attributes, type MemoryHost, type Session } from "@ottla/host";
+import type { MemoryHost } from "@ottla/host";
+import { type Attributes, NetworkError, type Session } from "@ottla/runtime";
 import { pb, ProtocolError, readBatchHeader, services } from "@ottla/protocol";
 import { answerCall } from "./fake-calls.test.kit.ts";
 import type { FakePartition } from "./fake-partition.test.kit.ts";

@@ -1,4 +1,5 @@
-import { accessOperations, ALL_OPERATIONS, errors, type NodeConfig, type pb, resourceTypes } from "@ottla/protocol";
+import { accessOperations, ALL_OPERATIONS, errors, type pb, resourceTypes } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
 

@@ -1,6 +1,7 @@
 import type { DeriveKey, Host } from "@ottla/host";
 import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
-import { credentialChanges, type InitialUser, type pb } from "@ottla/protocol";
+import { credentialChanges, type pb } from "@ottla/protocol";
+import type { InitialUser } from "@ottla/settings";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";

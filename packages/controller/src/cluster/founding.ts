@@ -1,5 +1,6 @@
 import type { Address, Host } from "@ottla/host";
-import { initialClusterSettings, type NodeConfig, pb, uuidToBytes, type Uuid } from "@ottla/protocol";
+import { pb, type Uuid, uuidToBytes } from "@ottla/protocol";
+import { initialClusterSettings, type NodeConfig } from "@ottla/settings";
 import type { Voters } from "@ottla/quorum";
 import { PendingEntry } from "../state/pending-entry.ts";
 import { State } from "../state/state.ts";

@@ -1,5 +1,6 @@
 import type { MetadataVersions } from "@ottla/metadata";
-import type { NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";

@@ -1,6 +1,7 @@
 import type { Random } from "@ottla/host";
 import { metadataVersions, type MetadataVersions } from "@ottla/metadata";
-import { testConfig, uuidFromBytes, type NodeConfig, type pb } from "@ottla/protocol";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { unfence } from "../brokers/fencing.ts";
 import { decideCommand } from "./decide-command.ts";
 import { PendingEntry } from "../state/pending-entry.ts";

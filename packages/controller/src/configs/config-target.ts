@@ -1,3 +1,4 @@
+import { pb, ProtocolError } from "@ottla/protocol";
 import {
   checkAllBrokersConfig,
   checkBrokerConfig,
@@ -5,10 +6,8 @@ import {
   describeBrokerConfig,
   describeTopicConfig,
   initialClusterSettings,
-  pb,
-  ProtocolError,
   topicSettingName,
-} from "@ottla/protocol";
+} from "@ottla/settings";
 import type { State } from "../state/state.ts";
 import { unknownBrokerError } from "../brokers/remove-broker.ts";
 import type { Context } from "../commands/context.ts";

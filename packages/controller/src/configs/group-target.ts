@@ -1,5 +1,6 @@
 import { groupConfigRecord } from "@ottla/metadata";
-import { checkGroupConfig, describeGroupConfig, groupConfig, ProtocolError } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import { checkGroupConfig, describeGroupConfig, groupConfig } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
 import { checkGroupId } from "../groups/group-id.ts";
 import type { ConfigTarget } from "./config-target.ts";

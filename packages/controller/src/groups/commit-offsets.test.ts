@@ -1,4 +1,5 @@
-import { errorName, NO_OFFSET, type NodeConfig, type pb } from "@ottla/protocol";
+import { errorName, NO_OFFSET, type pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { Decisions, idOf } from "../commands/decisions.test.kit.ts";
 import { expireOffsets } from "./expire-offsets.ts";

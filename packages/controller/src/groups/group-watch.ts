@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "@ottla/host";
-import { type NodeConfig, pb } from "@ottla/protocol";
+import { pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { Proposer } from "../commands/proposer.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";

@@ -1,4 +1,5 @@
-import { type NodeConfig, pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";

@@ -1,4 +1,5 @@
-import { type NodeConfig, pb, uuidFromBytes } from "@ottla/protocol";
+import { pb, uuidFromBytes } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";

@@ -1,4 +1,5 @@
-import { mergeTopicSettings, topicSettings, type pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import { mergeTopicSettings, topicSettings } from "@ottla/settings";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";

@@ -1,6 +1,7 @@
 import { NetworkError, type Attributes, type Host, type Logger, type Session, type Timer } from "@ottla/host";
 import { type MetadataVersions, isClusterRecord } from "@ottla/metadata";
-import { groupConfig, initialUsers, services, type NodeConfig, type pb } from "@ottla/protocol";
+import { type pb, services } from "@ottla/protocol";
+import { groupConfig, initialUsers, type NodeConfig } from "@ottla/settings";
 import { InitialUsers } from "../access/initial-users.ts";
 import type { Replica } from "../replica.ts";
 import { LIVE_BROKERS, type Environment } from "../commands/context.ts";

@@ -1,5 +1,6 @@
 import { isActive } from "@ottla/metadata";
-import { checkTopicConfig, checkTopicName, ProtocolError, uuidFromBytes, pb } from "@ottla/protocol";
+import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { checkTopicConfig, checkTopicName } from "@ottla/settings";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
 import { failedOutcome } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";

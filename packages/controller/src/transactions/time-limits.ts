@@ -1,4 +1,5 @@
-import { type NodeConfig, pb } from "@ottla/protocol";
+import { pb } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { TimeLimit } from "../commands/time-limits.ts";

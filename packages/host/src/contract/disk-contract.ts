@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Disk, DiskFile } from "../disk.ts";
+import type { Disk, DiskFile } from "@ottla/runtime";
 
 /** The tests that every {@link Disk} must pass.
  * @param open returns a disk and an empty directory on it */

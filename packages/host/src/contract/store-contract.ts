@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Store, StoreFactory } from "../store.ts";
+import type { Store, StoreFactory } from "@ottla/runtime";
 
 /** The tests that every {@link StoreFactory} (ordered key-value stores, such as LevelDB) must pass.
  * @param open returns a factory and an existing, empty directory */

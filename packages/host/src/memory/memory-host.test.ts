@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { delay } from "../deadline.ts";
+import { delay } from "@ottla/runtime";
 import { memoryHost } from "./memory-host.ts";
 
 test("events run in order of due time with promises settled in between", async () => {

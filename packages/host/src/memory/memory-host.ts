@@ -1,15 +1,9 @@
-import type { Disk } from "../disk.ts";
-import type { Host } from "../host.ts";
-import { deriveKeySync } from "../node/hashing.ts";
+import { deriveKeySync, type Disk, type Host, ManualClock, memoryCodecs, MemoryNetwork, SeededRandom, Timeline } from "@ottla/runtime";
 import { WindowsDisk } from "../windows-disk.ts";
 import type { KeepUnsynced } from "./disk/file-node.ts";
 import { MemoryDisk } from "./disk/memory-disk.ts";
 import type { DiskContent, DurableNames } from "./disk/disk-content.ts";
-import { ManualClock, Timeline } from "./manual-clock.ts";
-import { memoryCodecs } from "./memory-codecs.ts";
-import { MemoryNetwork } from "./memory-network.ts";
 import { MemoryStores } from "./memory-stores.ts";
-import { SeededRandom } from "./seeded-random.ts";
 
 export interface MemoryHostOptions {
   /** The seed of all random choices: the host's `random`, and what the disk keeps of unsynced or failed writes. */

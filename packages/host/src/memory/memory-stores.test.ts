@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import type { Store } from "@ottla/runtime";
 import { storeContract } from "../contract/store-contract.ts";
-import type { Store } from "../store.ts";
 import { memoryHost } from "./memory-host.ts";
 
 storeContract("in memory", async () => {

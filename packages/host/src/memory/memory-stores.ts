@@ -1,6 +1,5 @@
 import assert from "node:assert";
-import { DiskError } from "../disk.ts";
-import type { Store, StoreFactory, StoreOperation } from "../store.ts";
+import { DiskError, type Store, type StoreFactory, type StoreOperation } from "@ottla/runtime";
 import type { MemoryDisk } from "./disk/memory-disk.ts";
 import { FileNode } from "./disk/file-node.ts";
 import { StoreContent } from "./store-content.ts";

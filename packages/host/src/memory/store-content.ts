@@ -1,6 +1,5 @@
-import type { StoreOperation } from "../store.ts";
+import type { SeededRandom, StoreOperation } from "@ottla/runtime";
 import type { KeepUnsynced } from "./disk/file-node.ts";
-import type { SeededRandom } from "./seeded-random.ts";
 
 /** A key as a string with one character for each byte. Such strings sort like the bytes and can be keys of a Map. */
 const text = (key: Uint8Array): string => Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");

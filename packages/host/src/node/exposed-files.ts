@@ -1,6 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { isInContainer } from "./container.ts";
+import { isInContainer } from "@ottla/runtime";
 
 export interface ExposedFile {
   readonly path: string;

@@ -1,12 +1,7 @@
 import fs from "node:fs";
-import type { Host } from "../host.ts";
+import { type Host, nodeClock, nodeRuntime } from "@ottla/runtime";
 import { WindowsDisk } from "../windows-disk.ts";
-import { nodeClock } from "./clock.ts";
-import { nodeCodecs } from "./codecs/node-codecs.ts";
 import { NodeDisk } from "./disk/node-disk.ts";
-import { nodeDeriveKey } from "./hashing.ts";
-import { GrpcNetwork } from "./network/grpc-network.ts";
-import { nodeRandom } from "./random.ts";
 import { levelStores } from "./store.ts";
 
 const isWindows = process.platform === "win32";
@@ -19,16 +14,7 @@ const WINDOWS_OPEN_FILES = 8192;
  */
 export function nodeHost(): Host {
   const disk = isWindows ? new WindowsDisk(new NodeDisk(), nodeClock) : new NodeDisk();
-  return {
-    clock: nodeClock,
-    random: nodeRandom(),
-    disk,
-    stores: levelStores(disk),
-    network: new GrpcNetwork(),
-    codecs: nodeCodecs(),
-    deriveKey: nodeDeriveKey,
-    openFilesLimit: isWindows ? WINDOWS_OPEN_FILES : openFilesLimit(),
-  };
+  return { ...nodeRuntime(), disk, stores: levelStores(disk), openFilesLimit: isWindows ? WINDOWS_OPEN_FILES : openFilesLimit() };
 }
 
 /**

@@ -1,8 +1,7 @@
 import { readdir } from "node:fs/promises";
 import path from "node:path";
 import type { Level } from "level";
-import { DiskError, type Disk } from "../disk.ts";
-import type { Store, StoreFactory, StoreOperation } from "../store.ts";
+import { type Disk, DiskError, type Store, type StoreFactory, type StoreOperation } from "@ottla/runtime";
 import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./disk/errors.ts";
 import { makeDirectories } from "./disk/make-directories.ts";
 import { retryWhileHeld } from "./disk/retry-while-held.ts";

@@ -1,4 +1,4 @@
-import type { NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import { principalsOf, coversOperation, type AuthorizationRequest, type Acls } from "./acls.ts";
 
 /** The authorization settings from a node's own configuration. */
@@ -9,7 +9,10 @@ export interface AccessPolicy {
   readonly allowWithoutAcl: boolean;
 }
 
-export function accessPolicy(config: Pick<NodeConfig, "superUsers" | "allowEveryoneIfNoAclFound">): AccessPolicy {
+export function accessPolicy(config: {
+  readonly superUsers: readonly string[];
+  readonly allowEveryoneIfNoAclFound: boolean;
+}): AccessPolicy {
   return { superUsers: new Set(config.superUsers), allowWithoutAcl: config.allowEveryoneIfNoAclFound };
 }
 

@@ -1,5 +1,6 @@
 import { memoryHost, type Attributes } from "@ottla/host";
-import { services, testConfig } from "@ottla/protocol";
+import { services } from "@ottla/protocol";
+import { testConfig } from "@ottla/settings";
 import { describe, expect, test } from "vitest";
 import { GrpcListeners } from "../listeners/grpc-listeners.ts";
 import { NodeListeners } from "../listeners/node-listeners.ts";

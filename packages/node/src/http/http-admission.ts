@@ -1,7 +1,7 @@
 import { Access, Authentication, AuthenticationFailed, type Broker, type ClientWarnings, clusterAuthorizationError } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
 import { Acls, requiredRights } from "@ottla/metadata";
-import { clientAuthOf, speaksTls } from "@ottla/protocol";
+import { clientAuthOf, speaksTls } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient, Refusal } from "./http-listener.ts";
 import { readTokenKeys } from "./read-token-keys.ts";

@@ -10,7 +10,8 @@ import {
 } from "@ottla/broker";
 import type { Caller, LoggedIn } from "@ottla/gateway";
 import { Acls, type Requirement, requiredRights } from "@ottla/metadata";
-import { configOfListener, httpApiRequiresAuthentication, ProtocolError } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import { configOfListener, httpApiRequiresAuthentication } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient } from "./http-listener.ts";
 import { SessionCookie } from "./session-cookie.ts";

@@ -1,6 +1,7 @@
 import { strict as assert } from "node:assert";
 import type { Attributes, Host, Listener, ListenOptions, ListenTls, Network, Service } from "@ottla/host";
-import { type NodeConfig, type pb, services } from "@ottla/protocol";
+import { type pb, services } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { localDialAddress, reachableAddress } from "./addresses.ts";
 import { HealthService } from "./health-service.ts";
 import { LateServices, rejectMisdirected } from "./late-services.ts";

@@ -1,5 +1,5 @@
 import { memoryHost, silentLogger } from "@ottla/host";
-import { testConfig } from "@ottla/protocol";
+import { testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { KafkaListeners } from "./kafka-listeners.ts";
 

@@ -1,7 +1,8 @@
 import { strict as assert } from "node:assert";
 import { KafkaAcceptor } from "@ottla/broker";
 import type { FramedConnection, FramedListenOptions, Host, Listener, ListenTls, Logger } from "@ottla/host";
-import type { NamedListener, NodeConfig, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import type { NamedListener, NodeConfig } from "@ottla/settings";
 import { inOpeningOrder, localDialAddress, reachableAddress } from "./addresses.ts";
 import { cannotListen } from "./open-listeners.ts";
 

@@ -9,7 +9,8 @@ import {
   type Service,
   type Session,
 } from "@ottla/host";
-import { formatAddress, isLoopback, type NodeConfig, type pb, services } from "@ottla/protocol";
+import { formatAddress, isLoopback, type pb, services } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { checkHandshake } from "../cluster/handshake.ts";
 import { checkNodeCertificate } from "../cluster/node-certificate.ts";
 import { reachableAddress } from "./addresses.ts";

@@ -1,5 +1,5 @@
 import { type Clock, coalescedTimer, type Disk, type Logger, messageOf, type Metric, type RevocationList, type Timer } from "@ottla/host";
-import { configOfListener, type NodeConfig } from "@ottla/protocol";
+import { configOfListener, type NodeConfig } from "@ottla/settings";
 import { Keystore } from "./keystore.ts";
 import { type AdvertisedHost, certificateWarnings } from "./why-refused.ts";
 

@@ -1,5 +1,5 @@
 import { type Disk, inspectKeys, messageOf, type OwnCertificate, type TlsKeys } from "@ottla/host";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { readKeys } from "./read-keys.ts";
 import { Revocations } from "./revocations.ts";
 

@@ -1,5 +1,5 @@
 import type { DialTls, ListenTls } from "@ottla/host";
-import { clientAuthOf, type NodeConfig, speaksTls } from "@ottla/protocol";
+import { clientAuthOf, type NodeConfig, speaksTls } from "@ottla/settings";
 import type { Certificates } from "./certificates.ts";
 import type { Keystore } from "./keystore.ts";
 

@@ -1,5 +1,5 @@
 import { withPemLines } from "@ottla/host";
-import { keyConversionCommands } from "@ottla/protocol";
+import { keyConversionCommands } from "@ottla/settings";
 
 /** Decodes a PEM file, whichever tool wrote it: editors on Windows add a byte-order mark, and PowerShell joins files as UTF-16. */
 export function decodePem(bytes: Uint8Array): string {

@@ -1,6 +1,6 @@
 import { compileRulePattern } from "@ottla/broker";
 import type { Logger } from "@ottla/host";
-import { ConfigError, type ConfigProblem, type LoadedConfig, type PrincipalRule } from "@ottla/protocol";
+import { ConfigError, type ConfigProblem, type LoadedConfig, type PrincipalRule } from "@ottla/settings";
 
 const SETTING = "ssl.principal.mapping.rules";
 

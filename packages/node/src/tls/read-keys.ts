@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { type Disk, messageOf, readWhole, splitRevocationLists, type TlsKeys, withPemLines } from "@ottla/host";
-import { type NodeConfig, openSslCiphers } from "@ottla/protocol";
+import { type NodeConfig, openSslCiphers } from "@ottla/settings";
 import { holdsCertificate, holdsKey, decodePem, whyNoCertificate } from "./pem.ts";
 
 /** Reads the key, certificates and revocation lists that the `ssl.…` settings name.

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from "node:assert";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { type Codecs, CodecUnavailableError } from "@ottla/host";
+import { type Codecs, CodecUnavailableError } from "@ottla/runtime";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { ProtocolError } from "../errors.ts";

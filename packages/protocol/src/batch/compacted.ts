@@ -1,4 +1,4 @@
-import type { CodecName } from "@ottla/host";
+import type { CodecName } from "@ottla/runtime";
 import { allocate, view } from "../bytes.ts";
 import { writeBatchCrc } from "./checksum.ts";
 import { dataView, writeInt64 } from "./int64.ts";

@@ -1,4 +1,4 @@
-import { CodecUnavailableError, type CodecName, type Codecs, DecompressionLimitError, messageOf } from "@ottla/host";
+import { type CodecName, type Codecs, CodecUnavailableError, DecompressionLimitError, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "../errors.ts";
 import { DecodeLimitError } from "./unreadable.ts";
 import { isXerial, readXerial, readXerialSync } from "./xerial.ts";

@@ -1,4 +1,4 @@
-import type { Codecs } from "@ottla/host";
+import type { Codecs } from "@ottla/runtime";
 import { view } from "../bytes.ts";
 import { ProtocolError } from "../errors.ts";
 import { batchCrcMatches } from "./checksum.ts";

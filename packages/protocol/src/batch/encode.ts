@@ -1,4 +1,4 @@
-import type { CodecName, Codecs } from "@ottla/host";
+import type { CodecName, Codecs } from "@ottla/runtime";
 import { allocate, view } from "../bytes.ts";
 import { type BatchOptions, BatchWriter } from "./batch-writer.ts";
 import { writeBatchCrc } from "./checksum.ts";

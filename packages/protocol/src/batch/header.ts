@@ -1,4 +1,4 @@
-import type { CodecName } from "@ottla/host";
+import type { CodecName } from "@ottla/runtime";
 import { view } from "../bytes.ts";
 import { ProtocolError } from "../errors.ts";
 import { writeBatchCrc } from "./checksum.ts";

@@ -1,4 +1,4 @@
-import type { CodecName } from "@ottla/host";
+import type { CodecName } from "@ottla/runtime";
 
 /** The size of the header of a batch. */
 export const BATCH_HEADER_BYTES = 61;

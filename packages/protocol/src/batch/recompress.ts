@@ -1,4 +1,4 @@
-import type { CodecName, Codecs } from "@ottla/host";
+import type { CodecName, Codecs } from "@ottla/runtime";
 import { compress } from "./compression.ts";
 import { withRecords } from "./encode.ts";
 

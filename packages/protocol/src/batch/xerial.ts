@@ -1,4 +1,4 @@
-import type { Codecs } from "@ottla/host";
+import type { Codecs } from "@ottla/runtime";
 import { allocate, view } from "../bytes.ts";
 import { ProtocolError } from "../errors.ts";
 import { dataView } from "./int64.ts";

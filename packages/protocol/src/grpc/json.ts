@@ -1,5 +1,5 @@
 import { errorName, ProtocolError } from "../errors.ts";
-import { didYouMean } from "../config/nearest.ts";
+import { didYouMean } from "../nearest.ts";
 import { limits } from "../limits.ts";
 import { clientEnums, clientFields } from "./generated/client-fields.ts";
 import * as pb from "./generated/client.ts";

@@ -1,5 +1,5 @@
 import type { Settings } from "@ottla/node";
-import { RACK_AWARE_SELECTOR } from "@ottla/protocol";
+import { RACK_AWARE_SELECTOR } from "@ottla/settings";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 export const GRPC_PORT = 9093;

@@ -1,6 +1,7 @@
 import { type Clock, delay, type DeriveKey, type Metric, type PeerCertificate, type Random } from "@ottla/host";
 import type { Credentials } from "@ottla/metadata";
-import { configOfListener, type NodeConfig, scramMechanisms } from "@ottla/protocol";
+import { scramMechanisms } from "@ottla/protocol";
+import { configOfListener, type NodeConfig } from "@ottla/settings";
 import { principalOfCertificate } from "./principal-of-certificate.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
 import { AttemptThrottle } from "./attempts.ts";

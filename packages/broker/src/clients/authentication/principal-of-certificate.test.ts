@@ -1,4 +1,4 @@
-import { loadNodeConfig } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { type CertificateUserNames, principalOfCertificate } from "./principal-of-certificate.ts";
 

@@ -1,5 +1,5 @@
 import type { PeerCertificate } from "@ottla/host";
-import type { PrincipalRule } from "@ottla/protocol";
+import type { PrincipalRule } from "@ottla/settings";
 import { AuthenticationFailed } from "./failure.ts";
 import { compileRulePattern } from "./principal-patterns.ts";
 

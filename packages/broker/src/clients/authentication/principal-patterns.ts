@@ -1,4 +1,4 @@
-import type { PrincipalRule } from "@ottla/protocol";
+import type { PrincipalRule } from "@ottla/settings";
 import { RE2JS } from "re2js";
 
 /**

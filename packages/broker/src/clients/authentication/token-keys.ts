@@ -1,5 +1,5 @@
 import { type Clock, deadline, messageOf, type Timer } from "@ottla/host";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import {
   createLocalJWKSet,
   decodeProtectedHeader,

@@ -1,5 +1,5 @@
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
-import { type NodeConfig, testConfig } from "@ottla/protocol";
+import { type NodeConfig, testConfig } from "@ottla/settings";
 import { type CryptoKey, exportJWK, generateKeyPair, SignJWT } from "jose";
 import { expect, test } from "vitest";
 import { ClientWarnings } from "../../client-warnings.ts";

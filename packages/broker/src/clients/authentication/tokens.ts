@@ -1,5 +1,5 @@
 import { type Clock, messageOf } from "@ottla/host";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { errors, type JWTPayload } from "jose";
 import { AuthenticationFailed } from "./failure.ts";
 import { type Identity, identityOf } from "./identity.ts";

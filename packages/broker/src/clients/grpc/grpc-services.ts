@@ -1,5 +1,6 @@
 import type { Attributes, Clock, Service } from "@ottla/host";
-import { configOfListener, ProtocolError, services } from "@ottla/protocol";
+import { ProtocolError, services } from "@ottla/protocol";
+import { configOfListener } from "@ottla/settings";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
 import type { Authentication } from "../authentication/authentication.ts";
 import type { Identity } from "../authentication/identity.ts";

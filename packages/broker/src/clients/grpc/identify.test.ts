@@ -1,4 +1,4 @@
-import { Secret } from "@ottla/protocol";
+import { Secret } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { type BrokerRig, type BrokerRigOptions, startBroker } from "../../broker.test.kit.ts";
 import { credentialsOf } from "../authentication/authentication.test.kit.ts";

@@ -1,5 +1,5 @@
 import type { Clock, FramedConnection, FramedListenOptions, MemoryBudget, Logger, Timer } from "@ottla/host";
-import type { NodeConfig } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
 import { Budget } from "../budget.ts";
 import { ClientWarnings } from "../../client-warnings.ts";
 

@@ -1,4 +1,5 @@
-import { type pb, testConfig } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import { testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { addressOf } from "./addresses.ts";
 import type { BrokerComponents } from "../components.ts";

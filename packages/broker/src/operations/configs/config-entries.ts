@@ -1,4 +1,5 @@
 import { majority, replicationFactor, requiredRights } from "@ottla/metadata";
+import { pb, ProtocolError } from "@ottla/protocol";
 import {
   brokerSettingName,
   describeBrokerConfig,
@@ -8,10 +9,8 @@ import {
   type NodeConfig,
   nodeDefaults,
   perBrokerLogSettings,
-  pb,
-  ProtocolError,
   topicSettingName,
-} from "@ottla/protocol";
+} from "@ottla/settings";
 import { requireClusterRight, requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";

@@ -8,9 +8,9 @@ import {
   readBatchHeader,
   recompress,
   type RecordTimes,
-  type TopicSettings,
   validateBatch,
 } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 import { Limiter } from "@ottla/host";
 import { ClientWarnings } from "../../client-warnings.ts";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";

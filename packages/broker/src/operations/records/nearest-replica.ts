@@ -1,4 +1,4 @@
-import { RACK_AWARE_SELECTOR } from "@ottla/protocol";
+import { RACK_AWARE_SELECTOR } from "@ottla/settings";
 import type { Leader } from "../../partition/leader/leader.ts";
 import { addressOf } from "../cluster/addresses.ts";
 import type { Components } from "../components.ts";

@@ -1,15 +1,6 @@
 import { minInSync, type Topic, requiredRights } from "@ottla/metadata";
-import {
-  checkTopicName,
-  errorName,
-  isInternalTopic,
-  type pb,
-  ProtocolError,
-  type Uuid,
-  uuidFromBytes,
-  uuidToBytes,
-  uuidToText,
-} from "@ottla/protocol";
+import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText } from "@ottla/protocol";
+import { checkTopicName, isInternalTopic } from "@ottla/settings";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
 import { effectiveSettings } from "../../partition/settings.ts";
 import { mayList, authorizationError, topicAuthorizer } from "../../access/checks.ts";

@@ -1,6 +1,6 @@
 import type { Codecs } from "@ottla/host";
 import type { CompactableRange, CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
-import type { TopicSettings } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 import type { Leader } from "../leader/leader.ts";
 import type { Replica } from "../replica.ts";
 

@@ -1,7 +1,7 @@
 import type { Clock, Codecs, Logger, Random, Timer } from "@ottla/host";
 import { type CompactionResult, CompactionStoppedError, Pace } from "@ottla/log";
 import { type ClusterImage, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
-import { type BrokerSettings, brokerSettings } from "@ottla/protocol";
+import { type BrokerSettings, brokerSettings } from "@ottla/settings";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
 

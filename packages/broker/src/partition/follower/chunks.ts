@@ -1,4 +1,5 @@
-import { maxBatchBytes, type pb, ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
+import { maxBatchBytes } from "@ottla/settings";
 
 /** Reassembles a batch that the leader sends in chunks because it is too large for one replication frame. */
 export class BatchReassembler {

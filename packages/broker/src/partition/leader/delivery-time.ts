@@ -1,4 +1,5 @@
-import { ProtocolError, type TopicSettings } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 
 /** The latest timestamp in a batch, and the latest time for which one of its records is delayed (0 if none is). */
 interface BatchTimes {

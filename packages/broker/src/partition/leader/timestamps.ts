@@ -1,4 +1,5 @@
-import { ProtocolError, findRecordIndexes, type RecordTimes, type TopicSettings } from "@ottla/protocol";
+import { findRecordIndexes, ProtocolError, type RecordTimes } from "@ottla/protocol";
+import type { TopicSettings } from "@ottla/settings";
 
 /** Refuses a batch if the timestamp of any record is too far from the broker's clock.
  * @throws ProtocolError INVALID_TIMESTAMP */

@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
-import { brokerSettings, type BrokerSettings } from "@ottla/protocol";
+import { brokerSettings, type BrokerSettings } from "@ottla/settings";
 import type { Leader } from "../../partition/leader/leader.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { NewTopic } from "@ottla/client";
 import { type Logger, messageOf } from "@ottla/host";
-import { initialUsers, type NodeConfig, speaksTls } from "@ottla/protocol";
+import { initialUsers, type NodeConfig, speaksTls } from "@ottla/settings";
 
 /** How long the brokers that a topic needs may take to start. */
 const CREATE_TIMEOUT_MS = 120_000;

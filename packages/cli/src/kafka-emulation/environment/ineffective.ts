@@ -1,4 +1,4 @@
-import { ignoredKafkaSetting, nodeSettingRows } from "@ottla/protocol";
+import { ignoredKafkaSetting, nodeSettingRows } from "@ottla/settings";
 import { isFromKubernetes, type KafkaVariables } from "./kafka-variables.ts";
 
 const NO_FORMAT_STEP = "a cluster generates its id itself, and needs no format step";

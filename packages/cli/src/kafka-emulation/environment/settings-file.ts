@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { parseProperties } from "@ottla/protocol";
+import { parseProperties } from "@ottla/settings";
 import { readValueFile } from "../../text-files.ts";
 import type { Environment } from "./kafka-variables.ts";
 

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { clientAuthOf, configOfListener, initialUsers, type NodeConfig } from "@ottla/protocol";
+import { clientAuthOf, configOfListener, initialUsers, type NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { nodeConfig } from "../../node-config.ts";
 import { imageDefaults } from "./kafka-variables.ts";

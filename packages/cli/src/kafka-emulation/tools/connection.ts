@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Ottla, SecurityOptions } from "@ottla/client";
-import { parseProperties } from "@ottla/protocol";
+import { parseProperties } from "@ottla/settings";
 import { kafkaProblem } from "../../commands/check-kafka.ts";
 import { UsageError } from "../../exit-codes.ts";
 import { type ClusterOptions, type CommandContext, withClient } from "../../invocation.ts";

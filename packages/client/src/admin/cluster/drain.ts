@@ -1,4 +1,4 @@
-import { delay } from "@ottla/host";
+import { delay } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { DrainProgress } from "./api.ts";
 import { describeCluster } from "./cluster.ts";

@@ -1,4 +1,4 @@
-import { deadline, messageOf } from "@ottla/host";
+import { deadline, messageOf } from "@ottla/runtime";
 import type { CallbackScope } from "../../callback-scope.ts";
 import { abortable } from "../../connection/abortable.ts";
 import type { Cluster } from "../../connection/cluster.ts";

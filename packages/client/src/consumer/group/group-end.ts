@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError, GroupError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-import { deadline, messageOf } from "@ottla/host";
+import { deadline, messageOf } from "@ottla/runtime";
 import type { pb, ProtocolError } from "@ottla/protocol";
 import { abortable, onAbort } from "../../connection/abortable.ts";
 import { GroupError } from "../../errors.ts";

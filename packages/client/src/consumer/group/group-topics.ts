@@ -1,4 +1,4 @@
-import { delay } from "@ottla/host";
+import { delay } from "@ottla/runtime";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { abortable } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";

@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import type { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
 import type { ReceivedRecord, TopicPartition } from "../api.ts";
 import type { GroupConsumerOptions } from "../options.ts";

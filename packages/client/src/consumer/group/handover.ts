@@ -1,4 +1,4 @@
-import { deadline, delay, messageOf } from "@ottla/host";
+import { deadline, delay, messageOf } from "@ottla/runtime";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import { abortable } from "../../connection/abortable.ts";

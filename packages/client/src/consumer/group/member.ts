@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } from "@ottla/protocol";
 import { abortable } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";

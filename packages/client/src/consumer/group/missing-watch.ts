@@ -1,4 +1,4 @@
-import { delay, onAbort } from "@ottla/host";
+import { delay, onAbort } from "@ottla/runtime";
 import { errorName } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../missing-topics.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Timer } from "@ottla/host";
+import type { Clock, Logger, Timer } from "@ottla/runtime";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
 import type { GroupSettings } from "./settings.ts";

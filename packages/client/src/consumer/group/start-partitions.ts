@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { describe, expect, test } from "vitest";
 import { failure } from "../../testing/failure.test.kit.ts";
 import { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";

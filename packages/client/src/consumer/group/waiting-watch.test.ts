@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
 import { member } from "./group.test.kit.ts";

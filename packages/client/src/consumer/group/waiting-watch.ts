@@ -1,4 +1,4 @@
-import { delay, errorLogger } from "@ottla/host";
+import { delay, errorLogger } from "@ottla/runtime";
 import { describeGroups } from "../../admin/groups/groups.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupSettings } from "./settings.ts";

@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/host";
+import { delay, messageOf } from "@ottla/runtime";
 import { onAbort } from "../../connection/abortable.ts";
 import { withJitter } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";

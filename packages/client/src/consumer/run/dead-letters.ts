@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 import { DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ConsumeError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-import { silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/runtime";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Ottla } from "../../ottla.ts";

@@ -1,4 +1,4 @@
-import { delay, isThenable, messageOf } from "@ottla/host";
+import { delay, isThenable, messageOf } from "@ottla/runtime";
 import { ProtocolError, type ErrorName } from "@ottla/protocol";
 import { onAbort } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";

@@ -1,4 +1,4 @@
-import { delay, silentLogger } from "@ottla/host";
+import { delay, silentLogger } from "@ottla/runtime";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { OptionError, RecordDecodeError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-import { deadline } from "@ottla/host";
+import { deadline } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { abortable, onAbort } from "../../connection/abortable.ts";
 import type { Cluster } from "../../connection/cluster.ts";

@@ -1,5 +1,6 @@
 import { METADATA_VERSION_WITH_ACLS, METADATA_VERSION_WITH_TASKS } from "@ottla/metadata";
-import { groupConfig, pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
+import { groupConfig } from "@ottla/settings";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../../commands/context.ts";
 import { fencedInstance, requireGroupNotFull, staticMember, unknownMember } from "../members.ts";

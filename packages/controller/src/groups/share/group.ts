@@ -1,5 +1,6 @@
 import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
-import { checkGroupConfig, pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
+import { checkGroupConfig } from "@ottla/settings";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";

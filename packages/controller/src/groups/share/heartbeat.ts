@@ -1,4 +1,5 @@
-import { type GroupConfig, groupConfig, type pb, ProtocolError, ottlaCommand } from "@ottla/protocol";
+import { ottlaCommand, type pb, ProtocolError } from "@ottla/protocol";
+import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
 import { unknownMember } from "../members.ts";

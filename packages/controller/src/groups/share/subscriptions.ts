@@ -1,5 +1,6 @@
 import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS, type Topic } from "@ottla/metadata";
-import { checkTopicName, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { checkTopicName } from "@ottla/settings";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert";
 import { sep } from "node:path";
-import { DiskError } from "../../disk.ts";
-import type { SeededRandom } from "../seeded-random.ts";
+import { DiskError, type SeededRandom } from "@ottla/runtime";
 import type { FileNode, KeepUnsynced } from "./file-node.ts";
 import type { StoreContent } from "../store-content.ts";
 

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "../seeded-random.ts";
+import type { SeededRandom } from "@ottla/runtime";
 import { Bytes } from "./bytes.ts";
 
 /** Which unsynced changes survive a power failure: none, all, or a random choice of sectors and directory entries. */

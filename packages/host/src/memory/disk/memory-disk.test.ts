@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
+import { DiskError, ManualClock, SeededRandom } from "@ottla/runtime";
 import { diskContract } from "../../contract/disk-contract.ts";
-import { DiskError } from "../../disk.ts";
-import { ManualClock } from "../manual-clock.ts";
-import { SeededRandom } from "../seeded-random.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);

@@ -1,8 +1,5 @@
 import assert from "node:assert";
-import { delay } from "../../deadline.ts";
-import { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode } from "../../disk.ts";
-import { ManualClock } from "../manual-clock.ts";
-import { SeededRandom } from "../seeded-random.ts";
+import { delay, type DirectoryLock, type Disk, DiskError, type DiskFile, ManualClock, type OpenMode, SeededRandom } from "@ottla/runtime";
 import { FileNode, type KeepUnsynced } from "./file-node.ts";
 import { MemoryFile } from "./memory-file.ts";
 import { lockDirectory, checkRename } from "./names.ts";

@@ -1,4 +1,4 @@
-import { DiskError, type DiskFile, type OpenMode } from "../../disk.ts";
+import { DiskError, type DiskFile, type OpenMode } from "@ottla/runtime";
 import type { FileNode } from "./file-node.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 import type { DiskContent, NameChange } from "./disk-content.ts";

@@ -1,4 +1,4 @@
-import { DiskError, type DirectoryLock } from "../../disk.ts";
+import { type DirectoryLock, DiskError } from "@ottla/runtime";
 import type { DiskContent } from "./disk-content.ts";
 
 /** Checks a rename on the simulated disk, and returns its source, its target and the renamed node.

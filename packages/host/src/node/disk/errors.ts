@@ -1,5 +1,5 @@
 import { getSystemErrorMap } from "node:util";
-import { DiskError } from "../../disk.ts";
+import { DiskError } from "@ottla/runtime";
 
 /** Wraps an error of node:fs or LevelDB in a DiskError with the system's error code, such as ENOSPC. */
 export function diskError(operation: string, path: string, cause: unknown): DiskError {

@@ -1,6 +1,6 @@
 import fs from "node:fs/promises";
 import path from "node:path";
-import { DiskError } from "../../disk.ts";
+import { DiskError } from "@ottla/runtime";
 import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./errors.ts";
 import { retryWhileHeld } from "./retry-while-held.ts";
 

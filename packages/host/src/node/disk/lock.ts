@@ -1,6 +1,6 @@
 import fs from "node:fs/promises";
 import path from "node:path";
-import { DiskError, type DirectoryLock } from "../../disk.ts";
+import { type DirectoryLock, DiskError } from "@ottla/runtime";
 import { takeKernelLock } from "./kernel-lock.ts";
 import { claimLockFile } from "./lock-file.ts";
 import { describeProcess, readIfExists, isRunning } from "./process-identity.ts";

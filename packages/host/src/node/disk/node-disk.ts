@@ -1,8 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode, type OpenOptions } from "../../disk.ts";
-import { Limiter } from "../../limiter.ts";
+import { type DirectoryLock, type Disk, DiskError, type DiskFile, Limiter, type OpenMode, type OpenOptions } from "@ottla/runtime";
 import { BlockSizes } from "./block-sizes.ts";
 import { diskError, hasCode } from "./errors.ts";
 import { lockDirectory } from "./lock.ts";

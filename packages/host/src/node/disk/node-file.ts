@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { promisify } from "node:util";
-import { DiskError, type DiskFile } from "../../disk.ts";
+import { DiskError, type DiskFile } from "@ottla/runtime";
 import { diskError } from "./errors.ts";
 import type { LatencyTracker } from "./latency-tracker.ts";
 

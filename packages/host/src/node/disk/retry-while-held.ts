@@ -1,5 +1,4 @@
-import { delay } from "../../deadline.ts";
-import { nodeClock } from "../clock.ts";
+import { delay, nodeClock } from "@ottla/runtime";
 
 const TRIES = process.platform === "win32" ? 10 : 1;
 const PAUSE_MS = 100;

@@ -1,4 +1,5 @@
-import { kafka, METADATA_TOPIC, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { kafka, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { METADATA_TOPIC } from "@ottla/settings";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";

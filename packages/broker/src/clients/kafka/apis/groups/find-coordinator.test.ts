@@ -1,4 +1,5 @@
-import { errors, kafka, type pb, testConfig } from "@ottla/protocol";
+import { errors, kafka, type pb } from "@ottla/protocol";
+import { testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import type { BrokerComponents } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";

@@ -1,5 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
-import { groupConfig, ProtocolError } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import { groupConfig } from "@ottla/settings";
 import { requireRight } from "../../../../access/checks.ts";
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";

@@ -1,5 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
-import { errors, isInternalTopic, kafka, type pb, uuidFromBytes } from "@ottla/protocol";
+import { errors, kafka, type pb, uuidFromBytes } from "@ottla/protocol";
+import { isInternalTopic } from "@ottla/settings";
 import { mayList } from "../../../../access/checks.ts";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";

@@ -1,5 +1,6 @@
 import type { Topic } from "@ottla/metadata";
-import { type ErrorName, errorName, errors, isInternalTopic, kafka, type pb, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { type ErrorName, errorName, errors, kafka, type pb, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { isInternalTopic } from "@ottla/settings";
 import type { Components } from "../../../../operations/components.ts";
 import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
 import { addressOf, controllerAmong } from "../../../../operations/cluster/addresses.ts";

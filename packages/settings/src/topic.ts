@@ -1,8 +1,7 @@
-import { ProtocolError } from "../errors.ts";
+import { didYouMean, ProtocolError } from "@ottla/protocol";
 import { inertTopicSettings } from "./inert-topic-settings.ts";
 import { type NodeConfig, nodeDefaults } from "./node-settings.ts";
 import { topicSettingName } from "./setting-names.ts";
-import { didYouMean } from "./nearest.ts";
 import { checkValue, dottedName, type Setting } from "./setting.ts";
 import { inheritedSettings, topicSettingTable, type TopicKey, type TopicSettings } from "./topic-settings.ts";
 

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf } from "@ottla/runtime";
 
 /** Reads a file that a setting names; throws when it cannot be read. */
 export type ReadFile = (path: string) => string;

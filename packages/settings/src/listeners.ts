@@ -1,5 +1,6 @@
-import type { Address } from "@ottla/host";
-import { parseEndpoint, formatAddress } from "./addresses.ts";
+import type { Address } from "@ottla/runtime";
+import { formatAddress } from "@ottla/protocol";
+import { parseEndpoint } from "./addresses.ts";
 import { splitList } from "./setting-types.ts";
 import { InvalidValue, type Setting, type Warn } from "./setting.ts";
 

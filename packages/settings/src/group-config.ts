@@ -1,7 +1,6 @@
-import { parseDurationMs } from "@ottla/host";
-import { ProtocolError } from "../errors.ts";
+import { parseDurationMs } from "@ottla/runtime";
+import { didYouMean, ProtocolError } from "@ottla/protocol";
 import { inertGroupSettings } from "./inert-group-settings.ts";
-import { didYouMean } from "./nearest.ts";
 import type { NodeConfig } from "./node-settings.ts";
 import { checkValue, dottedName, InvalidValue, type Setting, type ValuesOf } from "./setting.ts";
 import { bool, int, oneOf, string } from "./setting-types.ts";

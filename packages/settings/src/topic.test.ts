@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ProtocolError } from "../errors.ts";
-import { ConfigSource } from "../grpc/generated/index.ts";
+import { pb, ProtocolError } from "@ottla/protocol";
 import { checkBrokerConfig } from "./broker-settings.ts";
 import { describeNodeConfig, describeTopicConfig } from "./describe.ts";
 import { inertTopicSettings } from "./inert-topic-settings.ts";
@@ -151,20 +150,20 @@ test("the description of a topic has its own values, those of the node, the defa
   expect([...rows.keys()].sort()).toEqual(topicConfigNames().sort());
   expect(rows.get("retention.ms")).toMatchObject({
     value: "5",
-    source: ConfigSource.SOURCE_TOPIC,
+    source: pb.ConfigSource.SOURCE_TOPIC,
     withoutEffect: false,
     valueType: 5,
     readOnly: false,
   });
-  expect(rows.get("segment.bytes")).toMatchObject({ value: "2048", source: ConfigSource.SOURCE_STATIC, valueType: 3 });
+  expect(rows.get("segment.bytes")).toMatchObject({ value: "2048", source: pb.ConfigSource.SOURCE_STATIC, valueType: 3 });
   expect(rows.get("cleanup.policy")).toMatchObject({
     value: "delete",
-    source: ConfigSource.SOURCE_DEFAULT,
+    source: pb.ConfigSource.SOURCE_DEFAULT,
     withoutEffect: false,
     valueType: 7,
   });
-  expect(rows.get("flush.ms")).toMatchObject({ value: "9", source: ConfigSource.SOURCE_TOPIC, withoutEffect: true });
-  expect(rows.get("flush.policy")).toMatchObject({ value: "commit", source: ConfigSource.SOURCE_DEFAULT });
+  expect(rows.get("flush.ms")).toMatchObject({ value: "9", source: pb.ConfigSource.SOURCE_TOPIC, withoutEffect: true });
+  expect(rows.get("flush.policy")).toMatchObject({ value: "commit", source: pb.ConfigSource.SOURCE_DEFAULT });
 });
 
 test("flush.messages=1 is shown as what it does", () => {
@@ -172,16 +171,16 @@ test("flush.messages=1 is shown as what it does", () => {
     describeTopicConfig(testConfig({ logFlushPolicy: { kind: "os" } }), new Map([["flush.messages", "1"]])).map((row) => [row.name, row]),
   );
   expect(rows.get("flush.messages")).toMatchObject({ withoutEffect: false });
-  expect(rows.get("flush.policy")).toMatchObject({ value: "commit", source: ConfigSource.SOURCE_TOPIC });
+  expect(rows.get("flush.policy")).toMatchObject({ value: "commit", source: pb.ConfigSource.SOURCE_TOPIC });
 });
 
 test("the description of a node names the source of each value and includes durations in other units", () => {
   const rows = new Map(describeNodeConfig(loadNodeConfig({ flags: { "log.retention.minutes": "90" } })).map((row) => [row.name, row]));
-  expect(rows.get("log.retention.ms")).toMatchObject({ value: "5400000", source: ConfigSource.SOURCE_STATIC, readOnly: true });
+  expect(rows.get("log.retention.ms")).toMatchObject({ value: "5400000", source: pb.ConfigSource.SOURCE_STATIC, readOnly: true });
   expect(rows.get("log.retention.minutes")?.value).toBe("90");
   expect(rows.get("log.retention.hours")?.value).toBeUndefined();
   expect(rows.get("log.roll.hours")?.value).toBe("168");
-  expect(rows.get("num.partitions")).toMatchObject({ value: "1", source: ConfigSource.SOURCE_DEFAULT });
+  expect(rows.get("num.partitions")).toMatchObject({ value: "1", source: pb.ConfigSource.SOURCE_DEFAULT });
 });
 
 test("every value in the description of a topic can be set", () => {

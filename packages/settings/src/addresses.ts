@@ -1,4 +1,5 @@
-import type { Address } from "@ottla/host";
+import type { Address } from "@ottla/runtime";
+import { formatAddress } from "@ottla/protocol";
 import { splitList } from "./setting-types.ts";
 import { InvalidValue, type Setting, type Warn } from "./setting.ts";
 
@@ -82,10 +83,6 @@ function parseAddress(text: string, whole: string, minPort: number): Address {
   if (port < minPort || port > 65_535)
     throw new InvalidValue(`has port ${port} in "${whole}"; a port is a number from ${minPort} to 65535`);
   return { host: match[1] ?? match[2] ?? "", port };
-}
-
-export function formatAddress({ host, port }: Address): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** A setting with a list of voters: `1@host:9095`, separated by commas. */

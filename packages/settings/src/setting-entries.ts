@@ -1,7 +1,7 @@
+import { didYouMean } from "@ottla/protocol";
 import type { ConfigProblem } from "./config-error.ts";
 import type { ReadFile } from "./external-values.ts";
 import { ignoredKafkaSetting } from "./kafka-names.ts";
-import { didYouMean } from "./nearest.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { listenerSetting } from "./per-listener.ts";
 import { HIDDEN } from "./secret.ts";

@@ -1,4 +1,4 @@
-import { ProtocolError } from "../errors.ts";
+import { ProtocolError } from "@ottla/protocol";
 
 /** The numbers of the value types in Kafka's DescribeConfigs response. */
 export const valueTypes = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7, password: 9 } as const;

@@ -1,8 +1,8 @@
+import { pb } from "@ottla/protocol";
 import { brokerSettingRows } from "./broker-settings.ts";
 import { inertBrokerSettings } from "./inert-broker-settings.ts";
 import { groupConfig, groupSettingRows } from "./group-config.ts";
 import { inertGroupSettings } from "./inert-group-settings.ts";
-import { ConfigSource, type DescribedConfig } from "../grpc/generated/index.ts";
 import type { LoadedConfig } from "./load.ts";
 import { nodeSettings, type NodeConfig } from "./node-settings.ts";
 import { listenerSetting } from "./per-listener.ts";
@@ -12,7 +12,7 @@ import { inheritedSettings } from "./topic-settings.ts";
 
 /** Describes all settings of a topic, including defaults and inert settings, as Kafka's tools expect.
  * @param overrides the values stored with the topic, which were checked when they were stored */
-export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<string, string>): DescribedConfig[] {
+export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<string, string>): pb.DescribedConfig[] {
   const effective = topicSettings(node, overrides);
   const fromNode = inheritedSettings(node);
   return topicConfigNames().map((name) => {
@@ -32,10 +32,10 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
       value: override ?? (key === null ? byDefault : setting.format(effective[key])),
       source:
         override !== undefined || isSetByFlushMessages
-          ? ConfigSource.SOURCE_TOPIC
+          ? pb.ConfigSource.SOURCE_TOPIC
           : inherited === byDefault
-            ? ConfigSource.SOURCE_DEFAULT
-            : ConfigSource.SOURCE_STATIC,
+            ? pb.ConfigSource.SOURCE_DEFAULT
+            : pb.ConfigSource.SOURCE_STATIC,
       readOnly: false,
       withoutEffect: key === null && !setsFlushPolicy,
     });
@@ -43,19 +43,19 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
 }
 
 /** Describes the settings of a node, including those for single listeners. */
-export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
+export function describeNodeConfig(loaded: LoadedConfig): pb.DescribedConfig[] {
   const listenerRows = [...loaded.entries].flatMap(([name, { value }]) => {
     const found = listenerSetting(name);
     return found === null
       ? []
-      : [row(name, found.setting, { value, source: ConfigSource.SOURCE_STATIC, readOnly: true, withoutEffect: false })];
+      : [row(name, found.setting, { value, source: pb.ConfigSource.SOURCE_STATIC, readOnly: true, withoutEffect: false })];
   });
   const nodeRows = Object.entries(nodeSettings).flatMap(([key, each]) => {
     const setting = each as Setting<unknown>;
     const name = dottedName(key);
     const entry = loaded.entries.get(name);
     if (entry === undefined) throw new Error(`Cannot describe ${name}: the loaded configuration has no entry for it`);
-    const source = entry.source === "default" ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
+    const source = entry.source === "default" ? pb.ConfigSource.SOURCE_DEFAULT : pb.ConfigSource.SOURCE_STATIC;
     const rest = { source, readOnly: true, withoutEffect: false };
     // Each form of the setting in a larger unit, such as log.retention.hours, gets its own row.
     const coarser = (setting.coarser ?? []).map((form) =>
@@ -68,12 +68,12 @@ export function describeNodeConfig(loaded: LoadedConfig): DescribedConfig[] {
 
 /** Describes the settings of a broker that are stored in the cluster metadata.
  * @param stored their values, which were checked when they were stored */
-export function describeBrokerConfig(stored: ReadonlyMap<string, string>): DescribedConfig[] {
+export function describeBrokerConfig(stored: ReadonlyMap<string, string>): pb.DescribedConfig[] {
   return [...brokerSettingRows, ...inertBrokerSettings].map(([name, setting]: [string, Setting<unknown>]) => {
     const value = stored.get(name);
     return row(name, setting, {
       value: value ?? setting.format(setting.default),
-      source: value === undefined ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_BROKER,
+      source: value === undefined ? pb.ConfigSource.SOURCE_DEFAULT : pb.ConfigSource.SOURCE_BROKER,
       readOnly: false,
       withoutEffect: inertBrokerSettings.has(name),
     });
@@ -82,14 +82,14 @@ export function describeBrokerConfig(stored: ReadonlyMap<string, string>): Descr
 
 /** Describes all settings of a group, whether the group exists or not, as Kafka's tools expect.
  * @param own the values stored for the group, which were checked when they were stored */
-export function describeGroupConfig(node: NodeConfig, own: ReadonlyMap<string, string>): DescribedConfig[] {
+export function describeGroupConfig(node: NodeConfig, own: ReadonlyMap<string, string>): pb.DescribedConfig[] {
   const effective = new Map(Object.entries(groupConfig(node, own)).map(([key, value]) => [dottedName(key), String(value)]));
   return [...groupSettingRows, ...inertGroupSettings].map(([name, setting]: [string, Setting<unknown>]) => {
     const byDefault = setting.format(setting.default);
     const value = effective.get(name) ?? own.get(name) ?? byDefault;
     // A value that the group has not set, and that is not the default, comes from the node's configuration.
-    const inheritedSource = value === byDefault ? ConfigSource.SOURCE_DEFAULT : ConfigSource.SOURCE_STATIC;
-    const source = own.has(name) ? ConfigSource.SOURCE_GROUP : inheritedSource;
+    const inheritedSource = value === byDefault ? pb.ConfigSource.SOURCE_DEFAULT : pb.ConfigSource.SOURCE_STATIC;
+    const source = own.has(name) ? pb.ConfigSource.SOURCE_GROUP : inheritedSource;
     return row(name, setting, { value, source, readOnly: false, withoutEffect: inertGroupSettings.has(name) });
   });
 }
@@ -107,8 +107,8 @@ function toLargerUnit(text: string, factor: number): string | undefined {
 function row(
   name: string,
   setting: Setting<unknown>,
-  rest: Pick<DescribedConfig, "value" | "source" | "readOnly" | "withoutEffect">,
-): DescribedConfig {
+  rest: Pick<pb.DescribedConfig, "value" | "source" | "readOnly" | "withoutEffect">,
+): pb.DescribedConfig {
   const sensitive = setting.type === "password";
   return {
     name,

@@ -1,8 +1,7 @@
-import { ProtocolError } from "../errors.ts";
+import { didYouMean, ProtocolError } from "@ottla/protocol";
 import { brokerSettingName, topicSettingName } from "./setting-names.ts";
 import { inertBrokerSettings } from "./inert-broker-settings.ts";
 import { double, long } from "./setting-types.ts";
-import { didYouMean } from "./nearest.ts";
 import { checkValue, dottedName, type Setting, type ValuesOf } from "./setting.ts";
 import { checkTopicConfig } from "./topic.ts";
 

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
 import { deadline, delay } from "./deadline.ts";
-import { memoryHost } from "./memory/memory-host.ts";
+import { ManualClock } from "./memory/manual-clock.ts";
 
 test("many waits for one signal cause no warning of a leak, and all end with it", async () => {
   const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  const { clock } = memoryHost();
+  const clock = new ManualClock();
   const ending = new AbortController();
   const delays = Array.from({ length: 12 }, () => delay(clock, 1000, ending.signal));
   const deadlines = Array.from({ length: 12 }, () => deadline(clock, 1000, "a call", ending.signal));

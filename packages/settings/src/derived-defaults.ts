@@ -1,4 +1,5 @@
-import type { Address } from "@ottla/host";
+import type { Address } from "@ottla/runtime";
+import { isLoopback } from "@ottla/protocol";
 import type { NamedListener } from "./listeners.ts";
 import type { NodeConfig } from "./node-settings.ts";
 
@@ -50,8 +51,4 @@ function defaultKafkaListener({ grpcListeners }: NodeConfig): NamedListener {
  */
 function usesOtherPort(grpcListeners: readonly Address[]): boolean {
   return grpcListeners[0]?.port !== GRPC_PORT;
-}
-
-export function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);
 }

@@ -1,6 +1,5 @@
-import { ProtocolError } from "../errors.ts";
+import { didYouMean, ProtocolError } from "@ottla/protocol";
 import { brokerSettingRows, checkBrokerConfig, isBrokerConfig } from "./broker-settings.ts";
-import { didYouMean } from "./nearest.ts";
 import { settingNames } from "./setting-entries.ts";
 import { checkTopicConfig, topicConfigNames, topicSetting } from "./topic.ts";
 

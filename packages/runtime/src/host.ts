@@ -6,18 +6,22 @@ import type { Network } from "./network.ts";
 import type { Random } from "./random.ts";
 import type { StoreFactory } from "./store.ts";
 
+/** What a client needs of a {@link Host}: everything but storage. */
+export interface Runtime {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly codecs: Codecs;
+  readonly deriveKey: DeriveKey;
+}
+
 /**
  * The interface to the machine, real or simulated. Everything that may differ between two runs goes through it, so that a simulation can
  * repeat a run.
  */
-export interface Host {
-  readonly clock: Clock;
-  readonly random: Random;
+export interface Host extends Runtime {
   readonly disk: Disk;
   readonly stores: StoreFactory;
-  readonly network: Network;
-  readonly codecs: Codecs;
-  readonly deriveKey: DeriveKey;
   /** How many files and sockets this process may have open at once; undefined where that is not known. */
   readonly openFilesLimit?: number | undefined;
 }

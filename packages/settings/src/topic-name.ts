@@ -1,4 +1,4 @@
-import { ProtocolError } from "../errors.ts";
+import { ProtocolError } from "@ottla/protocol";
 
 const maxLength = 249;
 

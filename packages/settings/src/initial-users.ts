@@ -1,4 +1,4 @@
-import { userNameProblem } from "../user-name.ts";
+import { userNameProblem } from "@ottla/protocol";
 import { Secret } from "./secret.ts";
 import { InvalidValue, type Setting } from "./setting.ts";
 

@@ -1,6 +1,5 @@
-import type { Address } from "@ottla/host";
-import { formatAddress } from "./addresses.ts";
-import { isLoopback } from "./derived-defaults.ts";
+import type { Address } from "@ottla/runtime";
+import { formatAddress, isLoopback } from "@ottla/protocol";
 import { type SecurityProtocol, speaksTls } from "./listeners.ts";
 import type { NodeConfig, NodeKey } from "./node-settings.ts";
 import { clientAuthOf, configOfListener } from "./per-listener.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { framedContract } from "../contract/framed-contract.ts";
-import { networkContract } from "../contract/network-contract.ts";
-import type { Session } from "../network.ts";
-import { memoryHost, type MemoryHost } from "./memory-host.ts";
+import { framedContract } from "../../packages/runtime/src/contract/framed-contract.ts";
+import { networkContract } from "../../packages/runtime/src/contract/network-contract.ts";
+import type { Session } from "../../packages/runtime/src/network.ts";
+import { memoryHost, type MemoryHost } from "../../packages/host/src/memory/memory-host.ts";
 
 networkContract("in memory", () => {
   const one = memoryHost({ hostName: "one" });

@@ -1,6 +1,6 @@
+import { editDistance, nearestName } from "@ottla/protocol";
 import { ValueNotFound, valueOfFile } from "./external-values.ts";
 import { ignoredKafkaSetting } from "./kafka-names.ts";
-import { editDistance, nearestName } from "./nearest.ts";
 import {
   addEntry,
   type CollectedSettings,

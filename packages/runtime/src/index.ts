@@ -1,0 +1,64 @@
+// What a client needs from a machine (clock, random numbers, network, compression), real (node/) and simulated (memory/).
+
+export { coalescedTimer, type Clock, type Timer } from "./clock.ts";
+export { CodecUnavailableError, type CodecName, type Codecs, DecompressionLimitError } from "./codecs.ts";
+export { deadline, delay, type Deadline } from "./deadline.ts";
+export { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode } from "./disk.ts";
+export type { DeriveKey, HashName } from "./hashing.ts";
+export type { Host, Runtime } from "./host.ts";
+export { asBuffer } from "./as-buffer.ts";
+export { parseDurationMs } from "./duration.ts";
+export { Limiter } from "./limiter.ts";
+export { silentLogger, type Logger } from "./logger.ts";
+export {
+  LARGE_FRAME_BYTES,
+  NetworkError,
+  type Address,
+  type Attributes,
+  type DialOptions,
+  type Frame,
+  type FramedConnection,
+  type FramedListenOptions,
+  type MemoryBudget,
+  type Listener,
+  type ListenOptions,
+  type Network,
+  type CertifiedConnection,
+  type DialTls,
+  type ListenTls,
+  type PeerCertificate,
+  type TlsKeys,
+  type Reason,
+  type Service,
+  type Session,
+} from "./network.ts";
+export { onAbort } from "./on-abort.ts";
+export { isThenable } from "./is-thenable.ts";
+export { messageOf } from "./message-of.ts";
+export { gauge, type Labels, type Metric } from "./metrics.ts";
+export type { Random } from "./random.ts";
+export { Debounced } from "./debounced.ts";
+export type { Store, StoreFactory, StoreOperation } from "./store.ts";
+export { ManualClock } from "./memory/manual-clock.ts";
+export { MemoryNetwork } from "./memory/memory-network.ts";
+export type { NetworkFault } from "./memory/memory-wire.ts";
+export { SeededRandom } from "./memory/seeded-random.ts";
+export { errorLogger } from "./node/error-logger.ts";
+export { hashOf, hmacOf, sameSecret } from "./node/hashing.ts";
+export { GrpcNetwork } from "./node/network/grpc-network.ts";
+export { type Listening, listenAt } from "./node/network/listen-at.ts";
+export { inspectKeys, type OwnCertificate } from "./node/network/tls/inspect-keys.ts";
+export { acceptAtPort, PortNetwork } from "./node/network/port-network.ts";
+export { withPemLines } from "./node/network/tls/pem-lines.ts";
+export { readRevocationLists, type RevocationList, splitRevocationLists } from "./node/network/tls/revocation-lists.ts";
+export { secureServer } from "./node/network/tls/secure-server.ts";
+export { releaseNeededForFix } from "./node/node-releases.ts";
+export { ThreadFile } from "./node/thread-file.ts";
+export { createSessionPair, dialWithin } from "./session-pair.ts";
+export type { OpenOptions } from "./disk.ts";
+export { Timeline } from "./memory/manual-clock.ts";
+export { deriveKeySync } from "./node/hashing.ts";
+export { memoryCodecs } from "./memory/memory-codecs.ts";
+export { nodeClock } from "./node/clock.ts";
+export { isInContainer } from "./node/container.ts";
+export { nodeRuntime } from "./node/node-runtime.ts";
