@@ -1,11 +1,14 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type BuildOptions, type Plugin } from "esbuild";
+import { embeddedFiles } from "./embedded-files.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** The options of esbuild that all bundles of the command and the packages share. */
-export const bundled = {
+/** A program that bundles a package into an ES module has no `__filename`. Its main file is the best guess at where the code is. */
+const ownFile = 'typeof __filename === "string" ? __filename : process.argv[1] ?? process.execPath';
+
+export const withoutPlugins = {
   bundle: true,
   platform: "node",
   target: "node20",
@@ -18,9 +21,12 @@ export const bundled = {
   // The entry of jsonc-parser for Node.js requires its files in a way that a bundler does not find.
   alias: { "jsonc-parser": "jsonc-parser/lib/esm/main.js" },
   define: { "import.meta.url": "importMetaUrl" },
-  banner: { js: 'const importMetaUrl = require("node:url").pathToFileURL(__filename).href;' },
+  banner: { js: `const importMetaUrl = require("node:url").pathToFileURL(${ownFile}).href;` },
   logLevel: "warning",
 } satisfies BuildOptions;
+
+/** The options of esbuild that all bundles of the command and the packages share. */
+export const bundled = { ...withoutPlugins, plugins: [embeddedFiles(withoutPlugins)] } satisfies BuildOptions;
 
 /** The file of the thread that reads many records for the HTTP API. It is looked for beside the code that starts it. */
 export const readingWorker = "packages/gateway/src/reading-worker.ts";
@@ -30,7 +36,7 @@ export const readingWorker = "packages/gateway/src/reading-worker.ts";
 export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Promise<void> {
   const shared = { ...bundled, minifySyntax: true, sourcemap: "linked", legalComments: "linked" } satisfies BuildOptions;
   await Promise.all([
-    build({ ...shared, entryPoints: [join(root, "packages/cli/src/main.ts")], outfile, plugins }),
+    build({ ...shared, entryPoints: [join(root, "packages/cli/src/main.ts")], outfile, plugins: [...plugins, ...bundled.plugins] }),
     build({ ...shared, entryPoints: [join(root, readingWorker)], outfile: join(dirname(outfile), "reading-worker.cjs") }),
   ]);
 }

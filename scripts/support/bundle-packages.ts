@@ -2,7 +2,9 @@ import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundled, readingWorker } from "./bundle-command.ts";
+import { bundled, readingWorker, withoutPlugins } from "./bundle-command.ts";
+import { embeddedFiles } from "./embedded-files.ts";
+import { licencesOf } from "./licences.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -24,7 +26,6 @@ export async function bundlePackages(): Promise<void> {
     entryPoints: [
       ...names.map((name) => ({ in: `packages/${name}/src/index.ts`, out: `${name}/dist/index` })),
       { in: readingWorker, out: "gateway/dist/reading-worker" },
-      { in: "packages/client/src/share/lock-worker.ts", out: "client/dist/lock-worker" },
     ],
     outdir: "packages",
     outExtension: { ".js": ".cjs" },
@@ -32,6 +33,7 @@ export async function bundlePackages(): Promise<void> {
     alias: {},
     inject: ["scripts/support/both-contexts.ts"],
     banner: { js: `"use strict";\n${bundled.banner.js}` },
+    plugins: [embeddedFiles(withoutPlugins, replace)],
     metafile: true,
     write: false,
   });
@@ -54,17 +56,6 @@ function esModule(commonJs: string): string {
   const others = entries.flatMap((entry) => /^\.\.\.require\((.*)\)$/.exec(entry)?.[1] ?? []);
   const own = entries.filter((entry) => !entry.startsWith("..."));
   return [`export { ${own.join(", ")} } from "./index.cjs";`, ...others.map((other) => `export * from ${other};`), ""].join("\n");
-}
-
-async function licencesOf(files: readonly string[]): Promise<string> {
-  const packages = new Set(files.flatMap((file) => /^node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1] ?? []));
-  const texts = [...packages].map(async (name) => {
-    const directory = join(root, "node_modules", name);
-    const licence = (await readdir(directory)).find((file) => /^licen[cs]e/i.test(file));
-    if (licence === undefined) throw new Error(`${name} has no licence that could go with its code`);
-    return `/*! Contains ${name}:\n\n${await readFile(join(directory, licence), "utf8")}*/\n`;
-  });
-  return (await Promise.all(texts)).join("");
 }
 
 /** Programs that load a module meanwhile find the old file or the new one, each whole. */

@@ -55,7 +55,8 @@ test("each package holds its code as one module, the types, a licence, a README,
     const wanted = await declarations(directory);
     for (const file of ["index.js", "index.cjs", "index.d.cts"]) wanted.add(`dist/${file}`);
     for (const file of ["package.json", "LICENSE", "README.md"]) wanted.add(file);
-    if (name === "client") for (const file of ["proto/ottla/v1/client.proto", "dist/lock-worker.cjs"]) wanted.add(file);
+    if (name === "client") for (const file of ["proto/ottla/v1/client.proto", "dist/embedded-lock-worker.cjs"]) wanted.add(file);
+    if (name === "runtime") for (const file of ["snappy-lz4", "zstd"]) wanted.add(`dist/embedded-${file}.cjs`);
     if (name === "gateway") wanted.add("dist/reading-worker.cjs");
     if (name === "test") {
       for (const file of ["thread", "brokers"]) wanted.add(`dist/${file}.cjs`);

@@ -15,6 +15,12 @@ export interface Codecs {
   decompressSync(codec: CodecName, data: Uint8Array, maxOutputBytes: number): Uint8Array | null;
 }
 
+/** One codec that works on the event loop. Its methods throw as those of {@link Codecs}. */
+export interface SyncCodec {
+  compress(data: Uint8Array, level?: number): Uint8Array;
+  decompress(data: Uint8Array, maxOutputBytes: number): Uint8Array;
+}
+
 /** Decompressing the data takes more memory than is allowed or available. The data may well be valid. */
 export class DecompressionLimitError extends Error {
   override readonly name = "DecompressionLimitError";

@@ -1,6 +1,7 @@
 import type { Worker } from "node:worker_threads";
 import { type Clock, messageOf, ThreadFile, type Timer } from "@ottla/runtime";
 import type { OttlaOptions } from "../ottla.ts";
+import { lockWorkerCode } from "./lock-worker-code.ts";
 
 /** What the thread needs to act on behalf of a member of a share group. */
 export interface MemberInfo {
@@ -28,7 +29,7 @@ export interface LockThreadListener {
 
 const BEAT_MS = 250;
 /** The module that the thread runs. */
-const workerFile = new ThreadFile(import.meta.url, "lock-worker");
+const workerFile = new ThreadFile(import.meta.url, "lock-worker", lockWorkerCode);
 
 /**
  * A worker thread that acts for all share consumers of this process while the main event loop is blocked. It renews their record locks, or
@@ -66,7 +67,6 @@ class LockThread {
   }
 
   #start(clock: Clock): void {
-    if (!workerFile.isAvailable) return this.#fail("its file is missing; exclude @ottla/client from the program's bundle");
     try {
       const worker = workerFile.start({ beats: this.#beats } satisfies LockThreadData);
       worker.on("message", (id: number) => this.#members.get(id)?.onTakeoverEnded());

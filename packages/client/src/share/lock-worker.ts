@@ -1,6 +1,6 @@
 // The thread that acts for share consumers while the event loop of their program is blocked. Started by lock-thread.ts.
 import { parentPort, workerData } from "node:worker_threads";
-import type { Ottla } from "@ottla/client";
+import type { Ottla } from "../ottla.ts";
 import type { MemberInfo, LockThreadData } from "./lock-thread.ts";
 import type { StandIn } from "./stand-in.ts";
 
@@ -61,7 +61,7 @@ async function takeOver(id: number, member: MemberInfo, beat: number): Promise<v
 
 /** Resolves with undefined if the member was removed meanwhile. */
 async function standInFor(id: number, { options, started }: MemberInfo): Promise<StandIn | undefined> {
-  const { Ottla } = await import("@ottla/client");
+  const { Ottla } = await import("../ottla.ts");
   if (members.has(id) && !clients.has(id)) {
     const ottla = new Ottla({ ...options, logger: false });
     clients.set(id, { ottla, standIn: ottla.standIn(started) });

@@ -5,6 +5,7 @@ import { type Disk, DiskError, type Store, type StoreFactory, type StoreOperatio
 import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./disk/errors.ts";
 import { makeDirectories } from "./disk/make-directories.ts";
 import { retryWhileHeld } from "./disk/retry-while-held.ts";
+import { loadLevel } from "./load-level.ts";
 
 type Db = Level<Uint8Array, Uint8Array>;
 
@@ -28,9 +29,9 @@ export function levelStores(disk: Disk): StoreFactory {
       const storeExists = await exists(directory);
       if (create && (storeExists || (await holdsData(directory)))) throw new DiskError("create store", directory, "EEXIST");
       if (!create && !storeExists) throw new DiskError("open store", directory, "ENOENT");
+      const { Level } = await loadLevel();
       try {
         if (create) await makeDirectories(directory);
-        const { Level } = await import("level");
         const db: Db = new Level(directory, { keyEncoding: "view", valueEncoding: "view", createIfMissing: create, errorIfExists: create });
         await openWithRetry(db, { createIfMissing: create, errorIfExists: create });
         if (create) {
@@ -43,8 +44,8 @@ export function levelStores(disk: Disk): StoreFactory {
       }
     },
     async openCache(directory) {
+      const { Level } = await loadLevel();
       try {
-        const { Level } = await import("level");
         const db: Db = new Level(directory, { keyEncoding: "view", valueEncoding: "view", writeBufferSize: CACHE_WRITE_BYTES });
         await openWithRetry(db);
         return new LevelStore(directory, db, { sync: false });

@@ -46,6 +46,7 @@ export function tableCrc32c(bytes: Uint8Array): number {
  */
 export function loadNativeCrc32c(): Crc32c | undefined {
   try {
+    // A bundler does not follow this call, and would fail on the binary if it did.
     const addon: { crc32c: Crc32c } = createRequire(import.meta.url)("@node-rs/crc32");
     return (bytes) => addon.crc32c(bytes);
   } catch {

@@ -1,14 +1,14 @@
-import { createRequire } from "node:module";
 import zlib from "node:zlib";
 import { asBuffer } from "../as-buffer.ts";
-import { CodecUnavailableError, type CodecName, type Codecs } from "../codecs.ts";
+import { type CodecName, type Codecs, type SyncCodec } from "../codecs.ts";
+import { loadAddon } from "../node/codecs/addons.ts";
 import { checkSnappy, expandSync } from "../node/codecs/limits.ts";
 import { checkLz4 } from "../node/codecs/lz4-size.ts";
+import { wasmCodec } from "../node/codecs/wasm-codecs.ts";
 import { builtInZstd, gzipCodec, gzipOptions, zlibZstd, zstdOptions } from "../node/codecs/zlib-codecs.ts";
 
 /**
- * The codecs of a simulated host: the real ones, called synchronously, because the timing of the thread pool is not deterministic. Zstd is
- * missing where node:zlib does not have it.
+ * The codecs of a simulated host: the real ones, called synchronously, because the timing of the thread pool is not deterministic.
  */
 export const memoryCodecs: Codecs = {
   compress: async (codec, data, level) => sync[codec]().compress(data, level),
@@ -16,20 +16,14 @@ export const memoryCodecs: Codecs = {
   decompressSync: (codec, data, maxOutputBytes) => sync[codec]().decompress(data, maxOutputBytes),
 };
 
-interface SyncCodec {
-  compress(data: Uint8Array, level?: number): Uint8Array;
-  decompress(data: Uint8Array, maxOutputBytes: number): Uint8Array;
-}
-
-const require = createRequire(import.meta.url);
-
 const sync: Record<CodecName, () => SyncCodec> = {
   gzip: () => ({
     compress: (data, level) => zlib.gzipSync(data, gzipOptions(level)),
     decompress: gzipCodec.decompressSync,
   }),
   snappy() {
-    const snappy: typeof import("snappy") = requireOptional("snappy", "snappy");
+    const snappy = loadAddon("snappy");
+    if (snappy === null) return wasmCodec("snappy");
     return {
       compress: (data) => snappy.compressSync(data),
       decompress(data, maxOutputBytes) {
@@ -41,7 +35,8 @@ const sync: Record<CodecName, () => SyncCodec> = {
     };
   },
   lz4() {
-    const lz4: typeof import("lz4-napi") = requireOptional("lz4", "lz4-napi");
+    const lz4 = loadAddon("lz4-napi");
+    if (lz4 === null) return wasmCodec("lz4");
     return {
       compress: (data) => lz4.compressFrameSync(asBuffer(data)),
       decompress(data, maxOutputBytes) {
@@ -52,7 +47,7 @@ const sync: Record<CodecName, () => SyncCodec> = {
     };
   },
   zstd() {
-    if (zlibZstd === null) throw new CodecUnavailableError("zstd", "node:zlib with zstd (Node 22.15 or later)");
+    if (zlibZstd === null) return wasmCodec("zstd");
     const zstd = zlibZstd;
     return {
       compress: (data, level) => zstd.zstdCompressSync(data, zstdOptions(level)),
@@ -60,11 +55,3 @@ const sync: Record<CodecName, () => SyncCodec> = {
     };
   },
 };
-
-function requireOptional<T>(codec: CodecName, packageName: string): T {
-  try {
-    return require(packageName);
-  } catch (error) {
-    throw new CodecUnavailableError(codec, packageName, error);
-  }
-}

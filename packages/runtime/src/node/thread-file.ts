@@ -6,23 +6,44 @@ import { Worker, type WorkerOptions } from "node:worker_threads";
 export class ThreadFile {
   readonly #file: URL;
   readonly #isSource: boolean;
+  readonly #code: (() => Uint8Array) | null;
   /** False in a program that has bundled the package without this file. */
   readonly isAvailable: boolean;
 
   /** @param importer the `import.meta.url` of a module in the same directory as the file
-   * @param name the file name, without its extension */
-  constructor(importer: string, name: string) {
+   * @param name the file name, without its extension
+   * @param code returns a self-contained CommonJS module, which runs instead of the file */
+  constructor(importer: string, name: string, code: (() => Uint8Array) | null = null) {
+    this.#code = code;
     this.#isSource = importer.endsWith(".ts");
     this.#file = new URL(`./${name}.${this.#isSource ? "ts" : "cjs"}`, importer);
-    this.isAvailable = existsSync(fileURLToPath(this.#file));
+    this.isAvailable = code !== null || existsSync(fileURLToPath(this.#file));
   }
 
   /** Starts the worker thread, which does not keep the process alive. */
   start(workerData?: WorkerOptions["workerData"]): Worker {
-    const worker = this.#isSource ? fromSource(this.#file.href, workerData) : new Worker(this.#file, { workerData });
+    const worker = this.#create(workerData);
     worker.unref();
     return worker;
   }
+
+  #create(workerData: unknown): Worker {
+    if (this.#code !== null) return fromCode(this.#code(), workerData);
+    return this.#isSource ? fromSource(this.#file.href, workerData) : new Worker(this.#file, { workerData });
+  }
+}
+
+function fromCode(code: Uint8Array, workerData: unknown): Worker {
+  // Valid as a script and as an ES module, because the thread inherits `--input-type`. The error is thrown from a timer, so that it ends
+  // the thread whatever `--unhandled-rejections` says.
+  const launcher = `import("node:module").then(({ createRequire }) => {
+      const require = createRequire(process.execPath);
+      const threads = require("node:worker_threads");
+      const { code, data } = threads.workerData;
+      const load = (name) => (name === "node:worker_threads" ? { ...threads, workerData: data } : require(name));
+      require("node:vm").compileFunction(new TextDecoder().decode(code), ["require", "module", "exports"])(load, {}, {});
+    }).catch((error) => setTimeout(() => { throw error; }));`;
+  return new Worker(launcher, { eval: true, workerData: { code, data: workerData } });
 }
 
 /** Tests run the packages from their sources, so the thread has to compile TypeScript too. */

@@ -1,6 +1,7 @@
 import fs from "node:fs/promises";
 import path from "node:path";
 import { DiskError } from "@ottla/runtime";
+import { loadLevel } from "../load-level.ts";
 import { diskError, hasCode, lacksLocks, unwrapLevelError } from "./errors.ts";
 import { retryWhileHeld } from "./retry-while-held.ts";
 
@@ -15,7 +16,7 @@ const LOCKED_FILE = "LOCK";
  * @returns a function that releases the lock, or null if another process holds it
  */
 export async function takeKernelLock(directory: string, fileToKeep: string): Promise<(() => Promise<void>) | null> {
-  const { Level } = await import("level");
+  const { Level } = await loadLevel();
   // The directory is created here, because LevelDB would report missing permissions as a missing directory.
   await fs.mkdir(directory).catch((error: unknown) => {
     if (!hasCode(error, "EEXIST")) throw error;

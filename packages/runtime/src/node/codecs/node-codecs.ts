@@ -1,8 +1,10 @@
 import { asBuffer } from "../../as-buffer.ts";
-import { CodecUnavailableError, type CodecName, type Codecs, DecompressionLimitError } from "../../codecs.ts";
+import { type CodecName, type Codecs, DecompressionLimitError } from "../../codecs.ts";
 import { Limiter } from "../../limiter.ts";
+import { loadAddon } from "./addons.ts";
 import { checkSnappy, expandAsync, expandSync, outputTooLargeError } from "./limits.ts";
 import { checkLz4 } from "./lz4-size.ts";
+import { wasmCodec, type WasmCodecName } from "./wasm-codecs.ts";
 import { builtInZstd, gzipCodec, zlibZstd } from "./zlib-codecs.ts";
 import { checkZstd } from "./zstd-size.ts";
 
@@ -18,25 +20,23 @@ const ORDINARY_AT_ONCE = 4;
 const LARGE_AT_ONCE = 1;
 
 /**
- * The compression codecs, from Node.js and from optional npm packages. Each is loaded at its first use, and works on the thread pool. Only
- * a few decompressions run at a time: zlib takes turns among all that have begun, so their outputs would all grow at once.
+ * The compression codecs, each loaded at its first use. Those of Node.js and of native add-ons work on the thread pool; where an add-on is
+ * missing, WebAssembly works on the event loop. Only a few decompressions run at a time: zlib takes turns among all that have begun, so
+ * their outputs would all grow at once.
  */
 export function nodeCodecs(): Codecs {
-  const loading = new Map<CodecName, Promise<Codec>>();
   const loaded = new Map<CodecName, Codec>();
   const ordinary = new Limiter(ORDINARY_AT_ONCE);
   const large = new Limiter(LARGE_AT_ONCE);
-  const codec = async (name: CodecName): Promise<Codec> => {
-    const promise = loading.get(name) ?? load[name]();
-    loading.set(name, promise);
-    const found = await promise;
+  const codec = (name: CodecName): Codec => {
+    const found = loaded.get(name) ?? load[name]();
     loaded.set(name, found);
     return found;
   };
   return {
-    compress: async (name, data, level) => (await codec(name)).compress(data, level),
+    compress: async (name, data, level) => codec(name).compress(data, level),
     async decompress(name, data, maxOutputBytes) {
-      const found = await codec(name);
+      const found = codec(name);
       const expand = async (limit: number): Promise<Uint8Array> => withinLimit(name, await found.decompress(data, limit), maxOutputBytes);
       try {
         return await ordinary.run(() => expand(Math.min(maxOutputBytes, ORDINARY_BYTES)));
@@ -61,10 +61,11 @@ function withinLimit(name: CodecName, expanded: Uint8Array, maxOutputBytes: numb
  * Loads each codec. `checkSnappy`, `checkLz4` and `checkZstd` throw if the data would expand beyond the limit, before a library allocates
  * the memory.
  */
-const load: Record<CodecName, () => Promise<Codec>> = {
-  gzip: () => Promise.resolve(gzipCodec),
-  async snappy() {
-    const snappy = await importOptional("snappy", "snappy", () => import("snappy"));
+const load: Record<CodecName, () => Codec> = {
+  gzip: () => gzipCodec,
+  snappy() {
+    const snappy = loadAddon("snappy");
+    if (snappy === null) return withoutAddon("snappy");
     const asBytes = (expanded: string | Buffer): Buffer => (typeof expanded === "string" ? Buffer.from(expanded) : expanded);
     return {
       compress: (data) => snappy.compress(data),
@@ -78,8 +79,9 @@ const load: Record<CodecName, () => Promise<Codec>> = {
       },
     };
   },
-  async lz4() {
-    const lz4 = await importOptional("lz4", "lz4-napi", () => import("lz4-napi"));
+  lz4() {
+    const lz4 = loadAddon("lz4-napi");
+    if (lz4 === null) return withoutAddon("lz4");
     return {
       compress: (data) => lz4.compressFrame(data),
       decompress(data, maxOutputBytes) {
@@ -93,11 +95,12 @@ const load: Record<CodecName, () => Promise<Codec>> = {
     };
   },
   // Newer versions of Node.js have zstd in zlib; older ones need a package.
-  zstd: () => (zlibZstd === null ? packagedZstd() : Promise.resolve(builtInZstd(zlibZstd))),
+  zstd: () => (zlibZstd === null ? packagedZstd() : builtInZstd(zlibZstd)),
 };
 
-async function packagedZstd(): Promise<Codec> {
-  const zstd = await importOptional("zstd", "@mongodb-js/zstd", () => import("@mongodb-js/zstd"));
+function packagedZstd(): Codec {
+  const zstd = loadAddon("@mongodb-js/zstd");
+  if (zstd === null) return withoutAddon("zstd");
   return {
     compress: (data, level) => zstd.compress(asBuffer(data), level),
     decompress(data, maxOutputBytes) {
@@ -107,10 +110,11 @@ async function packagedZstd(): Promise<Codec> {
   };
 }
 
-async function importOptional<T>(codec: CodecName, packageName: string, load: () => Promise<T>): Promise<T> {
-  try {
-    return await load();
-  } catch (error) {
-    throw new CodecUnavailableError(codec, packageName, error);
-  }
+function withoutAddon(name: WasmCodecName): Codec {
+  const wasm = wasmCodec(name);
+  return {
+    compress: async (data, level) => wasm.compress(data, level),
+    decompress: async (data, maxOutputBytes) => wasm.decompress(data, maxOutputBytes),
+    decompressSync: wasm.decompress,
+  };
 }

@@ -1,0 +1,79 @@
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { DecompressionLimitError } from "../../codecs.ts";
+import { loadAddon } from "./addons.ts";
+import { nodeCodecs } from "./node-codecs.ts";
+import { wasmCodec } from "./wasm-codecs.ts";
+
+const native = nodeCodecs();
+const content = fc
+  .array(
+    fc.oneof(
+      fc.uint8Array({ maxLength: 400 }),
+      fc.record({ byte: fc.nat(255), length: fc.nat(150_000) }).map(({ byte, length }) => new Uint8Array(length).fill(byte)),
+    ),
+    { maxLength: 6 },
+  )
+  .map((pieces) => Buffer.concat(pieces));
+
+test("the native add-ons that these tests compare with are installed", () => {
+  for (const name of ["snappy", "lz4-napi", "@mongodb-js/zstd"] as const) expect(loadAddon(name)).not.toBeNull();
+});
+
+describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) => {
+  const wasm = wasmCodec(name);
+
+  test("reads what the native codec writes, and writes what it reads", async () => {
+    await fc.assert(
+      fc.asyncProperty(content, async (data) => {
+        expect(data.equals(wasm.decompress(await native.compress(name, data), data.length))).toBe(true);
+        expect(data.equals(await native.decompress(name, wasm.compress(data), data.length))).toBe(true);
+      }),
+      { examples: [[Buffer.alloc(0)]] },
+    );
+  });
+
+  test("rejects data that expands beyond the limit, and accepts it at the limit", async () => {
+    const size = 64 << 20;
+    const bomb = await native.compress(name, new Uint8Array(size));
+    const before = process.memoryUsage().rss;
+    expect(() => wasm.decompress(bomb, 1 << 20)).toThrow(DecompressionLimitError);
+    expect(process.memoryUsage().rss - before).toBeLessThan(32 << 20);
+    expect(() => wasm.decompress(bomb, size - 1)).toThrow(DecompressionLimitError);
+    expect(wasm.decompress(bomb, size)).toHaveLength(size);
+  });
+
+  test("damaged data stays within the limit or fails clearly, and does not affect the next call", () => {
+    const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 4 });
+    fc.assert(
+      fc.property(content, damage, (data, changes) => {
+        const intact = wasm.compress(data);
+        const damaged = Uint8Array.from(intact);
+        for (const { at, byte } of changes) damaged[at % damaged.length] = byte;
+        let length = 0;
+        try {
+          length = wasm.decompress(damaged, data.length).length;
+        } catch (error) {
+          expect(String(error)).toContain(`Cannot decompress ${name} data`);
+        }
+        expect(length).toBeLessThanOrEqual(data.length);
+        expect(data.equals(wasm.decompress(intact, data.length))).toBe(true);
+      }),
+      { numRuns: 200 },
+    );
+  });
+
+  test("truncated data counts as damaged, not as too large", () => {
+    const truncated = wasm.compress(Buffer.from("hello ".repeat(100))).subarray(0, -5);
+    expect(() => wasm.decompress(truncated, 600)).toThrow(`Cannot decompress ${name} data`);
+    expect(() => wasm.decompress(truncated, 600)).not.toThrow(DecompressionLimitError);
+  });
+});
+
+test("zstd in WebAssembly reads several frames, and takes a level", () => {
+  const zstd = wasmCodec("zstd");
+  const frames = ["one ", "two"].map((text) => zstd.compress(Buffer.from(text)));
+  expect(String(zstd.decompress(Buffer.concat(frames), 7))).toBe("one two");
+  const text = Buffer.from(Array.from({ length: 5_000 }, (_, index) => `order ${index * index}`).join());
+  expect(zstd.compress(text, 19).length).toBeLessThan(zstd.compress(text, -5).length);
+});

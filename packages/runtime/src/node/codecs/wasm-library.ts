@@ -1,0 +1,45 @@
+export interface WasmMemory {
+  readonly buffer: ArrayBuffer;
+  grow(pages: number): number;
+}
+
+/** The types of Node.js lack this global. */
+declare const WebAssembly: {
+  readonly Module: new (binary: Uint8Array) => object;
+  readonly Instance: new (module: object, imports: object) => { readonly exports: unknown };
+};
+
+/** An instance with more memory is not reused. */
+const MAX_KEPT_BYTES = 32 << 20;
+
+/**
+ * A WebAssembly module and its current instance. The memory of an instance never shrinks, and a call that fails leaks what it has
+ * allocated, so the instance is replaced after a large input or an error. The JavaScript that comes with the modules cannot do that.
+ */
+export class WasmLibrary<Exports extends { readonly memory: WasmMemory }> {
+  readonly #module: object;
+  readonly #start: (instantiate: (imports: object) => unknown) => Exports;
+  #instance: Exports | null = null;
+
+  /** @param start creates an instance, and returns its exports */
+  constructor(binary: Uint8Array, start: (instantiate: (imports: object) => unknown) => Exports) {
+    this.#module = new WebAssembly.Module(binary);
+    this.#start = start;
+  }
+
+  use<T>(call: (exports: Exports) => T): T {
+    const instance = this.#instance ?? this.#start((imports) => new WebAssembly.Instance(this.#module, imports).exports);
+    this.#instance = null;
+    const result = call(instance);
+    if (instance.memory.buffer.byteLength <= MAX_KEPT_BYTES) this.#instance = instance;
+    return result;
+  }
+}
+
+export function copyIn(memory: WasmMemory, at: number, data: Uint8Array): void {
+  new Uint8Array(memory.buffer).set(data, at);
+}
+
+export function copyOut(memory: WasmMemory, at: number, length: number): Buffer {
+  return Buffer.from(new Uint8Array(memory.buffer, at, length));
+}

@@ -1,0 +1,49 @@
+import { mkdir, symlink } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build, type BuildOptions } from "esbuild";
+import { expect, test } from "vitest";
+import { emptyFolder, expectWorkerToWork, runBundle, startNode, workerProgram } from "./bundled-program.test.kit.ts";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const banner = { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' };
+
+/** Bundles a program with the built packages. */
+async function bundle(contents: string, name: string, options: BuildOptions): Promise<string> {
+  const outfile = join(await emptyFolder(), name);
+  const { warnings } = await build({ stdin: { contents, resolveDir: root }, bundle: true, platform: "node", outfile, ...options });
+  expect(warnings).toEqual([]);
+  return outfile;
+}
+
+test.each<[string, string, BuildOptions]>([
+  ["CommonJS", "worker.cjs", {}],
+  ["a minified ES module", "worker.mjs", { format: "esm", banner, minify: true }],
+])("a worker that esbuild has bundled as %s uses all codecs and keeps its locks", async (_, name, options) => {
+  await expectWorkerToWork(await bundle(workerProgram, name, options));
+});
+
+const streamsProgram = `
+import { json, Ottla, topic } from "@ottla/client";
+import { run, stream } from "@ottla/streams";
+
+const bootstrap = process.argv[2];
+const [orders, counts] = [topic("orders", json()), topic("counts", json())];
+await using ottla = new Ottla({ bootstrap });
+await ottla.admin().createTopics([{ name: "orders" }, { name: "counts" }], { ifNotExists: true });
+await ottla.producer().send(orders, { value: "tea" });
+await using app = await run(stream(orders).groupBy((item) => item).count().to(counts), { bootstrap, id: "counts", stateDirectory: "state" });
+for await (const { key, value } of ottla.consumer({ assign: [counts], offsetReset: "earliest", count: 1 })) console.log(key + " " + value);
+`;
+
+test("a bundled stream application runs with the package level beside it, and otherwise says so", async () => {
+  await using node = await startNode();
+  const options: BuildOptions = { format: "esm", banner, target: "node20" };
+  const whole = await bundle(streamsProgram, "counts.mjs", options);
+  await expect(runBundle(whole, node)).rejects.toMatchObject({ stderr: expect.stringContaining('mark the package "level" as external') });
+
+  const file = await bundle(streamsProgram, "counts.mjs", { ...options, external: ["level"] });
+  await mkdir(join(file, "../node_modules"));
+  await symlink(join(root, "node_modules/level"), join(file, "../node_modules/level"), "junction");
+  expect(await runBundle(file, node)).toEqual({ stdout: "tea 1\n", stderr: "" });
+});
