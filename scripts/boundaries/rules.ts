@@ -46,7 +46,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
     ],
   ],
   ["@ottla/testbed", ["@ottla/certificates", "@ottla/host", "@ottla/protocol", "@ottla/client", "@ottla/records", "@ottla/node"]],
-  ["@ottla/test", ["@ottla/host", "@ottla/client", "@ottla/node", "@ottla/simulator", "@ottla/testbed"]],
+  ["@ottla/test", ["@ottla/runtime", "@ottla/host", "@ottla/client", "@ottla/node", "@ottla/simulator", "@ottla/testbed"]],
   [
     "ottla",
     [

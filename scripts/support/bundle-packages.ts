@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import { bundled, readingWorker, withoutPlugins } from "./bundle-command.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOf } from "./licences.ts";
@@ -13,6 +13,15 @@ const contained = new Set(["jose"]);
 
 /** The compiler has one set of types, those of the ES module. It would refuse them in a CommonJS module, which matters only to what runs. */
 const commonJsTypes = '// @ts-ignore\nexport * from "./index.js";\n';
+
+/** The test kit loads no other package into a test runner's sandbox, where globals may be missing or mocked. It contains the one function that it needs. */
+const durationParserInTestKit: Plugin = {
+  name: "duration-parser-in-test-kit",
+  setup: (bundle) =>
+    bundle.onResolve({ filter: /^@ottla\/runtime$/ }, ({ importer }) =>
+      importer === join(root, "packages/test/src/cluster.ts") ? { path: join(root, "packages/runtime/src/duration.ts") } : null,
+    ),
+};
 
 /** Writes what programs load of each package: its code as one CommonJS module, and an ES module that exports the same classes.
  * Two copies of the code would be two classes of each name, and `instanceof` would tell them apart. */
@@ -33,7 +42,7 @@ export async function bundlePackages(): Promise<void> {
     alias: {},
     inject: ["scripts/support/both-contexts.ts"],
     banner: { js: `"use strict";\n${bundled.banner.js}` },
-    plugins: [embeddedFiles(withoutPlugins, replace)],
+    plugins: [embeddedFiles(withoutPlugins, replace), durationParserInTestKit],
     metafile: true,
     write: false,
   });

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { CreatedTopic, ErrorName, RecordMetadata } from "@ottla/client";
+import { parseDurationMs } from "@ottla/runtime";
 import type { AnswerFault } from "@ottla/testbed";
-import { durationMs } from "./duration.ts";
 import { type ClusterOptions, threadOptions, type TopicOptions } from "./options.ts";
 import { toOutgoingRecord, type ReceivedRecord, toReceivedRecord, type RecordToSend } from "./records.ts";
 import { TestBroker } from "./test-broker.ts";
@@ -173,7 +173,9 @@ export class Cluster implements AsyncDisposable {
   /** Expires the records, committed offsets and open transactions that would expire within this time. No clock is changed.
    * @param time such as "8d", "90min" or "30s" */
   passTime(time: string): Promise<void> {
-    return this.#brokers.call("passTime", durationMs(time));
+    const ms = parseDurationMs(time);
+    if (ms === null) throw new RangeError(`"${time}" is not a duration: write a number with ms, s, min, h or d, such as "8d"`);
+    return this.#brokers.call("passTime", ms);
   }
 
   /**
