@@ -137,8 +137,7 @@ describe("fetching", () => {
 
   test("a partition with zstd batches is refused below version 10, and its neighbour is not", async () => {
     const rig = await kafkaRig({ partitions: 2, batches: 1 });
-    // The broker does not look into compressed records, so these need not be real.
-    const codecs = { ...rig.host.codecs, compress: async (_codec: string, data: Uint8Array) => data };
+    const { codecs } = rig.host;
     const zstd = await encodeBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }], { codec: "zstd", codecs });
     await rig.kafkaClient.ask(kafka.apis.produce, 7, produceOf([{ index: 0, records: zstd }]));
     const old = await ask(rig, [{}, { partition: 1 }], 9, { maxWaitMs: 60_000 });

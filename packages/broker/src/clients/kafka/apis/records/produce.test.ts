@@ -1,4 +1,4 @@
-import { batches, crc32c, decodeBatch, encodeBatchSync, errors, kafka, readBatchHeader } from "@ottla/protocol";
+import { batches, crc32c, decodeBatch, encodeBatch, encodeBatchSync, errors, kafka, readBatchHeader } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { batchOf } from "../../../../partition/partition.test.kit.ts";
 import { recordingLogger } from "../../wire.test.kit.ts";
@@ -220,8 +220,9 @@ describe("what is refused", () => {
 
   test("zstd before version 7; from there on it passes through as it is", async () => {
     const rig = await kafkaRig();
-    // Nobody looks into what is compressed.
-    const batch = (): Uint8Array => resealed(changed(rig, (words) => words.setInt16(21, 4)));
+    const records = [{ key: null, value: Buffer.from("v"), timestamp: rig.host.clock.wallMs() }];
+    const zstd = await encodeBatch(records, { codec: "zstd", codecs: rig.host.codecs });
+    const batch = (): Uint8Array => Uint8Array.from(zstd);
     expect((await send(rig, batch(), 6)).errorCode).toBe(errors.UNSUPPORTED_COMPRESSION_TYPE.code);
     expect((await send(rig, batch(), 7)).errorCode).toBe(0);
     expect(readBatchHeader(await stored(rig))).toMatchObject({ codec: "zstd" });
