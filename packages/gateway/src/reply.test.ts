@@ -1,12 +1,33 @@
+import { Readable } from "node:stream";
+import { inputRecords } from "@ottla/records";
 import { expect, test } from "vitest";
-import { optionsToParameters } from "./reply.ts";
+import { failureOf, urlWording } from "./reply.ts";
+import { formatOf } from "./write-format.ts";
+
+/** The hints about a body, followed by the error. */
+async function messagesAbout(query: string, body: string): Promise<(string | undefined)[]> {
+  const messages: string[] = [];
+  try {
+    const format = formatOf(new URLSearchParams(query), "text/csv");
+    const source = { name: "the request", bytes: Readable.from([Buffer.from(body)]) };
+    for await (const _ of inputRecords([source], format, new AbortController().signal, (text) => messages.push(text), urlWording));
+    return messages;
+  } catch (error) {
+    return [...messages, failureOf(error)?.message];
+  }
+}
 
 test.each([
-  ["use --format csv", "use format=csv"],
-  [
-    "--numbers stores them as numbers, and --no-numbers suppresses this hint",
-    "numbers stores them as numbers, and no-numbers suppresses this hint",
-  ],
-])("the options in %j become the parameters of a URL", (message, rewritten) => {
-  expect(optionsToParameters(message)).toBe(rewritten);
+  ["", "a,a\n1,2\n", "name them all with columns and leave out the header with lines=2-"],
+  ["", "a,b\n1,2\n", "; numbers stores them as numbers, and no-numbers suppresses this hint"],
+  ["format=json", '{"value":1}\n{"other":2}', "use format=json-values"],
+  ["lines=x", "", 'lines is "x"'],
+])("errors and hints name the parameters of the URL (%j, %j)", async (query, body, text) => {
+  const messages = await messagesAbout(query, body);
+  expect(messages).toEqual([expect.stringContaining(text)]);
+  expect(messages[0]).not.toContain("--");
+});
+
+test("data that looks like an option is quoted unchanged", async () => {
+  expect(await messagesAbout("key-column=id", "--dry run,b\n1,2\n")).toEqual([expect.stringContaining("it has --dry run, b")]);
 });

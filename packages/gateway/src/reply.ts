@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { OptionError } from "@ottla/client";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
-import { InputError, UsageError } from "@ottla/records";
+import { InputError, UsageError, worded, type Wording } from "@ottla/records";
 
 /** The HTTP status for each Kafka error. Errors that are not listed get 503 if they are retriable, else 500. */
 const statuses: Partial<Record<ErrorName, number>> = {
@@ -70,7 +70,7 @@ export const unexpectedFailure: Failure = {
  * @returns null for an unexpected error, which goes into the node's log */
 export function failureOf(error: unknown): Failure | null {
   if (error instanceof UsageError || error instanceof InputError)
-    return { status: 400, error: "INVALID_REQUEST", message: optionsToParameters(error.message) };
+    return { status: 400, error: "INVALID_REQUEST", message: worded(error.advice, urlWording) };
   if (error instanceof OptionError) return { status: 400, error: "INVALID_REQUEST", message: error.message };
   // Node's error codes begin with Z_ for gzip and deflate, and with ERR__ERROR_ for Brotli.
   if (error instanceof Error && "code" in error && /^(Z_|ERR__ERROR_)/.test(String(error.code)))
@@ -81,17 +81,11 @@ export function failureOf(error: unknown): Failure | null {
   return { status: statuses[error.error] ?? (error.retriable ? 503 : 500), error: error.error, message: error.message };
 }
 
-/**
- * Rewrites an error message of `ottla produce` or `ottla consume` for HTTP: the option `--key-column id` becomes the URL parameter
- * `key-column=id`.
- */
-export function optionsToParameters(message: string): string {
-  // The word after an option is its value, unless it is one of the listed words, which continue the sentence.
-  return message
-    .replace(/--([a-z-]+) (?!(?:reads|are|needs|takes|goes|shows|stores|suppresses|and|is)\b)([^\s,;.)]+)/g, "$1=$2")
-    .replace(/--([a-z-]+)/g, "$1")
-    .replaceAll("repeat the command", "repeat the request");
-}
+/** The options of `ottla produce` are parameters of the URL here, such as `key-column=id`. */
+export const urlWording: Wording = {
+  option: (name, value) => (value === undefined ? name : `${name}=${value}`),
+  invocation: "request",
+};
 
 export function reply(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { "content-type": "application/json", "cache-control": "no-store" }).end(`${JSON.stringify(body)}\n`);

@@ -55,8 +55,8 @@ export function formatOf(query: URLSearchParams, type: string): InputFormat {
       return [text.slice(0, at), text.slice(at + 1)] as const;
     }),
     partition: given.integer("partition", 0),
-    encoding: encoding === undefined ? undefined : checkedEncoding("--encoding", encoding),
-    lines: lines === undefined ? new LineRanges() : LineRanges.parse("--lines", lines),
+    encoding: encoding === undefined ? undefined : checkedEncoding("encoding", encoding),
+    lines: lines === undefined ? new LineRanges() : LineRanges.parse("lines", lines),
   };
 }
 

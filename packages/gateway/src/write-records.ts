@@ -15,7 +15,7 @@ import {
 import { bodyOf } from "./body.ts";
 import type { BodyMemory } from "./body-budget.ts";
 import type { ConnectedClient } from "./callers.ts";
-import { optionsToParameters, type Failure, failureOf } from "./reply.ts";
+import { type Failure, failureOf, urlWording } from "./reply.ts";
 import { formatOf } from "./write-format.ts";
 
 /** The largest CSV table that is buffered whole to detect its numeric columns. */
@@ -84,6 +84,9 @@ export async function writeRecords(
   const format = { ...chosen, guard: guardOf(request, client) };
   const source = { name: "the request", ...(await sourceBytesOf(body, format, bodyMemory)) };
   const hints: string[] = [];
+  const addHint = (text: string): void => {
+    if (hints.length < MAX_HINTS) hints.push(text.trim());
+  };
   const written = new WrittenOffsets();
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
@@ -92,11 +95,7 @@ export async function writeRecords(
   // awaited.
   const failed = new AbortController();
   try {
-    for await (const input of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), (text) => {
-      // Hints are worded for `ottla produce`; `optionsToParameters` rewrites its options (`--key-column id`) as URL parameters
-      // (`key-column=id`).
-      if (hints.length < MAX_HINTS) hints.push(optionsToParameters(text.trim()));
-    })) {
+    for await (const input of inputRecords([source], format, AbortSignal.any([signal, failed.signal]), addHint, urlWording)) {
       const { line, record } = input;
       await inFlight.waitForRoom(bodyMemory.requests);
       if (failed.signal.aborted || signal.aborted) break;
@@ -129,9 +128,8 @@ export async function writeRecords(
   return { written: result, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
 
   function adviceOn(reason: unknown): string {
-    // Some records are stored, and retrying the whole request would duplicate them. The advice says how to resume; it is reworded here for
-    // HTTP.
-    if (result.written > 0) return `. ${unsent.resumeAdvice.replaceAll("--lines ", "lines=").replace("command", "request")}`;
+    // Some records are stored, and retrying the whole request would duplicate them.
+    if (result.written > 0) return `. ${unsent.resumeAdvice(urlWording)}`;
     if (!(reason instanceof JsonSyntaxError) || reason.kind === "depth") return "";
     if (type.startsWith("multipart/")) return `. ${SEND_WITHOUT_FORM_ADVICE}`;
     if (!type.startsWith("application/x-www-form-urlencoded")) return "";

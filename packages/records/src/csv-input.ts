@@ -8,6 +8,7 @@ import { type Line, lineLocation, MAX_LINE_BYTES, tooLongError } from "./lines.t
 import { peek } from "./peek.ts";
 import { nameOf } from "./source.ts";
 import { tsvToCsv } from "./tab-quotes.ts";
+import { type Advice, advice, option } from "./advice.ts";
 
 /** The options for reading CSV input as records. */
 export interface CsvInput {
@@ -37,7 +38,7 @@ export type WriteCell = (column: string, cell: string, place: string) => string;
  */
 export function csvReader(
   { columns, keyColumn, delimiter, hasQuotes, numbers }: CsvInput,
-  warn: (text: string) => void,
+  warn: (text: string | Advice) => void,
   write: WriteCell = (_, cell) => JSON.stringify(cell),
   maxRecordBytes = MAX_LINE_BYTES,
 ): Reader {
@@ -54,7 +55,7 @@ export function csvReader(
     const layout = detectCsvLayout(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
       warn(
-        `Warning: ${lineLocation({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add --no-quotes\n`,
+        advice`Warning: ${lineLocation({ source, number: line })} has a quoted cell, whose quotes are removed; if quotes are part of the data in this file, add ${option("no-quotes")}\n`,
       );
     // In tab-separated text a quote may be an ordinary character. `tsvToCsv` escapes such quotes for the CSV parser.
     const csv =
@@ -91,7 +92,7 @@ export function csvReader(
       }
     }
     if (!hasRows && parseRow !== null && columns === undefined)
-      warn(`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with --columns\n`);
+      warn(advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`);
   };
 }
 
@@ -107,7 +108,7 @@ function isTooLongAsJson(cells: readonly Buffer[], maxBytes: number): boolean {
 
 function textOf(cell: Buffer, place: string): string {
   if (isUtf8(cell)) return cell.toString();
-  throw new InputError(`${place} is not UTF-8; name the encoding of the file, such as --encoding windows-1252`);
+  throw new InputError(advice`${place} is not UTF-8; name the encoding of the file, such as ${option("encoding", "windows-1252")}`);
 }
 
 type RowParser = (cells: readonly string[], place: string) => { value: string; key?: string } | null;
@@ -119,8 +120,8 @@ function rowParser(
   { source, number: headerLine }: Pick<Line, "source" | "number">,
   write: WriteCell,
 ): RowParser {
-  const skipHeader = `leave out the header with --lines ${headerLine + 1}-`;
-  if (header.length > limits.csvColumns) throw tooManyColumnsError("--columns");
+  const skipHeader = advice`leave out the header with ${option("lines", `${headerLine + 1}-`)}`;
+  if (header.length > limits.csvColumns) throw tooManyColumnsError(option("columns"));
   const columns = header.map((name) => name.trim());
   const named = columns.filter((column) => column !== "");
   // Three or more columns with at most one name are not a header, but the title above a table: spreadsheets pad a title with empty cells.
@@ -131,7 +132,7 @@ function rowParser(
   const seen = new Set<string>();
   const duplicate = named.find((column) => seen.size === seen.add(column).size);
   if (duplicate !== undefined)
-    throw new InputError(`${nameOf(source)} has two columns "${duplicate}"; name them all with --columns and ${skipHeader}`);
+    throw new InputError(advice`${nameOf(source)} has two columns "${duplicate}"; name them all with ${option("columns")} and ${skipHeader}`);
   const keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
   if (keyColumn !== undefined && keyAt < 0)
     throw new InputError(`${nameOf(source)} has no column "${keyColumn}" for the key; it has ${columns.join(", ")}`);
@@ -141,13 +142,13 @@ function rowParser(
     if (cells.length === 1 && columns.length > 1 && /^\s+$/.test(cells[0] ?? "")) return null;
     if (cells.length !== columns.length)
       throw new InputError(
-        `${place} has ${cells.length} ${cells.length === 1 ? "column" : "columns"}, but the header has ${columns.length}; if there are rows above the header, remove them, or give the names with --columns and start after the header with --lines`,
+        advice`${place} has ${cells.length} ${cells.length === 1 ? "column" : "columns"}, but the header has ${columns.length}; if there are rows above the header, remove them, or give the names with ${option("columns")} and start after the header with ${option("lines")}`,
       );
     // Text in a column without a name is an error, except in the first column: pandas writes its row numbers there, without a name.
     const nameless = cells.findIndex((cell, at) => at > 0 && columns[at] === "" && cell !== "");
     if (nameless >= 0)
       throw new InputError(
-        `${place} has "${cells[nameless]}" in column ${nameless + 1}, which has no name; if the header is further down, remove the rows above it, or give all names with --columns and ${skipHeader}`,
+        advice`${place} has "${cells[nameless] ?? ""}" in column ${nameless + 1}, which has no name; if the header is further down, remove the rows above it, or give all names with ${option("columns")} and ${skipHeader}`,
       );
     // The JSON is written by hand, because a JavaScript object would put columns with numeric names first.
     let members = "";

@@ -1,5 +1,6 @@
 import { InputError, UsageError } from "./errors.ts";
 import { lineLocation } from "./lines.ts";
+import { advice, option } from "./advice.ts";
 
 /** How a CSV file is written. */
 export interface CsvLayout {
@@ -21,9 +22,9 @@ const MAX_SHOWN_CHARACTERS = 60;
 /** @throws UsageError when the text cannot be a delimiter */
 export function checkedDelimiter(text: string): string {
   if (text.length > MAX_DELIMITER_LENGTH)
-    throw new UsageError(`--delimiter is ${text.length} characters long; at most ${MAX_DELIMITER_LENGTH} are allowed`);
+    throw new UsageError(advice`${option("delimiter")} is ${text.length} characters long; at most ${MAX_DELIMITER_LENGTH} are allowed`);
   if (text !== "" && !/["\r\n]/.test(text)) return text;
-  throw new UsageError(`--delimiter is ${JSON.stringify(text)}; expected text without quotes and line breaks, such as ';' or '\\t'`);
+  throw new UsageError(advice`${option("delimiter")} is ${JSON.stringify(text)}; expected text without quotes and line breaks, such as ';' or '\\t'`);
 }
 
 /** Whether more bytes are needed to see the whole first row. */
@@ -52,13 +53,13 @@ export function detectCsvLayout(beginning: Buffer, source: string, { delimiter: 
   const delimitedRow = given === undefined ? rows.find((row) => delimitersIn(row).length > 0) : undefined;
   if (delimitedRow !== undefined && delimitedRow !== first && !hasNames)
     throw new InputError(
-      `${lineLocation({ source, number: 1 })} has one column, but a later row has several: ${shorten(delimitedRow)}; if that row is the header, remove the rows above it. If the file has only one column, add --delimiter ,`,
+      advice`${lineLocation({ source, number: 1 })} has one column, but a later row has several: ${shorten(delimitedRow)}; if that row is the header, remove the rows above it. If the file has only one column, add ${option("delimiter", ",")}`,
     );
   const row = delimitedRow ?? first;
   const found = given === undefined ? delimitersIn(row) : [given];
   if (found.length > 1)
     throw new InputError(
-      `${lineLocation({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; choose the column separator with --delimiter`,
+      advice`${lineLocation({ source, number: 1 })} has ${found.map((one) => JSON.stringify(one)).join(" and ")}; choose the column separator with ${option("delimiter")}`,
     );
   const [delimiter = ","] = found;
   const [, ...others] = row.split(delimiter);

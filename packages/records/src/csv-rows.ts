@@ -4,6 +4,7 @@ import { InputError } from "./errors.ts";
 import { type CsvLayout, shorten } from "./csv-layout.ts";
 import { GrowingBuffer } from "./growing-buffer.ts";
 import { lineFeedsIn, lineLocation } from "./lines.ts";
+import { type Advice, advice, option } from "./advice.ts";
 
 export interface CsvRow {
   /** The line where the row begins, from 1. */
@@ -21,12 +22,12 @@ const QUOTE = 0x22;
 /** How many bytes of a malformed cell are shown in the error message. */
 const CELL_BEGINNING_BYTES = 256;
 const quotingAdvice =
-  'a quoted cell must begin and end with a quote, and quotes inside it must be doubled: "3.5"" disk"; if quotes are ordinary characters in this file, add --no-quotes';
-const parserErrorTexts = (maxRowBytes: number): Partial<Record<CsvErrorCode, string>> => ({
-  INVALID_OPENING_QUOTE: `a cell has a quote, but does not begin with it; ${quotingAdvice}`,
-  CSV_INVALID_CLOSING_QUOTE: `text follows the closing quote of a cell; ${quotingAdvice}`,
-  CSV_QUOTE_NOT_CLOSED: `the quote before a cell is never closed; ${quotingAdvice}`,
-  CSV_MAX_RECORD_SIZE: `the row is longer than ${maxRowBytes} bytes, perhaps because a quote is not closed; if quotes are ordinary characters in this file, add --no-quotes`,
+  advice`a quoted cell must begin and end with a quote, and quotes inside it must be doubled: "3.5"" disk"; if quotes are ordinary characters in this file, add ${option("no-quotes")}`;
+const parserErrorTexts = (maxRowBytes: number): Partial<Record<CsvErrorCode, Advice>> => ({
+  INVALID_OPENING_QUOTE: advice`a cell has a quote, but does not begin with it; ${quotingAdvice}`,
+  CSV_INVALID_CLOSING_QUOTE: advice`text follows the closing quote of a cell; ${quotingAdvice}`,
+  CSV_QUOTE_NOT_CLOSED: advice`the quote before a cell is never closed; ${quotingAdvice}`,
+  CSV_MAX_RECORD_SIZE: advice`the row is longer than ${maxRowBytes} bytes, perhaps because a quote is not closed; if quotes are ordinary characters in this file, add ${option("no-quotes")}`,
 });
 
 /** Splits CSV into rows and cells. Skips empty lines.
@@ -87,7 +88,7 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
       .toString()
       .trimStart();
     const shown = shorten(cellStart.startsWith(layout.delimiter) ? cellStart.slice(layout.delimiter.length) : cellStart);
-    throw new InputError(`${place} is not valid CSV at ${shown}: ${parserErrorTexts(maxRowBytes)[error.code] ?? error.code}`);
+    throw new InputError(advice`${place} is not valid CSV at ${shown}: ${parserErrorTexts(maxRowBytes)[error.code] ?? error.code}`);
   };
   for await (const chunk of text) {
     kept.append(chunk);
@@ -104,6 +105,6 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
   throwIfFailed(error);
 }
 
-export function tooManyColumnsError(place: string): InputError {
-  return new InputError(`${place} has more than ${limits.csvColumns} columns; check that line breaks separate the rows`);
+export function tooManyColumnsError(place: string | Advice): InputError {
+  return new InputError(advice`${place} has more than ${limits.csvColumns} columns; check that line breaks separate the rows`);
 }

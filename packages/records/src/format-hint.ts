@@ -1,4 +1,5 @@
 import { JsonChecker } from "./json-syntax.ts";
+import { type Advice, advice, option } from "./advice.ts";
 
 /** Only this much of a line is examined. */
 const SAMPLE_BYTES = 4096;
@@ -10,9 +11,9 @@ const JSON_LIST = /^\s*(?:\{\s*"records"\s*:\s*)?\[\s*\{\s*"/;
 /** Recognizes input that is stored line by line only because nobody has chosen a format.
  * @param second undefined if the input has only one line
  * @returns null if lines may well be what is meant */
-export function formatHint(source: string, first: Buffer, second: Buffer | undefined): string | null {
-  const hint = (what: string, format: string, result: string): string =>
-    `Hint: ${source} looks like ${what}; --format ${format} stores ${result}, and --format line suppresses this hint\n`;
+export function formatHint(source: string, first: Buffer, second: Buffer | undefined): Advice | null {
+  const hint = (what: string, format: string, result: string): Advice =>
+    advice`Hint: ${source} looks like ${what}; ${option("format", format)} stores ${result}, and ${option("format", "line")} suppresses this hint\n`;
   const sample = (line: Buffer): string => line.toString("utf8", 0, SAMPLE_BYTES);
   if (CSV_FILE.test(source) || (second !== undefined && beginsTable(sample(first), sample(second))))
     return hint("CSV, but each line is stored as text, the header too", "csv", "each row as a JSON object");

@@ -1,6 +1,7 @@
 // Turns text, JSON and CSV into Kafka records and back, and finds the offsets between which to read. The command line and the HTTP gateway
 // share this code.
 
+export { worded, type Wording } from "./advice.ts";
 export { bomEncoding } from "./byte-order-mark.ts";
 export { checkedDelimiter } from "./csv-layout.ts";
 export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt } from "./end-offsets.ts";

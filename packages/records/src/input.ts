@@ -9,6 +9,7 @@ import { MAX_LINE_BYTES } from "./lines.ts";
 import { Meter } from "./meter.ts";
 import { NumberColumns, numericCellJson } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
+import { type Advice, advice, commandLineWording, option, worded, type Wording } from "./advice.ts";
 
 /** How `ottla produce` and the HTTP gateway turn their input into records. */
 export interface InputFormat {
@@ -66,7 +67,7 @@ export interface ReaderOptions {
   /** The longest text of one record. */
   readonly maxRecordBytes: number;
   /** Tells the user of a problem, unless one of this kind was reported before. */
-  readonly warnOnce: (kind: string, text: string) => void;
+  readonly warnOnce: (kind: string, text: string | Advice) => void;
 }
 
 export interface InputRecord {
@@ -78,13 +79,15 @@ export interface InputRecord {
 }
 
 /** Reads the records of the sources, one after the other, until the signal aborts. Without sources it reads standard input.
- * @param warn called once for each kind of problem, such as a line that is not UTF-8 or a timestamp in seconds */
+ * @param onWarning called once for each kind of problem, such as a line that is not UTF-8 or a timestamp in seconds */
 export async function* inputRecords(
   files: readonly Source[],
   format: InputFormat,
   signal: AbortSignal,
-  warn: (text: string) => void,
+  onWarning: (text: string) => void,
+  wording: Wording = commandLineWording,
 ): AsyncIterable<InputRecord> {
+  const warn = (text: string | Advice): void => onWarning(worded(text, wording));
   const sources = files.length > 0 ? files : [STANDARD_INPUT];
   const columns = new NumberColumns();
   const findsNumbers = format.format === "csv" && format.csv.numbers === true;
@@ -113,7 +116,7 @@ export async function* inputRecords(
   const names = columns.names.map((name) => `"${name}"`);
   if (format.csv.numbers === undefined && names.length > 0 && !signal.aborted)
     warn(
-      `Hint: ${names.length === 1 ? "column" : "columns"} ${names.join(", ")} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as strings, such as "1"; --numbers stores them as numbers, and --no-numbers suppresses this hint\n`,
+      advice`Hint: ${names.length === 1 ? "column" : "columns"} ${names.join(", ")} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as strings, such as "1"; ${option("numbers")} stores them as numbers, and ${option("no-numbers")} suppresses this hint\n`,
     );
 }
 
@@ -132,7 +135,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
         : source.reopen !== undefined;
     if (!isRereadable)
       throw new InputError(
-        `--numbers reads its input twice, to find the columns that have only numbers, and ${nameOf(source)} can be read only once; save it as a file, and name that with --file`,
+        advice`${option("numbers")} reads its input twice, to find the columns that have only numbers, and ${nameOf(source)} can be read only once; save it as a file, and name that with ${option("file")}`,
       );
   }
   const read = await readerOf(
@@ -157,7 +160,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
 }
 
 /** @param cellToJson converts a CSV cell to JSON text */
-async function readerOf(format: InputFormat, warn: (text: string) => void, cellToJson: WriteCell): Promise<Reader> {
+async function readerOf(format: InputFormat, warn: (text: string | Advice) => void, cellToJson: WriteCell): Promise<Reader> {
   const warned = new Set<string>();
   const options: ReaderOptions = {
     maxRecordBytes: Math.min(format.guard?.maxRecordBytes ?? MAX_LINE_BYTES, MAX_LINE_BYTES),

@@ -5,6 +5,7 @@ import { type JsonDocument, jsonDocuments } from "./json-documents.ts";
 import { inOneLine, jsonParts, jsonTypeOf } from "./json-parts.ts";
 import { isBareValue, isWholeRecord, jsonRecordParser } from "./json-record.ts";
 import { type Line, lineFeedsIn, lineLocation, tooLongError } from "./lines.ts";
+import { advice, option } from "./advice.ts";
 
 /**
  * Reads JSON values that each begin on a line of their own, or a single list of them. Accepts everything that `ottla consume --format json`
@@ -18,14 +19,14 @@ export function jsonReader(kind: "value" | undefined, { maxRecordBytes, warnOnce
     if (json.length > maxRecordBytes) throw tooLongError(place, maxRecordBytes);
     if (!isUtf8(json))
       throw new InputError(
-        `${place} is not UTF-8, which JSON requires; name the encoding of the text, such as --encoding windows-1252, or write bytes as {"base64": …}`,
+        advice`${place} is not UTF-8, which JSON requires; name the encoding of the text, such as ${option("encoding", "windows-1252")}, or write bytes as {"base64": …}`,
       );
     if (decided === undefined) {
       decided = isBareValue(json) ? "value" : "record";
       if (decided === "value" && hasRecordsList(json))
         warnOnce(
           "envelope",
-          `Hint: ${place} has a list "records", but was stored as one record; to store each item as a record, send only the list. --format json-values suppresses this hint\n`,
+          advice`Hint: ${place} has a list "records", but was stored as one record; to store each item as a record, send only the list. ${option("format", "json-values")} suppresses this hint\n`,
         );
     }
     return decided === "record" ? parseRecord(json, place) : { value: inOneLine(json.toString().trim()) };

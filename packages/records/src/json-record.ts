@@ -5,13 +5,14 @@ import { InputError } from "./errors.ts";
 import type { ParsedRecord, ReaderOptions } from "./input.ts";
 import { inOneLine, jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { isJson } from "./json-syntax.ts";
+import { type Advice, advice, option } from "./advice.ts";
 
 /** An object with any of these fields is taken for a whole record, and not for the value of a record. */
 const identifyingFields = new Set(["value", "key", "headers", "partition", "timestamp", "topic", "offset", "leaderEpoch"]);
 /** All fields that a record may have. */
 const recordFields = new Set([...identifyingFields, "deliverAt", "valueText"]);
 
-const jsonValuesHint = "To store each object itself as a value, use --format json-values";
+const jsonValuesHint = advice`To store each object itself as a value, use ${option("format", "json-values")}`;
 /** As seconds these are the years 2001 to 2286; as milliseconds, the first months of 1970. */
 const LIKELY_SECONDS = { from: 1e9, until: 1e10 };
 const MAX_SHOWN_BYTES = 100;
@@ -38,11 +39,11 @@ export function jsonRecordParser(warnOnce: ReaderOptions["warnOnce"]): (json: Bu
     const value = fields.get("value");
     if (value === undefined)
       throw new InputError(
-        `${place} has no "value"; with --format json every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${jsonValuesHint}`,
+        advice`${place} has no "value"; with ${option("format", "json")} every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${jsonValuesHint}`,
       );
     if (unknown !== null)
       throw new InputError(
-        `${place} has an unknown field ${shown(JSON.stringify(unknown))}; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
+        advice`${place} has an unknown field ${shown(JSON.stringify(unknown))}; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
       );
     const record: ParsedRecord = { value: originalText(value, fields.get("valueText")) ?? asContent(value, `${place}: "value"`) };
     for (const [name, field] of fields) {
@@ -60,7 +61,7 @@ export function jsonRecordParser(warnOnce: ReaderOptions["warnOnce"]): (json: Bu
     if (isLikelySeconds(record.deliverAt))
       warnOnce("deliverAt", secondsHint(place, "deliverAt", record.deliverAt, "the record is delivered immediately"));
     if (fields.has("topic") && !fields.has("partition"))
-      warnOnce("topic", `Hint: ${place} was read as a whole record, so its "topic" is neither stored nor used. ${jsonValuesHint}\n`);
+      warnOnce("topic", advice`Hint: ${place} was read as a whole record, so its "topic" is neither stored nor used. ${jsonValuesHint}\n`);
     return record;
   };
 }
@@ -91,8 +92,8 @@ function isLikelySeconds(time: number | undefined): time is number {
   return time !== undefined && time >= LIKELY_SECONDS.from && time < LIKELY_SECONDS.until;
 }
 
-function secondsHint(place: string, name: string, time: number, consequence: string): string {
-  return `Warning: ${place}: "${name}" is ${time}, which looks like seconds, but counts as milliseconds: that is ${new Date(time).toISOString()}, so ${consequence}. Multiply it by 1000. ${jsonValuesHint}\n`;
+function secondsHint(place: string, name: string, time: number, consequence: string): Advice {
+  return advice`Warning: ${place}: "${name}" is ${time}, which looks like seconds, but counts as milliseconds: that is ${new Date(time).toISOString()}, so ${consequence}. Multiply it by 1000. ${jsonValuesHint}\n`;
 }
 
 /** Strings become their text and `{ "base64": … }` becomes bytes; any other value is stored as the JSON that was written. */

@@ -3,6 +3,7 @@ import { InputError } from "./errors.ts";
 import { formatHint } from "./format-hint.ts";
 import type { InputFormat, ParsedRecord, Reader, ReaderOptions } from "./input.ts";
 import { type Line, lineLocation, splitLines } from "./lines.ts";
+import { advice, option } from "./advice.ts";
 
 /** Turns each line into a record, byte for byte. */
 export function lineReader({ keySeparator, isDefault = false }: InputFormat, { maxRecordBytes, warnOnce }: ReaderOptions): Reader {
@@ -10,7 +11,7 @@ export function lineReader({ keySeparator, isDefault = false }: InputFormat, { m
     if (!isUtf8(line.bytes))
       warnOnce(
         "encoding",
-        `Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as --encoding windows-1252\n`,
+        advice`Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as ${option("encoding", "windows-1252")}\n`,
       );
     return keySeparator === undefined ? { value: line.bytes } : parseKeyed(line, keySeparator);
   };

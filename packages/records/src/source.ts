@@ -33,7 +33,7 @@ export async function* readText(source: Source, encoding: string | undefined, si
   const stop = (): void => void input.destroy();
   signal.addEventListener("abort", stop, { once: true });
   try {
-    yield* toUtf8(decompress(input, nameOf(source)), encoding);
+    yield* toUtf8(decompress(input, nameOf(source)), encoding, nameOf(source));
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof InputError) throw error;

@@ -1,17 +1,18 @@
 import { TextDecoder } from "node:util";
-import { UsageError } from "./errors.ts";
+import { InputError, UsageError } from "./errors.ts";
 import { mayBeIncompleteBom, bomEncoding } from "./byte-order-mark.ts";
 import { peek } from "./peek.ts";
+import { advice, option } from "./advice.ts";
 
 /** Returns the canonical name of an encoding.
  * @param option the name of the command-line option, for the error message
  * @throws UsageError when Node does not know the encoding */
-export function checkedEncoding(option: string, name: string): string {
+export function checkedEncoding(label: string, name: string): string {
   try {
     return new TextDecoder(name).encoding;
   } catch {
     throw new UsageError(
-      `${option} is "${name}"; expected an encoding such as windows-1252 (Western Europe), windows-1251, shift_jis or utf-16le`,
+      `${label} is "${name}"; expected an encoding such as windows-1252 (Western Europe), windows-1251, shift_jis or utf-16le`,
     );
   }
 }
@@ -22,17 +23,16 @@ const SAMPLE_BYTES = 64;
 /**
  * Converts text to UTF-8 from the encoding that its byte-order mark names, else from the encoding `named`. With neither, the bytes pass
  * through unchanged.
- * @throws Error if no encoding is known and the input looks like UTF-16: each letter would be stored with a zero byte
+ * @throws InputError if no encoding is known and the input looks like UTF-16: each letter would be stored with a zero byte
  */
-export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined): AsyncIterable<Buffer> {
+export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined, sourceName: string): AsyncIterable<Buffer> {
   // Reads ahead until a byte-order mark can be recognized.
   const [beginning, all] = await peek(input, mayBeIncompleteBom);
   const marked = bomEncoding(beginning);
   const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
-  // The caller puts "Cannot read <file>: " before the message.
   if (unmarked !== null)
-    throw new Error(
-      `it looks like UTF-16 without a byte-order mark. Convert it with --encoding ${unmarked}; to keep the bytes unchanged, use --encoding utf-8`,
+    throw new InputError(
+      advice`Cannot read ${sourceName}: it looks like UTF-16 without a byte-order mark. Convert it with ${option("encoding", unmarked)}; to keep the bytes unchanged, use ${option("encoding", "utf-8")}`,
     );
   const encoding = marked?.name ?? named ?? "utf-8";
   const decoder = encoding === "utf-8" ? null : new TextDecoder(encoding, { fatal: true, ignoreBOM: true });

@@ -248,9 +248,9 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
  * Appends advice on how to send the rest of the input. Only errors about a record get it: an InputError, or a ProduceError, which has an
  * `outcome`.
  */
-function withAdvice(error: unknown, { resumeAdvice }: UnsentLines): unknown {
+function withAdvice(error: unknown, unsent: UnsentLines): unknown {
   const isAboutRecord = error instanceof InputError || (error instanceof Error && "outcome" in error);
-  return isAboutRecord ? new InputError(`${error.message}\n${resumeAdvice}`) : error;
+  return isAboutRecord ? new InputError(`${error.message}\n${unsent.resumeAdvice()}`) : error;
 }
 
 function sizeOf({ key, value }: OutgoingRecord): number {
