@@ -3,7 +3,7 @@ import { Acls, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
-import { closeParts, hasOtherControllers, openParts, clusterMismatch, type ControllerParts } from "./controller-parts.ts";
+import { closeComponents, hasOtherControllers, openComponents, clusterMismatch, type ControllerComponents } from "./controller-components.ts";
 import { moveDirectoryAside } from "./controller-directory.ts";
 import { DamagedControllerError, type Suspension } from "@ottla/quorum";
 import type { Replica } from "./replica.ts";
@@ -23,11 +23,8 @@ export class Controller implements AsyncDisposable {
   #rejectFounded: (error: Error) => void = () => {};
   readonly #options: ControllerOptions;
   #clusterId: string | null;
-  /**
-   * The running components: chiefly `replica` (the Raft node with its state) and `server` (for brokers' sessions). Null while closed or
-   * rebuilding.
-   */
-  #parts: ControllerParts | null = null;
+  /** Null while closed or rebuilding. */
+  #components: ControllerComponents | null = null;
   /**
    * Log entries carry a digest (hash) of the leader's state. If this controller's state has a different digest, the state is rebuilt, but
    * only once. This is the index of the entry that caused that rebuild; null while there was none.
@@ -73,9 +70,9 @@ export class Controller implements AsyncDisposable {
   }
 
   get status(): ControllerStatus {
-    const parts = this.#parts;
-    assert(parts !== null, `controller ${this.#options.nodeId} is ${this.#closed ? "closed" : "rebuilding its state"}`);
-    const { replica } = parts;
+    const components = this.#components;
+    assert(components !== null, `controller ${this.#options.nodeId} is ${this.#closed ? "closed" : "rebuilding its state"}`);
+    const { replica } = components;
     return { ...replica.quorum.status, clusterId: replica.clusterId };
   }
 
@@ -83,18 +80,18 @@ export class Controller implements AsyncDisposable {
    * The ACLs of the cluster, on the leader including those that are not committed yet; none while the controller is closed or rebuilding.
    */
   get acls(): Acls {
-    return this.#parts?.replica.state.acls ?? new Acls();
+    return this.#components?.replica.state.acls ?? new Acls();
   }
 
   /** The credentials of the cluster's users; none while the controller is closed or rebuilding. */
   get credentials(): Credentials {
-    return this.#parts?.replica.state.credentials ?? new Credentials();
+    return this.#components?.replica.state.credentials ?? new Credentials();
   }
 
   /** Returns the state for the simulator's checks; null while the controller is closed or rebuilding. */
   inspect(): ControllerInspection | null {
-    if (this.#parts === null) return null;
-    const { replica, directoryId } = this.#parts;
+    if (this.#components === null) return null;
+    const { replica, directoryId } = this.#components;
     const { role, term, leader, firstIndex, lastIndex, commitIndex, voters } = replica.quorum.status;
     const { appliedIndex } = replica;
     const digest = (): Uint8Array => replica.committedDigest();
@@ -108,8 +105,8 @@ export class Controller implements AsyncDisposable {
    */
   whyBehind(index: number): string | null {
     const { nodeId } = this.#options;
-    if (this.#parts === null) return `controller ${nodeId} (it is rebuilding its state)`;
-    const { replica, directoryId } = this.#parts;
+    if (this.#components === null) return `controller ${nodeId} (it is rebuilding its state)`;
+    const { replica, directoryId } = this.#components;
     if (replica.appliedIndex < index) return `controller ${nodeId} (it has applied entry ${replica.appliedIndex} of ${index})`;
     const { voters, replacing } = replica.state.votersRecord;
     const voter = voters.find((each) => each.nodeId === nodeId);
@@ -122,29 +119,29 @@ export class Controller implements AsyncDisposable {
   /** Accepts a session for one of the services `session`, `metadata` and `raft`.
    * @throws NetworkError that says why the session is refused, such as a wrong node or cluster */
   accept(session: Session): Attributes {
-    if (!this.#parts)
+    if (!this.#components)
       throw new NetworkError({
         kind: "refused",
         message: `Controller ${this.#options.nodeId} is ${this.#closed ? "stopping" : "rebuilding its state"}`,
       });
-    const { replica, server } = this.#parts;
+    const { replica, server } = this.#components;
     return session.service === services.raft ? replica.quorum.accept(session) : server.accept(session);
   }
 
   /** The current values of the controller's metrics. */
   samples(): Metric[] {
-    if (!this.#parts) return [];
-    const { replica, server } = this.#parts;
+    if (!this.#components) return [];
+    const { replica, server } = this.#components;
     return [...stateMetrics(replica, server.sessionCount, server.fencingCount), ...replica.quorum.samples()];
   }
 
   /** Hands over leadership, ends all sessions and waits for pending writes.
-   * @param handOver false after a failure: the other controllers start an election as soon as the sessions end */
-  async close(handOver = true): Promise<void> {
+   * @param options.handOver false after a failure: the other controllers start an election as soon as the sessions end */
+  async close({ handOver = true }: { readonly handOver?: boolean } = {}): Promise<void> {
     if (!this.#closed && handOver) await this.#resign();
     this.#closed = true;
     await this.#rebuilding;
-    await this.#closeParts();
+    await this.#closeComponents();
     this.#rejectFounded(new Error(`Controller ${this.#options.nodeId} was closed`));
   }
 
@@ -153,9 +150,9 @@ export class Controller implements AsyncDisposable {
   }
 
   async #resign(): Promise<void> {
-    if (this.#parts === null) return;
+    if (this.#components === null) return;
     const { host, config, logger, nodeId } = this.#options;
-    const { quorum } = this.#parts.replica;
+    const { quorum } = this.#components.replica;
     if (quorum.status.role !== "leader" || quorum.status.voters.length < 2) return;
     const limit = deadline(host.clock, config.controllerElectionTimeoutMs, "Handing over the controllers' leadership");
     const transferred = await quorum.transferLeadership(limit.signal);
@@ -174,7 +171,7 @@ export class Controller implements AsyncDisposable {
    */
   async #open(badCheckpoint: string | null): Promise<void> {
     const clusterId = this.#clusterId;
-    const parts = await openParts(
+    const components = await openComponents(
       this.#options,
       { clusterId, badCheckpoint: badCheckpoint },
       {
@@ -185,9 +182,9 @@ export class Controller implements AsyncDisposable {
         onSnapshotReceived: (index) => this.#installSnapshot(index),
       },
     );
-    this.#parts = parts;
-    this.#checkCluster(parts.replica);
-    parts.replica.start();
+    this.#components = components;
+    this.#checkCluster(components.replica);
+    components.replica.start();
   }
 
   /** Records the cluster's id once the replicated state has one. Reports a fatal error instead if the node's data directory names a cluster
@@ -243,11 +240,11 @@ export class Controller implements AsyncDisposable {
     );
   }
 
-  /** Closes the parts of this controller and opens them again.
+  /** Closes the components of this controller and opens them again.
    * @param prepare changes the directory in between */
   async #rebuild(badCheckpoint: string | null, prepare: () => Promise<void>): Promise<void> {
     try {
-      await this.#closeParts();
+      await this.#closeComponents();
       await prepare();
       if (!this.#closed) await this.#open(badCheckpoint);
     } catch (error) {
@@ -255,9 +252,9 @@ export class Controller implements AsyncDisposable {
     }
   }
 
-  async #closeParts(): Promise<void> {
-    const parts = this.#parts;
-    this.#parts = null;
-    if (parts !== null) await closeParts(parts);
+  async #closeComponents(): Promise<void> {
+    const components = this.#components;
+    this.#components = null;
+    if (components !== null) await closeComponents(components);
   }
 }

@@ -154,8 +154,7 @@ export class NodeComponents {
     this.#broker?.fail(cause);
     void this.#api.close().catch(() => {});
     const listeners = Promise.allSettled([this.clients.close(0), this.kafka.close(0), this.#nodes.close(0), this.#http?.close()]);
-    const handOverLeadership = false;
-    const roles = await Promise.allSettled([this.#broker?.shutdown(), this.#controller?.close(handOverLeadership)]);
+    const roles = await Promise.allSettled([this.#broker?.shutdown(), this.#controller?.close({ handOver: false })]);
     const failed = [...(await listeners), ...roles].find((end) => end.status === "rejected");
     if (failed) throw failed.reason;
   }

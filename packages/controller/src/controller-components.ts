@@ -8,8 +8,8 @@ import { Server } from "./server/server.ts";
 import type { DigestMismatch } from "./state/digest.ts";
 import { VoterReplacement } from "./cluster/voter-replacement.ts";
 
-/** The parts of a running controller. They are closed and opened again when the controller has to restart from its directory. */
-export interface ControllerParts {
+/** The components of a running controller. They are closed and opened again when the controller has to restart from its directory. */
+export interface ControllerComponents {
   readonly directoryId: Uuid;
   /** The Raft node with its replicated state. */
   readonly replica: Replica;
@@ -21,11 +21,11 @@ export interface ControllerParts {
 
 /**
  * The replica events that the controller handles, as in {@link ReplicaListener}. After `onOutdatedDirectory`, `onSnapshotReceived` and
- * `onDigestMismatch` the replica has stopped, and the parts must be closed and reopened.
+ * `onDigestMismatch` the replica has stopped, and the components must be closed and reopened.
  * - `onOutdatedDirectory`: this controller lacks entries that it had acknowledged, because an old copy of its directory was restored.
  * - `onDigestMismatch`: the hash of the state differs from the hash that the leader has put into the log.
  */
-export interface PartsListener extends Pick<ReplicaListener, "onCommitted" | "onOutdatedDirectory" | "onSnapshotReceived"> {
+export interface ComponentsListener extends Pick<ReplicaListener, "onCommitted" | "onOutdatedDirectory" | "onSnapshotReceived"> {
   /** All entries that were committed together have been passed to `onCommitted`. */
   onBatchCommitted(replica: Replica): void;
   /**
@@ -36,20 +36,20 @@ export interface PartsListener extends Pick<ReplicaListener, "onCommitted" | "on
 }
 
 /**
- * Opens the parts. They do nothing until the replica is started.
+ * Opens the components. They do nothing until the replica is started.
  * @param startup.badCheckpoint the directory of a checkpoint that led to a wrong state and must not be used (a controller keeps two), or
  *   null
  */
-export async function openParts(
+export async function openComponents(
   options: ControllerOptions,
   startup: { readonly clusterId: string | null; readonly badCheckpoint: string | null },
-  listener: PartsListener,
-): Promise<ControllerParts> {
+  listener: ComponentsListener,
+): Promise<ControllerComponents> {
   const { host, config, nodeId, directory, logger } = options;
   const versions = options.metadataVersions ?? metadataVersions;
   const directoryId = await directoryIdOf(host, directory);
-  let opened: ControllerParts | null = null;
-  const parts = (): ControllerParts => {
+  let opened: ControllerComponents | null = null;
+  const components = (): ControllerComponents => {
     assert(opened !== null, "the replica reported an event before it was opened");
     return opened;
   };
@@ -70,16 +70,16 @@ export async function openParts(
     {
       onCommitted: (index, term, records) => {
         listener.onCommitted(index, term, records);
-        parts().server.onCommitted(index, records);
+        components().server.onCommitted(index, records);
       },
       onBatchCommitted: () => {
-        parts().server.onBatchCommitted();
-        listener.onBatchCommitted(parts().replica);
+        components().server.onBatchCommitted();
+        listener.onBatchCommitted(components().replica);
       },
-      onLeadershipGained: () => parts().server.onLeadershipGained(),
-      onLeadershipLost: () => parts().server.onLeadershipLost(),
-      onOtherLeader: () => parts().server.redirectToLeader(),
-      onDigestMismatch: (error) => listener.onDigestMismatch(error, parts().replica.restoredFrom),
+      onLeadershipGained: () => components().server.onLeadershipGained(),
+      onLeadershipLost: () => components().server.onLeadershipLost(),
+      onOtherLeader: () => components().server.redirectToLeader(),
+      onDigestMismatch: (error) => listener.onDigestMismatch(error, components().replica.restoredFrom),
       onOutdatedDirectory: (suspension) => listener.onOutdatedDirectory(suspension),
       onSnapshotReceived: (index) => listener.onSnapshotReceived(index),
     },
@@ -89,7 +89,7 @@ export async function openParts(
   return opened;
 }
 
-export async function closeParts({ replica, server, voterReplacement }: ControllerParts): Promise<void> {
+export async function closeComponents({ replica, server, voterReplacement }: ControllerComponents): Promise<void> {
   voterReplacement.close();
   server.close();
   await replica.close();
