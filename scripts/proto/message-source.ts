@@ -14,7 +14,7 @@ export function messageSource(type: protobuf.Type): string {
   const plain = fields.filter(({ field }) => field.partOf === null || field.partOf.isProto3Optional);
 
   const members = [
-    ...plain.map(({ field, source }) => `${docComment(field.comment, "  ")}  ${field.name}: ${source.type};`),
+    ...plain.map(({ field, source }) => `${docComment(field.comment, "  ")}  ${field.name}${mayBeLeftOut(field) ? "?" : ""}: ${source.type};`),
     ...oneofs.map((oneof) => `${docComment(oneof.comment, "  ")}  ${oneof.name}:${oneofType(oneof, fields)};`),
   ];
   const defaults = [
@@ -44,6 +44,11 @@ ${used ? `      switch (tag) {\n${reads.map(({ tag, line }) => `        case ${t
   write: (${used ? "w, m" : ""}) => {${writes.length === 0 ? "" : `\n${writes.map(({ line }) => `    ${line}`).join("\n")}\n  `}},
 });
 `;
+}
+
+/** Every message field can be absent on the wire. With the keyword `optional`, the code that builds the message need not name it either. */
+function mayBeLeftOut(field: protobuf.Field): boolean {
+  return field.partOf?.isProto3Optional === true && field.resolvedType instanceof protobuf.Type;
 }
 
 type Fields = readonly { readonly field: protobuf.Field; readonly source: FieldSource }[];

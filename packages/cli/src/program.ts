@@ -121,7 +121,6 @@ function report(error: unknown, command: string | undefined, terminal: Terminal)
   if (error instanceof OutputClosedError) return exitCodes.ok;
   if (!(error instanceof Error)) throw error;
   if (error instanceof TypeError || error instanceof RangeError || error.name === "AssertionError") throw error;
-  // For an authorization error, `refusalAdvice` adds the command that grants the missing right.
-  terminal.error(`ottla: ${error.message}${refusalAdvice(error.message, command)}\n`);
+  terminal.error(`ottla: ${error.message}${refusalAdvice(error, command)}\n`);
   return error instanceof UsageError || usageErrors.has(error.name) ? exitCodes.usage : exitCodes.failed;
 }

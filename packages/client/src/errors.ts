@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import { ProtocolError, type ErrorName } from "@ottla/protocol";
+import { ProtocolError, type ErrorName, type ErrorDetails } from "@ottla/protocol";
 import type { RecordMetadata } from "./producer/api.ts";
 
 /** An invalid option or argument. It is thrown before anything is sent. */
@@ -201,8 +201,11 @@ export class RecordDecodeError extends Error {
 export interface Failure {
   /** The topic, partition, group or setting that failed, as the message names it. */
   readonly item: string;
+  /** The bare name of the topic or group. `describeTopics` and `deleteGroups` set it. */
+  readonly resource?: string;
   readonly error: ErrorName;
   readonly message: string;
+  readonly details?: ErrorDetails;
 }
 
 /** A call may fail for 100,000 items, whose messages together would take many megabytes. */
@@ -217,7 +220,7 @@ export class AdminError extends ProtocolError {
       .slice(0, FAILURES_IN_MESSAGE)
       .map(({ item, error, message }) => `${message.startsWith("Cannot ") ? message : `Cannot ${action} ${item}: ${message}`} [${error}]`);
     if (failures.length > lines.length) lines.push(`and ${failures.length - lines.length} more`);
-    super(failures[0].error, lines.join("; "));
+    super(failures[0].error, lines.join("; "), { details: failures.find(({ details }) => details !== undefined)?.details });
     this.name = "AdminError";
     this.failures = failures;
   }

@@ -37,7 +37,7 @@ export { answerToJson, callFromJson, type CallName, callNames } from "./grpc/jso
 export { answerReflection } from "./grpc/reflection.ts";
 export { services } from "./services.ts";
 export { errors, type ErrorName, type ErrorRow } from "./error-table.ts";
-export { errorName, ProtocolError, type ProtocolErrorOptions } from "./errors.ts";
+export { errorName, ProtocolError, type ProtocolErrorOptions, errorFields, type ErrorDetails, type ErrorFields } from "./errors.ts";
 
 export { formatAddress, isLoopback } from "./address.ts";
 export { didYouMean, editDistance, nearestName } from "./nearest.ts";

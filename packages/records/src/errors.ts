@@ -18,8 +18,8 @@ export class InputError extends Error {
   /** The message, for a caller that does not take its options from the command line. */
   readonly advice: string | Advice;
 
-  constructor(message: string | Advice) {
-    super(worded(message, commandLineWording));
+  constructor(message: string | Advice, options?: ErrorOptions) {
+    super(worded(message, commandLineWording), options);
     this.advice = message;
     this.name = "InputError";
   }

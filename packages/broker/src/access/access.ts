@@ -136,7 +136,11 @@ export class Access {
   /** The error for a client that may not do this; null if it may. The text does not tell whether the resource exists. */
   denialError(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
     if (this.allows(context, operation, type, name)) return null;
-    return new ProtocolError(errorByResourceType[type], `${context.principal ?? ANONYMOUS} may not ${operation} ${type} "${name}"`);
+    const principal = context.principal ?? ANONYMOUS;
+    // Earlier releases of the command parse this text.
+    return new ProtocolError(errorByResourceType[type], `${principal} may not ${operation} ${type} "${name}"`, {
+      details: { missingPermission: { principal, operation, resourceType: type, resource: name } },
+    });
   }
 
   /** Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type. */
@@ -155,8 +159,8 @@ export class Access {
     };
     const isAllowedOnSome = resource === "" && decideAny(this.#image.acls, this.#policy, question);
     // If no resource is named and none is allowed, the denial is explained for the resource `*`.
-    if (!isAllowedOnSome) return this.explain(question);
-    return { allowed: true, reason: `${question.principal} may do this on some resources of this type`, acl: undefined };
+    if (!isAllowedOnSome) return { ...this.explain(question), caller: name };
+    return { allowed: true, reason: `${question.principal} may do this on some resources of this type`, acl: undefined, caller: name };
   }
 
   /**
@@ -169,11 +173,12 @@ export class Access {
     // If the question names no host, the note mentions an ACL for one particular host that would reverse the decision.
     const reason = explainVerdict(question, verdict) + hostExceptionNote(acls, question, verdict);
     const acl = verdict.acl ?? undefined;
-    if (this.hasAuthorizer) return { allowed: verdict.allowed, reason, acl };
+    if (this.hasAuthorizer) return { allowed: verdict.allowed, reason, acl, caller: undefined };
     return {
       allowed: true,
       reason: `Everybody may do everything, because authorizer.class.name is not set. If it were set: ${reason}`,
       acl,
+      caller: undefined,
     };
   }
 }

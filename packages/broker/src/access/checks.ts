@@ -65,9 +65,12 @@ export function requireClusterRight(components: Pick<AccessComponents, "access">
 export function requireIdempotentWrite({ access }: Pick<AccessComponents, "access">, context: RequestingClient): void {
   if (!access.hasAuthorizer || access.allowsAnyResource(context, "write", "topic")) return;
   const refusal = clusterAuthorizationError({ access }, context, requiredRights.produceIdempotently);
+  if (refusal === null) return;
+  const principal = context.principal ?? ANONYMOUS;
   // Usually the client lacks the right to write to a topic, so the message says that first.
-  if (refusal !== null)
-    throw new ProtocolError(refusal.error, `${context.principal ?? ANONYMOUS} may not write to any topic (and ${refusal.message})`);
+  throw new ProtocolError(refusal.error, `${principal} may not write to any topic (and ${refusal.message})`, {
+    details: { missingPermission: { principal, operation: "write", resourceType: "topic", resource: "" } },
+  });
 }
 
 /** Whether the client may see this resource in a listing. A denial is not logged. */
@@ -101,7 +104,10 @@ export function authorizationErrorByTopicId(
   if (name === undefined) return null;
   const refusal = authorizationError(components, context, needed, "topic", name);
   if (refusal === null || mayList(components, context, requiredRights.metadata, "topic", name)) return refusal;
-  return new ProtocolError(refusal.error, refusal.message.replace(`"${name}"`, `with id ${uuidToText(topicId)}`));
+  const principal = context.principal ?? ANONYMOUS;
+  return new ProtocolError(refusal.error, `${principal} may not ${needed.topic} topic with id ${uuidToText(topicId)}`, {
+    details: { missingPermission: { principal, operation: needed.topic, resourceType: "topic", resource: "" } },
+  });
 }
 
 /** Returns a function like {@link authorizationErrorByTopicId}, which caches its result for each topic of one request.

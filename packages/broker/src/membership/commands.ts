@@ -123,7 +123,7 @@ export class CommandQueue {
           this.resendTimer?.cancel();
           signal?.removeEventListener("abort", abort);
           if (outcome instanceof Error) reject(outcome);
-          else if (outcome.errorCode !== 0) reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage));
+          else if (outcome.errorCode !== 0) reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage, { details: outcome.errorDetails }));
           else resolve(outcome);
         },
       };

@@ -1,7 +1,7 @@
-import { accessOperations, aclAsCommandArguments, resourceTypes, WILDCARD } from "@ottla/protocol";
+import { accessOperations, aclAsCommandArguments, ANONYMOUS, ProtocolError, resourceTypes, WILDCARD } from "@ottla/protocol";
+import { MissingRightError } from "./missing-right.ts";
 
-/** Matches `User:alice may not write topic "orders"`, and captures the principal, the operation, the resource type and the name. */
-const REFUSAL = /(User:.+?) may not (\w+) (\w+) "([^"]*)"/;
+const NAME_A_USER = "\nName a user with --user NAME and --password-file FILE";
 
 /**
  * The operation that each of these commands needs. When a command fails for lack of `describe`, this operation is suggested instead, as it
@@ -15,12 +15,14 @@ const neededBy: ReadonlyMap<string | undefined, keyof typeof accessOperations> =
 /** Builds the advice for an authorization error: the command that grants the missing right.
  * @param command the first word of the refused command, such as `produce`
  * @returns lines to print below the message; empty for other errors */
-export function refusalAdvice(message: string, command: string | undefined): string {
-  if (!message.includes("User:") || !message.includes(" may not ")) return "";
-  if (message.includes("User:ANONYMOUS")) return "\nName a user with --user NAME and --password-file FILE";
-  const [, principal = "", operation = "", type = "", resource = ""] = REFUSAL.exec(message) ?? [];
-  // Messages of another form get no advice: they already explain the refusal and name the command.
-  if (!isNameIn(accessOperations, operation) || !isNameIn(resourceTypes, type)) return "";
+export function refusalAdvice(error: Error, command: string | undefined): string {
+  // Its message names the command already.
+  if (error instanceof MissingRightError) return error.principal === ANONYMOUS ? NAME_A_USER : "";
+  const permission = error instanceof ProtocolError ? error.details?.missingPermission : undefined;
+  if (permission === undefined) return error.cause instanceof Error ? refusalAdvice(error.cause, command) : "";
+  const { principal, operation, resourceType: type, resource } = permission;
+  if (principal === ANONYMOUS) return NAME_A_USER;
+  if (resource === "" || !isNameIn(accessOperations, operation) || !isNameIn(resourceTypes, type)) return "";
   const missing = { principal, host: WILDCARD, prefixed: false, deny: false, resource };
   const needed = operation === "describe" ? (neededBy.get(command) ?? operation) : operation;
   const right = aclAsCommandArguments({ ...missing, operation: accessOperations[needed], resourceType: resourceTypes[type] });

@@ -2,7 +2,7 @@ import type { Admin, CallOptions } from "@ottla/client";
 import { CLUSTER_RESOURCE } from "@ottla/protocol";
 import { resolveMinFreeBytes } from "@ottla/settings";
 import { Command } from "commander";
-import { missingRight } from "../acls/missing-right.ts";
+import { missingRight, MissingRightError } from "../acls/missing-right.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
 import { type BrokerDisk, type ClusterView, summarizeCluster } from "./cluster-summary.ts";
@@ -28,7 +28,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null)
-          throw new Error(`Cannot determine whether the cluster is healthy: ${view.missingRights.join("; ")}`);
+          throw healthUnknownError(view);
       });
     });
 }
@@ -62,10 +62,15 @@ export async function fetchClusterView(admin: Admin, signal: AbortSignal): Promi
     // The brokers that are registered as live, but did not answer or refused the user.
     silent: live.filter((_, at) => directories[at] === null).map(({ nodeId }) => nodeId),
     transactions: transactions ?? [],
-    missingRights: [...new Set(missingRights.filter((missing) => missing !== null))],
+    missingRights: [...new Set(missingRights.flatMap((missing) => missing?.reason ?? []))],
+    principal: missingRights.find((missing) => missing !== null)?.principal,
     // The user may describe nodes with the first two rights: describe and describeConfigs on the cluster.
     mayDescribeNodes: missingRights[0] === null && missingRights[1] === null,
   };
+}
+
+export function healthUnknownError({ missingRights, principal }: ClusterView): Error {
+  return new MissingRightError(`Cannot determine whether the cluster is healthy: ${missingRights.join("; ")}`, principal);
 }
 
 async function diskOf(admin: Admin, nodeId: number, callOptions: CallOptions): Promise<BrokerDisk> {

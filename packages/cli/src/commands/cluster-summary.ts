@@ -19,6 +19,8 @@ export interface ClusterView {
   readonly transactions: readonly TransactionListing[];
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
   readonly missingRights: readonly string[];
+  /** The user who lacks them. */
+  readonly principal?: string | undefined;
   /**
    * Whether the user has the right to describe nodes. Without that right even healthy nodes refuse the requests, so none counts as silent.
    */

@@ -1,4 +1,5 @@
 import type { Admin, Feature } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
@@ -59,8 +60,8 @@ async function upgradeObstacle(admin: Admin, name: string, level: number, signal
     await admin.updateFeature(name, level, { validateOnly: true, signal });
     return null;
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    return message.includes("no node supports it") ? null : message;
+    if (error instanceof ProtocolError && error.details?.unsupportedLevel !== undefined) return null;
+    return error instanceof Error ? error.message : String(error);
   }
 }
 

@@ -67,7 +67,7 @@ async function deleteGroups(admin: Admin, groups: readonly string[], { terminal,
     await admin.deleteGroups(groups, { signal });
   } catch (error) {
     if (error instanceof AdminError) {
-      const gone = groups.filter((group) => !error.failures.some(({ item }) => item === `group "${group}"`));
+      const gone = groups.filter((group) => !error.failures.some(({ resource }) => resource === group));
       if (gone.length > 0) terminal.error(`Deleted: ${gone.join(", ")}\n`);
     }
     throw error;

@@ -250,7 +250,7 @@ async function produceAll({ ottla, producer, topic, format, rateLimit, files, pr
  */
 function withAdvice(error: unknown, unsent: UnsentLines): unknown {
   const isAboutRecord = error instanceof InputError || (error instanceof Error && "outcome" in error);
-  return isAboutRecord ? new InputError(`${error.message}\n${unsent.resumeAdvice()}`) : error;
+  return isAboutRecord ? new InputError(`${error.message}\n${unsent.resumeAdvice()}`, { cause: error }) : error;
 }
 
 function sizeOf({ key, value }: OutgoingRecord): number {

@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { summarizeCluster } from "./cluster-summary.ts";
-import { fetchClusterView } from "./cluster-status.ts";
+import { fetchClusterView, healthUnknownError } from "./cluster-status.ts";
 
 const POLL_INTERVAL_MS = 500;
 
@@ -74,7 +74,7 @@ async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: rea
   try {
     const view = await fetchClusterView(admin, signal);
     const { healthy, troubles } = summarizeCluster(view);
-    if (healthy === null) throw new Error(`Cannot determine whether the cluster is healthy: ${view.missingRights.join("; ")}`);
+    if (healthy === null) throw healthUnknownError(view);
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {
     signal.throwIfAborted();

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Ottla } from "@ottla/client";
-import { ottlaCommand, ProtocolError } from "@ottla/protocol";
+import { AdminError, type Ottla } from "@ottla/client";
+import { ottlaCommand } from "@ottla/protocol";
 import type { CommandContext } from "../invocation.ts";
 
 const POLL_INTERVAL_MS = 500;
@@ -22,9 +22,9 @@ export async function waitForTopics(
       if (reportedMs !== null) terminal.error("Reading begins\n");
       return missing ?? [];
     } catch (error) {
-      if (signal.aborted || !(error instanceof ProtocolError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
-      const { message } = error;
-      const namedByError = topics.filter((topic) => message.includes(`"${topic}"`));
+      if (signal.aborted || !(error instanceof AdminError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
+      const { failures } = error;
+      const namedByError = topics.filter((topic) => failures.some(({ resource }) => resource === topic));
       if (missing === null) {
         const existing = await ottla.admin().listTopics({ signal });
         // A topic that the error names was missing, even if it has been created since.

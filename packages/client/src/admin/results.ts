@@ -1,22 +1,20 @@
-import { errorName, errors, ProtocolError } from "@ottla/protocol";
+import { errorName, errors, ProtocolError, type ErrorFields } from "@ottla/protocol";
 import { AdminError, type Failure } from "../errors.ts";
-
-interface ItemResult {
-  readonly errorCode: number;
-  readonly errorMessage: string;
-}
+import { detailsOf } from "../response-error.ts";
 
 /** Checks the per-item results of an admin call, and returns them if all items succeeded.
  * @param action the verb for the error message, such as "delete"
  * @param item names the item of a result in the error message, such as `topic "orders"`
+ * @param resource gives {@link Failure.resource}
  * @throws AdminError naming each item that failed */
-export function requireSuccess<T extends ItemResult>(action: string, results: readonly T[], item: (result: T) => string): T[] {
+export function requireSuccess<T extends ErrorFields>(action: string, results: readonly T[], item: (result: T) => string, resource?: (result: T) => string): T[] {
   const failed = results.filter(({ errorCode }) => errorCode !== 0);
   throwFailures(
     action,
     failed.map((result) => {
       const error = errorName(result.errorCode);
-      return { item: item(result), error, message: result.errorMessage === "" ? errors[error].meaning : result.errorMessage };
+      const message = result.errorMessage === "" ? errors[error].meaning : result.errorMessage;
+      return { item: item(result), ...(resource && { resource: resource(result) }), error, message, ...detailsOf(result) };
     }),
   );
   return [...results];
@@ -32,8 +30,10 @@ export function requireResponses<Q, A>(
   const successful = new Map<Q, A>();
   const failures: Failure[] = [];
   for (const [request, response] of responses) {
-    if (response instanceof ProtocolError) failures.push({ item: item(request), error: response.error, message: response.message });
-    else successful.set(request, response);
+    if (response instanceof ProtocolError) {
+      const { error, message, details } = response;
+      failures.push({ item: item(request), error, message, ...(details && { details }) });
+    } else successful.set(request, response);
   }
   throwFailures(action, failures);
   return successful;

@@ -11,6 +11,7 @@ import { FailureDetector } from "./failure-detector.ts";
 import type { RequestOptions } from "./pending-requests.ts";
 import type { OttlaOptions } from "../ottla.ts";
 import type { Security } from "./security.ts";
+import { errorOfResponse } from "../response-error.ts";
 
 /** The default, and longest, time for one attempt of a call. */
 const ATTEMPT_MS = 10_000;
@@ -269,10 +270,7 @@ export class Cluster {
       what: name,
     });
     if (response.errorCode !== 0)
-      throw new ProtocolError(
-        errorName(response.errorCode),
-        response.errorMessage === "" ? `${connection.label} refused ${name}` : response.errorMessage,
-      );
+      throw errorOfResponse(response, `${connection.label} refused ${name}`);
     const answer: { case: unknown; value?: unknown } = response.answer;
     if (!isAnswerTo(answer, name))
       throw new ProtocolError("INVALID_REQUEST", `${connection.label} answered ${name} with ${String(answer.case)}`);

@@ -1,9 +1,10 @@
 import { delay, messageOf } from "@ottla/runtime";
-import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { errorName, type pb, ProtocolError, uuidFromBytes, type ErrorFields } from "@ottla/protocol";
 import { createChildSignal } from "./abortable.ts";
 import { backoffMs } from "./backoff.ts";
 import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";
+import { errorOfResponse } from "../response-error.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 const ATTEMPT_TIMEOUT_MS = 5_000;
@@ -18,11 +19,9 @@ export interface PartitionRequest {
   readonly partition: number;
 }
 
-interface PartitionResponse {
+interface PartitionResponse extends ErrorFields {
   topicId: Uint8Array;
   partition: number;
-  errorCode: number;
-  errorMessage: string;
   leader: pb.LeaderHint | undefined;
 }
 
@@ -140,7 +139,7 @@ function collectResponses<Q extends PartitionRequest, A extends PartitionRespons
       const error = errorName(response.errorCode);
       failures.set(
         request,
-        new ProtocolError(error, response.errorMessage === "" ? `${topic.name}-${partition}: ${error}` : response.errorMessage),
+        errorOfResponse(response, `${topic.name}-${partition}: ${error}`),
       );
       if (response.leader !== undefined) cluster.metadata.applyLeaderHint(topic.id, partition, response.leader);
     }

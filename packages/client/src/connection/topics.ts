@@ -1,7 +1,8 @@
-import { ottlaCommand } from "@ottla/protocol";
+import { ottlaCommand, type ErrorDetails } from "@ottla/protocol";
 import type { Logger } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { errorName, errors, ProtocolError, uuidFromBytes, type ErrorName, type Uuid } from "@ottla/protocol";
+import { detailsOf } from "../response-error.ts";
 
 /**
  * How long a topic that brokers report as unknown is retried. It may have just been created; brokers learn of a new topic in much less than
@@ -46,6 +47,7 @@ export interface TopicInfo {
 export interface TopicProblem {
   readonly error: ErrorName;
   readonly message: string;
+  readonly details?: ErrorDetails;
   /** The monotonic time of the first of these errors in a row. */
   readonly sinceMs: number;
   /** Whether the broker had the controllers' newest metadata when it answered. If so, a topic that it did not know really did not exist. */
@@ -163,7 +165,7 @@ export class Topics {
     const error = errorName(answer.errorCode);
     const before = this.#problems.get(answer.name);
     const sinceMs = before?.error === error ? before.sinceMs : nowMs;
-    this.#problems.set(answer.name, { error, message: answer.errorMessage, sinceMs, brokerWasCurrent });
+    this.#problems.set(answer.name, { error, message: answer.errorMessage, ...detailsOf(answer), sinceMs, brokerWasCurrent });
   }
 
   #store(topic: TopicInfo): void {
@@ -185,7 +187,7 @@ function newer(known: PartitionInfo | undefined, received: PartitionInfo | undef
 /** Returns the error to report for a topic; null while a retry may still help.
  * @param existedBefore whether the cache has earlier metadata of the topic */
 function permanentError(
-  { error, message, sinceMs, brokerWasCurrent }: TopicProblem,
+  { error, message, details, sinceMs, brokerWasCurrent }: TopicProblem,
   name: string,
   existedBefore: boolean,
   nowMs: number,
@@ -198,5 +200,5 @@ function permanentError(
     return new ProtocolError(error, existedBefore ? `topic "${name}" was deleted` : missing, { notAppended: true });
   }
   if (errors[error].retriable) return null;
-  return new ProtocolError(error, message === "" ? `topic "${name}": ${errors[error].meaning}` : message, { notAppended: true });
+  return new ProtocolError(error, message === "" ? `topic "${name}": ${errors[error].meaning}` : message, { notAppended: true, details });
 }

@@ -5,6 +5,7 @@ import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, type Failure } from "../errors.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
+import { detailsOf } from "../response-error.ts";
 
 /** How long to wait for a transaction with pending offsets. The cluster aborts transactions after 15 minutes at the latest, unless its
  * `transaction.max.timeout.ms` was raised. */
@@ -216,12 +217,13 @@ export class Commits {
     };
     const answer = await this.#commit(commit, limits);
     const failures: Failure[] = [];
-    for (const { topicId, partition: number, errorCode, errorMessage } of answer.offsets) {
+    for (const outcome of answer.offsets) {
+      const { topicId, partition: number, errorCode, errorMessage } = outcome;
       const stored = offsets.find(({ partition }) => partition.partition === number && partition.topic.id === uuidFromBytes(topicId));
       if (stored === undefined) continue;
       if (errorCode === 0 && transaction === undefined) this.#noteCommitted(stored.partition, stored.offset, stored.leaderEpoch);
       if (errorCode !== 0)
-        failures.push({ item: `${stored.partition.label} at offset ${stored.offset}`, error: errorName(errorCode), message: errorMessage });
+        failures.push({ item: `${stored.partition.label} at offset ${stored.offset}`, error: errorName(errorCode), message: errorMessage, ...detailsOf(outcome) });
     }
     const [first, ...rest] = failures;
     if (first !== undefined) throw new AdminError(`commit for group "${this.#group}":`, [first, ...rest]);

@@ -3,6 +3,7 @@ import { batches, errorName, errors, type ErrorName, type pb } from "@ottla/prot
 import { ConsumeError } from "../errors.ts";
 import { AbortedRecords } from "./aborted-records.ts";
 import type { Partition } from "./partition.ts";
+import { errorOfResponse } from "../response-error.ts";
 
 /**
  * How long a storage error is retried. An error that outlasts a restart or a change of leaders comes from damaged files, and the
@@ -61,18 +62,19 @@ export function bufferBatches(
  * @returns the error with which the partition fails, or how it continues */
 export function reactionToFetchError(
   partition: Partition,
-  { errorCode, errorMessage }: pb.FetchedPartition,
+  response: pb.FetchedPartition,
   nowMs: number,
   logger: Logger,
 ): ConsumeError | "out-of-range" | "retry" {
-  const error = errorName(errorCode);
-  const why = errorMessage === "" ? errors[error].meaning : errorMessage;
+  const cause = errorOfResponse(response, errors[errorName(response.errorCode)].meaning);
+  const { error, message: why } = cause;
   const failed = (text: string): ConsumeError =>
     new ConsumeError(
       error,
       partition.topic.name,
       partition.partition,
       `Cannot fetch ${partition.label} from offset ${partition.fetchOffset}: ${text}`,
+      cause,
     );
   const { fetchState } = partition;
   if (error === "KAFKA_STORAGE_ERROR") {

@@ -3,6 +3,7 @@ import { errors, errorName, ProtocolError, type ErrorName } from "@ottla/protoco
 import { ProduceError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
+import { detailsOf } from "../response-error.ts";
 
 /** How the producer reacts to the broker's response for one batch:
  * `acknowledged`: the batch is in the log;
@@ -59,6 +60,7 @@ export function responseError(answer: pb.ProducedPartition, broker: string): Pro
   const error = errorName(answer.errorCode);
   return new ProtocolError(error, `${broker}: ${answer.errorMessage === "" ? errors[error].meaning : answer.errorMessage}`, {
     notAppended: answer.notAppended,
+    ...detailsOf(answer),
   });
 }
 

@@ -22,7 +22,9 @@ export function requireClusterPermission({ entry, config, requester }: Context, 
     decideAccess(entry.state.acls, accessPolicy(config), { principal, alias, host, operation: accessOperations[operation], ...resource })
       .allowed;
   if (allows(required) || (clusterAlternative !== undefined && allows(clusterAlternative))) return;
-  throw new ProtocolError("CLUSTER_AUTHORIZATION_FAILED", `${principal} may not ${required} cluster "${CLUSTER_RESOURCE}"`);
+  throw new ProtocolError("CLUSTER_AUTHORIZATION_FAILED", `${principal} may not ${required} cluster "${CLUSTER_RESOURCE}"`, {
+    details: { missingPermission: { principal, operation: required, resourceType: "cluster", resource: CLUSTER_RESOURCE } },
+  });
 }
 
 /** The permissions that a command requires. `alterConfigs` requires a cluster permission only if it changes the configs of a broker. */

@@ -1,4 +1,4 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { ProtocolError, type pb, type ErrorDetails } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { METADATA_VERSION } from "./metadata-version.ts";
 import { writeEvent } from "./events.ts";
@@ -11,8 +11,8 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
     throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
   const { features } = entry.state;
   const currentLevel = features.get(METADATA_VERSION) ?? context.metadataVersions.min;
-  const refuse = (why: string): never => {
-    throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`);
+  const refuse = (why: string, details?: ErrorDetails): never => {
+    throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`, { details });
   };
   if (level < currentLevel) refuse("a level is never lowered, because the records written at that level must stay readable");
   const ranges = supportedLevels(context);
@@ -23,7 +23,8 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
       `the levels that controller ${unknownVoter} supports are unknown because it is not connected; start it, or remove it if it is gone`,
     );
   if (incompatible && ranges.every(({ max }) => max < level))
-    refuse(`no node supports it; ${incompatible.who} supports ${incompatible.min} to ${incompatible.max}`);
+    // Earlier releases of the command look for these words.
+    refuse(`no node supports it; ${incompatible.who} supports ${incompatible.min} to ${incompatible.max}`, { unsupportedLevel: { level } });
   if (incompatible)
     refuse(`${incompatible.who} supports ${incompatible.min} to ${incompatible.max}; upgrade it first, or remove it if it is gone`);
   if (!validateOnly && level !== currentLevel) {

@@ -49,7 +49,7 @@ export function decideCommand(context: Context, origin: CommandOrigin, command: 
   } catch (error) {
     entry.rollBack(savepoint);
     if (!(error instanceof ProtocolError)) throw error;
-    return refusalReply(command.sequence, error.error, error.message, entry.clusterIndex);
+    return { ...refusalReply(command.sequence, error.error, error.message, entry.clusterIndex), errorDetails: error.details };
   }
 }
 

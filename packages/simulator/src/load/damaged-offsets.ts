@@ -6,14 +6,11 @@ interface DamagedOffsets {
   readonly untilOffset: number;
 }
 
-/**
- * The offsets that a consumer cannot read because they are damaged in every copy, taken from the text of its error; null for other errors.
- */
+/** The offsets that a consumer cannot read because they are damaged in every copy; null for other errors. */
 export function damagedOffsetsOf(error: unknown): DamagedOffsets | null {
   if (!(error instanceof ConsumeError) || error.error !== "KAFKA_STORAGE_ERROR" || error.partition === null) return null;
-  const [, first, last] = /Cannot read offsets (\d+) to (\d+)/.exec(error.message) ?? [];
-  if (first === undefined || last === undefined) return null;
-  return { partition: error.partition, fromOffset: Number(first), untilOffset: Number(last) + 1 };
+  const damaged = error.details?.damagedOffsets;
+  return damaged === undefined ? null : { partition: error.partition, ...damaged };
 }
 
 /**

@@ -29,9 +29,9 @@ export async function call(
     return [pb.CallResponse.encode({ correlationId, errorCode: 0, errorMessage: "", answer })];
   } catch (cause) {
     if (context.signal.aborted) return null;
-    const { code: errorCode, message: errorMessage } = asCallError(cause, name, components.logger);
+    const { code: errorCode, message: errorMessage, details: errorDetails } = asCallError(cause, name, components.logger);
     metrics.countError(name, errorCode);
-    return [pb.CallResponse.encode({ correlationId, errorCode, errorMessage, answer: { case: undefined } })];
+    return [pb.CallResponse.encode({ correlationId, errorCode, errorMessage, errorDetails, answer: { case: undefined } })];
   }
 }
 

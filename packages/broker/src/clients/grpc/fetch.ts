@@ -58,6 +58,7 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
       partition,
       errorCode: result.error?.code ?? 0,
       errorMessage: result.error?.message ?? "",
+      errorDetails: result.error?.details,
       highWatermark: result.highWatermark,
       lastStableOffset: result.lastStableOffset,
       logStartOffset: result.logStartOffset,

@@ -59,6 +59,7 @@ async function respond(
       partition: partition.partition,
       errorCode: error?.code ?? 0,
       errorMessage: error?.message ?? "",
+      errorDetails: error?.details,
       notAppended: refused && outcome.outcome === "not-appended",
       baseOffset: refused || error !== null ? -1 : outcome.baseOffset,
       logAppendTimeMs: refused || error !== null ? -1 : outcome.appendTimeMs,

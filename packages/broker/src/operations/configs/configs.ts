@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError, errorFields } from "@ottla/protocol";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
 import { runForAuthorized, authorizationError, clusterAuthorizationError } from "../../access/checks.ts";
@@ -26,7 +26,7 @@ export async function describeConfigs(
       return { type, name, errorCode: 0, errorMessage: "", configs };
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      return { type, name, errorCode: error.code, errorMessage: error.message, configs: [] };
+      return { type, name, ...errorFields(error), configs: [] };
     }
   };
   return { resources: await mapInTurns(components.clock, call.resources, describe, RESOURCES_PER_TURN) };
@@ -77,8 +77,8 @@ export async function alterConfigs(
       );
     return clusterAuthorizationError(components, context, requiredRights.alterBrokerConfigs);
   };
-  const refused = ({ type, name }: pb.AlterResource, { code, message }: ProtocolError): pb.AlteredResource => {
-    return { type, name, errorCode: code, errorMessage: message };
+  const refused = ({ type, name }: pb.AlterResource, error: ProtocolError): pb.AlteredResource => {
+    return { type, name, ...errorFields(error) };
   };
   const alter = async (allowed: readonly pb.AlterResource[]): Promise<pb.AlteredResource[]> => {
     for (const { name, changes } of allowed) await requireCodec(components, `alter the settings of "${name}"`, changes);

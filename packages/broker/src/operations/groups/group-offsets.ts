@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
-import { type pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type pb, type ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import {
   runForAuthorized,
   mayList,
@@ -47,8 +47,8 @@ export function commitAuthorizationError(
   return transactionError ?? authorizationError(components, context, requiredRights.commitOffsets, "group", group);
 }
 
-function refusedOffset({ topicId, partition }: pb.TopicPartition, { code, message }: ProtocolError): pb.OffsetOutcome {
-  return { topicId, partition, errorCode: code, errorMessage: message };
+function refusedOffset({ topicId, partition }: pb.TopicPartition, error: ProtocolError): pb.OffsetOutcome {
+  return { topicId, partition, ...errorFields(error) };
 }
 
 async function relayCommit(

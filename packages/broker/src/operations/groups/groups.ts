@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { kafka, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { kafka, type pb, ProtocolError, uuidFromBytes, uuidToBytes, errorFields } from "@ottla/protocol";
 import { runForAuthorized, mayList, authorizationErrorByTopicId, authorizationError, requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -32,7 +32,7 @@ export async function deleteGroups(
   context: RequestContext,
   { groups }: pb.DeleteGroupsCall,
 ): Promise<pb.DeleteGroupsAnswer> {
-  const refused = (group: string, { code, message }: ProtocolError): pb.GroupOutcome => ({ group, errorCode: code, errorMessage: message });
+  const refused = (group: string, error: ProtocolError): pb.GroupOutcome => ({ group, ...errorFields(error) });
   const remove = async (allowed: readonly string[]): Promise<pb.GroupOutcome[]> =>
     (await relay(components, context, "deleteGroups", { groups: [...allowed] })).groups;
   return {

@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { type pb, uuidFromBytes, errorFields } from "@ottla/protocol";
 import { topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -31,7 +31,7 @@ export async function deleteRecords(
       } catch (cause) {
         const error = asProtocolError(cause);
         const leader = isNotLeaderError(error) ? leaderHint(components, topicId, index) : undefined;
-        return { ...ids, errorCode: error.code, errorMessage: error.message, logStartOffset: -1, leader };
+        return { ...ids, ...errorFields(error), logStartOffset: -1, leader };
       }
     }),
   );

@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, type Uuid, uuidFromBytes, errorFields } from "@ottla/protocol";
 import { topicAuthorizer } from "../../access/checks.ts";
 import { type FoundOffset, listOffset } from "../../partition/reading/list-offsets.ts";
 import { type Isolation, isolationOf } from "../../partition/reading/readable.ts";
@@ -40,8 +40,7 @@ function toListedOffset(
 ): pb.ListedOffset {
   if (!(found instanceof ProtocolError)) return { topicId, partition, errorCode: 0, errorMessage: "", ...found, leader: undefined };
   const leader = isNotLeaderError(found) ? leaderHint(components, uuidFromBytes(topicId), partition) : undefined;
-  const { code: errorCode, message: errorMessage } = found;
-  return { topicId, partition, errorCode, errorMessage, offset: -1, timestamp: -1, leaderEpoch: -1, leader };
+  return { topicId, partition, ...errorFields(found), offset: -1, timestamp: -1, leaderEpoch: -1, leader };
 }
 
 /** The error if this broker has no replica of the partition; null if it has one. */

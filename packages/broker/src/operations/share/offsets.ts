@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { errorName, type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import {
   runForAuthorized,
   mayList,
@@ -54,7 +54,7 @@ export async function alterShareOffsets(
   const outcomes = await runForAuthorized(
     partitions,
     authorizer && (({ topicId }) => authorizer(uuidFromBytes(topicId))),
-    ({ topicId, partition }, { code, message }): pb.OffsetOutcome => ({ topicId, partition, errorCode: code, errorMessage: message }),
+    ({ topicId, partition }, error): pb.OffsetOutcome => ({ topicId, partition, ...errorFields(error) }),
     async (allowed) => (await relay(components, context, "alterShareOffsets", { group, partitions: [...allowed] })).partitions,
   );
   return { partitions: outcomes };
@@ -87,7 +87,7 @@ export async function deleteShareOffsets(
   for (const [name, refusal] of outcomes)
     if (refusal === null && !deletedTopics.has(name))
       outcomes.set(name, new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Share group "${group}" has no offsets in topic "${name}"`));
-  for (const { topicId, errorCode, errorMessage } of answer.partitions)
-    if (errorCode !== 0) outcomes.set(nameOf({ topicId }), new ProtocolError(errorName(errorCode), errorMessage));
+  for (const { topicId, errorCode, errorMessage, errorDetails: details } of answer.partitions)
+    if (errorCode !== 0) outcomes.set(nameOf({ topicId }), new ProtocolError(errorName(errorCode), errorMessage, { details }));
   return outcomes;
 }

@@ -1,5 +1,5 @@
 import { minInSync, type Topic, requiredRights } from "@ottla/metadata";
-import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText } from "@ottla/protocol";
+import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText, errorFields } from "@ottla/protocol";
 import { checkTopicName, isInternalTopic } from "@ottla/settings";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
 import { effectiveSettings } from "../../partition/settings.ts";
@@ -169,8 +169,8 @@ function describeById(
   return failed("", uuidToBytes(id), error);
 }
 
-function failed(name: string, topicId: Uint8Array, { code, message }: ProtocolError): pb.TopicMetadata {
-  return { name, topicId, errorCode: code, errorMessage: message, partitions: [], maxMessageBytes: undefined, compacted: false };
+function failed(name: string, topicId: Uint8Array, error: ProtocolError): pb.TopicMetadata {
+  return { name, topicId, ...errorFields(error), partitions: [], maxMessageBytes: undefined, compacted: false };
 }
 
 function describe(components: Components<"config" | "image" | "nodeId" | "partitions">, topic: Topic): pb.TopicMetadata {

@@ -1,5 +1,5 @@
 import { type Requirement, requiredRights } from "@ottla/metadata";
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import { lowSpaceError } from "../../partition/errors.ts";
 import { runForAuthorized, authorizationErrorByTopicId, authorizationError } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
@@ -21,8 +21,8 @@ export async function createTopics(
   context: RequestContext,
   { topics, validateOnly }: pb.CreateTopicsCall,
 ): Promise<pb.CreateTopicsAnswer> {
-  const refused = ({ name }: pb.NewTopic, { code, message }: ProtocolError): pb.CreatedTopic => {
-    return { name, topicId: NO_ID, errorCode: code, errorMessage: message, partitions: 0, replicationFactor: 0 };
+  const refused = ({ name }: pb.NewTopic, error: ProtocolError): pb.CreatedTopic => {
+    return { name, topicId: NO_ID, ...errorFields(error), partitions: 0, replicationFactor: 0 };
   };
   const create = async (allowed: readonly pb.NewTopic[]): Promise<pb.CreatedTopic[]> => {
     requireSpace(components, "create topics");
@@ -56,10 +56,9 @@ export async function deleteTopics(
     isByName(each)
       ? authorizationError(components, context, requiredRights.deleteTopics, "topic", each.name)
       : authorizationErrorByTopicId(components, context, requiredRights.deleteTopics, uuidFromBytes(each.topicId));
-  const refused = (each: RequestedTopic, { code, message }: ProtocolError): pb.TopicOutcome => ({
+  const refused = (each: RequestedTopic, error: ProtocolError): pb.TopicOutcome => ({
     ...each,
-    errorCode: code,
-    errorMessage: message,
+    ...errorFields(error),
   });
   const remove = async (allowed: readonly RequestedTopic[]): Promise<pb.TopicOutcome[]> => {
     const topics = allowed.map((each) => (isByName(each) ? image.topicByName(each.name) : image.topic(uuidFromBytes(each.topicId))));
@@ -79,8 +78,8 @@ export async function createPartitions(
   context: RequestContext,
   { topics, validateOnly }: pb.CreatePartitionsCall,
 ): Promise<pb.CreatePartitionsAnswer> {
-  const refused = ({ name }: pb.NewPartitions, { code, message }: ProtocolError): pb.TopicOutcome => {
-    return { name, topicId: NO_ID, errorCode: code, errorMessage: message };
+  const refused = ({ name }: pb.NewPartitions, error: ProtocolError): pb.TopicOutcome => {
+    return { name, topicId: NO_ID, ...errorFields(error) };
   };
   const create = async (allowed: readonly pb.NewPartitions[]): Promise<pb.TopicOutcome[]> => {
     requireSpace(components, "create partitions");

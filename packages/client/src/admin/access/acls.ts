@@ -12,6 +12,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { enumOption } from "../../options.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { AccessExplanation, AccessQuestion, Acl, AclDescription, AclFilter } from "./api.ts";
+import { callerInReleasedReason } from "../../released-messages.ts";
 
 const operationNumbers = { all: ALL_OPERATIONS, ...accessOperations };
 const operationNames = new Map(
@@ -56,8 +57,9 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
   const operation = numberOf("operation", accessOperations, question.operation);
   const resourceType = numberOf("resourceType", resourceTypes, question.resourceType);
   const call = { case: "explainAccess", value: { principal, host, operation, resourceType, resource } } as const;
-  const { allowed, reason, acl } = await cluster.call("explainAccess", call, limits).catch(tooOld);
-  return { allowed, reason, acl: acl === undefined ? null : fromWire(acl) };
+  const { allowed, reason, acl, caller: reported } = await cluster.call("explainAccess", call, limits).catch(tooOld);
+  const caller = principal === "" ? (reported ?? callerInReleasedReason(reason)) : undefined;
+  return { allowed, reason, acl: acl === undefined ? null : fromWire(acl), ...(caller === undefined ? {} : { caller }) };
 }
 
 /** Returns the wire number of an operation or a resource type.

@@ -43,6 +43,8 @@ export interface AccessExplanation {
   readonly reason: string;
   /** The rule that decided, null when none did. */
   readonly acl: Required<Acl> | null;
+  /** The principal of this client, if the question has an empty one. Absent if the node is too old to answer such a question. */
+  readonly caller?: string;
 }
 
 /**

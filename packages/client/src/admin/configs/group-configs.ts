@@ -1,8 +1,9 @@
-import { errors, pb, ProtocolError } from "@ottla/protocol";
+import { type ErrorFields, pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { GroupConfigEntry } from "../groups/api.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import { toAlteration, toConfigEntry } from "./configs.ts";
+import { isReleasedRejectionOfGroupConfigs } from "../../released-messages.ts";
 
 const type = pb.ResourceType.RESOURCE_GROUP;
 const label = ({ name }: { readonly name: string }): string => `group "${name}"`;
@@ -34,13 +35,8 @@ export async function alterGroupConfigs(
   requireSuccess("alter the settings of", resources, label);
 }
 
-/**
- * Checks that the broker supports group settings. An older broker refuses the resource type with an error message that contains the type's
- * number.
- * @throws ProtocolError UNSUPPORTED_VERSION
- */
-function requireGroupConfigSupport(resources: readonly { readonly errorCode: number; readonly errorMessage: string }[]): void {
-  const { code } = errors.INVALID_REQUEST;
-  const refusal = resources.find(({ errorCode, errorMessage }) => errorCode === code && errorMessage.includes(` of type ${type}:`));
+/** @throws ProtocolError UNSUPPORTED_VERSION if the broker is too old for group settings */
+function requireGroupConfigSupport(resources: readonly ErrorFields[]): void {
+  const refusal = resources.find(isReleasedRejectionOfGroupConfigs);
   if (refusal !== undefined) olderBrokerCannot("store group settings")(new ProtocolError("INVALID_REQUEST", refusal.errorMessage));
 }

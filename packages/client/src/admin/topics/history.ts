@@ -3,6 +3,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";
+import { errorOfResponse } from "../../response-error.ts";
 
 /** The log of a partition reached `endOffset` with records of `leaderEpoch` and earlier epochs. */
 export interface PartitionHistory extends TopicPartition {
@@ -30,7 +31,7 @@ export function hasHistory(cluster: Cluster, history: PartitionHistory, limits: 
         (correlationId) => [pb.FetchRequest.encode(pb.FetchRequest.create({ correlationId, maxBytes: 1, partitions }))],
         { what: "fetch", timeoutMs, signal },
       );
-      if (response.errorCode !== 0) throw new ProtocolError(errorName(response.errorCode), response.errorMessage);
+      if (response.errorCode !== 0) throw errorOfResponse(response);
       return response.partitions;
     };
     const [answer] = (await requestFromLeaders(cluster, [{ topic, partition }], send, limits)).values();

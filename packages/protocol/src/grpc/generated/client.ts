@@ -342,9 +342,10 @@ export interface ProducedPartition {
   logAppendTimeMs: number;
   logStartOffset: number;
   leader: LeaderHint | undefined;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const ProducedPartition: MessageType<ProducedPartition> = messageType<ProducedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", notAppended: false, baseOffset: 0, logAppendTimeMs: 0, logStartOffset: 0, leader: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", notAppended: false, baseOffset: 0, logAppendTimeMs: 0, logStartOffset: 0, leader: undefined, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ProducedPartition");
@@ -376,12 +377,16 @@ export const ProducedPartition: MessageType<ProducedPartition> = messageType<Pro
         case 74:
           m.leader = r.message(LeaderHint, "ProducedPartition.leader");
           break;
+        case 82:
+          m.errorDetails = r.message(ErrorDetails, "ProducedPartition.errorDetails");
+          break;
         default:
           r.skip(tag, "ProducedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "ProducedPartition.errorDetails").tag(82);
     if (m.leader !== undefined) w.message(m.leader, LeaderHint, "ProducedPartition.leader").tag(74);
     if (m.logStartOffset !== 0) w.sint64(m.logStartOffset, "ProducedPartition.logStartOffset").tag(64);
     if (m.logAppendTimeMs !== 0) w.sint64(m.logAppendTimeMs, "ProducedPartition.logAppendTimeMs").tag(56);
@@ -391,6 +396,133 @@ export const ProducedPartition: MessageType<ProducedPartition> = messageType<Pro
     if (m.errorCode !== 0) w.int32(m.errorCode, "ProducedPartition.errorCode").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "ProducedPartition.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+/** What an error message says, for programs. Most errors have no details, and nodes of earlier releases send none. */
+export interface ErrorDetails {
+  /** With the errors that end in AUTHORIZATION_FAILED. */
+  missingPermission?: MissingPermission | undefined;
+  /** With KAFKA_STORAGE_ERROR: no replica can serve these offsets. Those before and after them can be read. */
+  damagedOffsets?: DamagedOffsets | undefined;
+  /** With FEATURE_UPDATE_FAILED: the level is above what any node supports. */
+  unsupportedLevel?: UnsupportedLevel | undefined;
+}
+export const ErrorDetails: MessageType<ErrorDetails> = messageType<ErrorDetails>({
+  empty: () => ({ missingPermission: undefined, damagedOffsets: undefined, unsupportedLevel: undefined }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ErrorDetails");
+      switch (tag) {
+        case 10:
+          m.missingPermission = r.message(MissingPermission, "ErrorDetails.missingPermission");
+          break;
+        case 18:
+          m.damagedOffsets = r.message(DamagedOffsets, "ErrorDetails.damagedOffsets");
+          break;
+        case 26:
+          m.unsupportedLevel = r.message(UnsupportedLevel, "ErrorDetails.unsupportedLevel");
+          break;
+        default:
+          r.skip(tag, "ErrorDetails");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.unsupportedLevel !== undefined) w.message(m.unsupportedLevel, UnsupportedLevel, "ErrorDetails.unsupportedLevel").tag(26);
+    if (m.damagedOffsets !== undefined) w.message(m.damagedOffsets, DamagedOffsets, "ErrorDetails.damagedOffsets").tag(18);
+    if (m.missingPermission !== undefined) w.message(m.missingPermission, MissingPermission, "ErrorDetails.missingPermission").tag(10);
+  },
+});
+
+export interface MissingPermission {
+  /** Such as User:alice. */
+  principal: string;
+  /** Such as write or describeConfigs. */
+  operation: string;
+  /** topic, group, cluster or transactionalId. */
+  resourceType: string;
+  /** Empty if the client may not learn the name, or if any resource of the type would do. */
+  resource: string;
+}
+export const MissingPermission: MessageType<MissingPermission> = messageType<MissingPermission>({
+  empty: () => ({ principal: "", operation: "", resourceType: "", resource: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("MissingPermission");
+      switch (tag) {
+        case 10:
+          m.principal = r.string("MissingPermission.principal");
+          break;
+        case 18:
+          m.operation = r.string("MissingPermission.operation");
+          break;
+        case 26:
+          m.resourceType = r.string("MissingPermission.resourceType");
+          break;
+        case 34:
+          m.resource = r.string("MissingPermission.resource");
+          break;
+        default:
+          r.skip(tag, "MissingPermission");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.resource !== "") w.string(m.resource).tag(34);
+    if (m.resourceType !== "") w.string(m.resourceType).tag(26);
+    if (m.operation !== "") w.string(m.operation).tag(18);
+    if (m.principal !== "") w.string(m.principal).tag(10);
+  },
+});
+
+export interface UnsupportedLevel {
+  level: number;
+}
+export const UnsupportedLevel: MessageType<UnsupportedLevel> = messageType<UnsupportedLevel>({
+  empty: () => ({ level: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("UnsupportedLevel");
+      switch (tag) {
+        case 8:
+          m.level = r.uint32("UnsupportedLevel.level");
+          break;
+        default:
+          r.skip(tag, "UnsupportedLevel");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.level !== 0) w.uint32(m.level, "UnsupportedLevel.level").tag(8);
+  },
+});
+
+export interface DamagedOffsets {
+  fromOffset: number;
+  /** Exclusive. */
+  untilOffset: number;
+}
+export const DamagedOffsets: MessageType<DamagedOffsets> = messageType<DamagedOffsets>({
+  empty: () => ({ fromOffset: 0, untilOffset: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DamagedOffsets");
+      switch (tag) {
+        case 8:
+          m.fromOffset = r.uint64("DamagedOffsets.fromOffset");
+          break;
+        case 16:
+          m.untilOffset = r.uint64("DamagedOffsets.untilOffset");
+          break;
+        default:
+          r.skip(tag, "DamagedOffsets");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.untilOffset !== 0) w.uint64(m.untilOffset, "DamagedOffsets.untilOffset").tag(16);
+    if (m.fromOffset !== 0) w.uint64(m.fromOffset, "DamagedOffsets.fromOffset").tag(8);
   },
 });
 
@@ -591,9 +723,10 @@ export interface FetchedPartition {
   divergesAt: number | undefined;
   /** The broker in the client's rack to read from instead, because it has an in-sync replica. Then there are no records. */
   preferredReplica: number | undefined;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const FetchedPartition: MessageType<FetchedPartition> = messageType<FetchedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", highWatermark: 0, lastStableOffset: 0, logStartOffset: 0, leaderEpoch: 0, leader: undefined, records: NO_BYTES, aborted: [], divergesAt: undefined, preferredReplica: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", highWatermark: 0, lastStableOffset: 0, logStartOffset: 0, leaderEpoch: 0, leader: undefined, records: NO_BYTES, aborted: [], divergesAt: undefined, preferredReplica: undefined, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchedPartition");
@@ -637,12 +770,16 @@ export const FetchedPartition: MessageType<FetchedPartition> = messageType<Fetch
         case 104:
           m.preferredReplica = r.sint32("FetchedPartition.preferredReplica");
           break;
+        case 114:
+          m.errorDetails = r.message(ErrorDetails, "FetchedPartition.errorDetails");
+          break;
         default:
           r.skip(tag, "FetchedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "FetchedPartition.errorDetails").tag(114);
     if (m.preferredReplica !== undefined) w.sint32(m.preferredReplica, "FetchedPartition.preferredReplica").tag(104);
     if (m.divergesAt !== undefined) w.uint64(m.divergesAt, "FetchedPartition.divergesAt").tag(96);
     w.messages(m.aborted, AbortedTransaction, 90, "FetchedPartition.aborted");
@@ -1031,6 +1168,7 @@ export interface CallResponse {
   /** An error of the call as a whole; then there is no answer. */
   errorCode: number;
   errorMessage: string;
+  errorDetails?: ErrorDetails | undefined;
   answer:
     | { case: "metadata"; value: MetadataAnswer }
     | { case: "createTopics"; value: CreateTopicsAnswer }
@@ -1079,7 +1217,7 @@ export interface CallResponse {
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
-  empty: () => ({ correlationId: 0, errorCode: 0, errorMessage: "", answer: { case: undefined } }),
+  empty: () => ({ correlationId: 0, errorCode: 0, errorMessage: "", errorDetails: undefined, answer: { case: undefined } }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CallResponse");
@@ -1092,6 +1230,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
           break;
         case 26:
           m.errorMessage = r.string("CallResponse.errorMessage");
+          break;
+        case 34:
+          m.errorDetails = r.message(ErrorDetails, "CallResponse.errorDetails");
           break;
         case 82:
           m.answer = { case: "metadata", value: r.message(MetadataAnswer, "CallResponse.metadata") };
@@ -1366,6 +1507,7 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case undefined:
     }
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "CallResponse.errorDetails").tag(34);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(26);
     if (m.errorCode !== 0) w.int32(m.errorCode, "CallResponse.errorCode").tag(16);
     if (m.correlationId !== 0) w.uint32(m.correlationId, "CallResponse.correlationId").tag(8);
@@ -1502,9 +1644,10 @@ export interface TopicMetadata {
   maxMessageBytes: number | undefined;
   /** Whether each record needs a key, because cleanup.policy has compact. */
   compacted: boolean;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const TopicMetadata: MessageType<TopicMetadata> = messageType<TopicMetadata>({
-  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "", partitions: [], maxMessageBytes: undefined, compacted: false }),
+  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "", partitions: [], maxMessageBytes: undefined, compacted: false, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("TopicMetadata");
@@ -1530,12 +1673,16 @@ export const TopicMetadata: MessageType<TopicMetadata> = messageType<TopicMetada
         case 56:
           m.compacted = r.bool("TopicMetadata.compacted");
           break;
+        case 66:
+          m.errorDetails = r.message(ErrorDetails, "TopicMetadata.errorDetails");
+          break;
         default:
           r.skip(tag, "TopicMetadata");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "TopicMetadata.errorDetails").tag(66);
     if (m.compacted) w.bool(m.compacted).tag(56);
     if (m.maxMessageBytes !== undefined) w.uint32(m.maxMessageBytes, "TopicMetadata.maxMessageBytes").tag(48);
     w.messages(m.partitions, PartitionMetadata, 42, "TopicMetadata.partitions");
@@ -1788,9 +1935,10 @@ export interface CreatedTopic {
   errorMessage: string;
   partitions: number;
   replicationFactor: number;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const CreatedTopic: MessageType<CreatedTopic> = messageType<CreatedTopic>({
-  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "", partitions: 0, replicationFactor: 0 }),
+  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "", partitions: 0, replicationFactor: 0, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CreatedTopic");
@@ -1813,12 +1961,16 @@ export const CreatedTopic: MessageType<CreatedTopic> = messageType<CreatedTopic>
         case 48:
           m.replicationFactor = r.uint32("CreatedTopic.replicationFactor");
           break;
+        case 58:
+          m.errorDetails = r.message(ErrorDetails, "CreatedTopic.errorDetails");
+          break;
         default:
           r.skip(tag, "CreatedTopic");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "CreatedTopic.errorDetails").tag(58);
     if (m.replicationFactor !== 0) w.uint32(m.replicationFactor, "CreatedTopic.replicationFactor").tag(48);
     if (m.partitions !== 0) w.uint32(m.partitions, "CreatedTopic.partitions").tag(40);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
@@ -1860,9 +2012,10 @@ export interface TopicOutcome {
   topicId: Uint8Array;
   errorCode: number;
   errorMessage: string;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const TopicOutcome: MessageType<TopicOutcome> = messageType<TopicOutcome>({
-  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "" }),
+  empty: () => ({ name: "", topicId: NO_BYTES, errorCode: 0, errorMessage: "", errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("TopicOutcome");
@@ -1879,12 +2032,16 @@ export const TopicOutcome: MessageType<TopicOutcome> = messageType<TopicOutcome>
         case 34:
           m.errorMessage = r.string("TopicOutcome.errorMessage");
           break;
+        case 42:
+          m.errorDetails = r.message(ErrorDetails, "TopicOutcome.errorDetails");
+          break;
         default:
           r.skip(tag, "TopicOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "TopicOutcome.errorDetails").tag(42);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
     if (m.errorCode !== 0) w.int32(m.errorCode, "TopicOutcome.errorCode").tag(24);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(18);
@@ -2103,9 +2260,10 @@ export interface DescribedResource {
   errorCode: number;
   errorMessage: string;
   configs: DescribedConfig[];
+  errorDetails?: ErrorDetails | undefined;
 }
 export const DescribedResource: MessageType<DescribedResource> = messageType<DescribedResource>({
-  empty: () => ({ type: 0, name: "", errorCode: 0, errorMessage: "", configs: [] }),
+  empty: () => ({ type: 0, name: "", errorCode: 0, errorMessage: "", configs: [], errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribedResource");
@@ -2125,12 +2283,16 @@ export const DescribedResource: MessageType<DescribedResource> = messageType<Des
         case 42:
           r.push(m.configs, r.message(DescribedConfig, "DescribedResource.configs"), "DescribedResource.configs");
           break;
+        case 50:
+          m.errorDetails = r.message(ErrorDetails, "DescribedResource.errorDetails");
+          break;
         default:
           r.skip(tag, "DescribedResource");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "DescribedResource.errorDetails").tag(50);
     w.messages(m.configs, DescribedConfig, 42, "DescribedResource.configs");
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
     if (m.errorCode !== 0) w.int32(m.errorCode, "DescribedResource.errorCode").tag(24);
@@ -2330,9 +2492,10 @@ export interface AlteredResource {
   name: string;
   errorCode: number;
   errorMessage: string;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const AlteredResource: MessageType<AlteredResource> = messageType<AlteredResource>({
-  empty: () => ({ type: 0, name: "", errorCode: 0, errorMessage: "" }),
+  empty: () => ({ type: 0, name: "", errorCode: 0, errorMessage: "", errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlteredResource");
@@ -2349,12 +2512,16 @@ export const AlteredResource: MessageType<AlteredResource> = messageType<Altered
         case 34:
           m.errorMessage = r.string("AlteredResource.errorMessage");
           break;
+        case 42:
+          m.errorDetails = r.message(ErrorDetails, "AlteredResource.errorDetails");
+          break;
         default:
           r.skip(tag, "AlteredResource");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "AlteredResource.errorDetails").tag(42);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
     if (m.errorCode !== 0) w.int32(m.errorCode, "AlteredResource.errorCode").tag(24);
     if (m.name !== "") w.string(m.name).tag(18);
@@ -2466,9 +2633,10 @@ export interface ListedOffset {
   timestamp: number;
   leaderEpoch: number;
   leader: LeaderHint | undefined;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const ListedOffset: MessageType<ListedOffset> = messageType<ListedOffset>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", offset: 0, timestamp: 0, leaderEpoch: 0, leader: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", offset: 0, timestamp: 0, leaderEpoch: 0, leader: undefined, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ListedOffset");
@@ -2497,12 +2665,16 @@ export const ListedOffset: MessageType<ListedOffset> = messageType<ListedOffset>
         case 66:
           m.leader = r.message(LeaderHint, "ListedOffset.leader");
           break;
+        case 74:
+          m.errorDetails = r.message(ErrorDetails, "ListedOffset.errorDetails");
+          break;
         default:
           r.skip(tag, "ListedOffset");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "ListedOffset.errorDetails").tag(74);
     if (m.leader !== undefined) w.message(m.leader, LeaderHint, "ListedOffset.leader").tag(66);
     if (m.leaderEpoch !== 0) w.sint32(m.leaderEpoch, "ListedOffset.leaderEpoch").tag(56);
     if (m.timestamp !== 0) w.sint64(m.timestamp, "ListedOffset.timestamp").tag(48);
@@ -2598,9 +2770,10 @@ export interface DeletedRecords {
   errorMessage: string;
   logStartOffset: number;
   leader: LeaderHint | undefined;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const DeletedRecords: MessageType<DeletedRecords> = messageType<DeletedRecords>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", logStartOffset: 0, leader: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", logStartOffset: 0, leader: undefined, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DeletedRecords");
@@ -2623,12 +2796,16 @@ export const DeletedRecords: MessageType<DeletedRecords> = messageType<DeletedRe
         case 50:
           m.leader = r.message(LeaderHint, "DeletedRecords.leader");
           break;
+        case 58:
+          m.errorDetails = r.message(ErrorDetails, "DeletedRecords.errorDetails");
+          break;
         default:
           r.skip(tag, "DeletedRecords");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "DeletedRecords.errorDetails").tag(58);
     if (m.leader !== undefined) w.message(m.leader, LeaderHint, "DeletedRecords.leader").tag(50);
     if (m.logStartOffset !== 0) w.sint64(m.logStartOffset, "DeletedRecords.logStartOffset").tag(40);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
@@ -3116,9 +3293,10 @@ export interface OffsetOutcome {
   partition: number;
   errorCode: number;
   errorMessage: string;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const OffsetOutcome: MessageType<OffsetOutcome> = messageType<OffsetOutcome>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "" }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("OffsetOutcome");
@@ -3135,12 +3313,16 @@ export const OffsetOutcome: MessageType<OffsetOutcome> = messageType<OffsetOutco
         case 34:
           m.errorMessage = r.string("OffsetOutcome.errorMessage");
           break;
+        case 42:
+          m.errorDetails = r.message(ErrorDetails, "OffsetOutcome.errorDetails");
+          break;
         default:
           r.skip(tag, "OffsetOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "OffsetOutcome.errorDetails").tag(42);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
     if (m.errorCode !== 0) w.int32(m.errorCode, "OffsetOutcome.errorCode").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "OffsetOutcome.partition").tag(16);
@@ -3438,9 +3620,10 @@ export interface GroupOutcome {
   group: string;
   errorCode: number;
   errorMessage: string;
+  errorDetails?: ErrorDetails | undefined;
 }
 export const GroupOutcome: MessageType<GroupOutcome> = messageType<GroupOutcome>({
-  empty: () => ({ group: "", errorCode: 0, errorMessage: "" }),
+  empty: () => ({ group: "", errorCode: 0, errorMessage: "", errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("GroupOutcome");
@@ -3454,12 +3637,16 @@ export const GroupOutcome: MessageType<GroupOutcome> = messageType<GroupOutcome>
         case 26:
           m.errorMessage = r.string("GroupOutcome.errorMessage");
           break;
+        case 34:
+          m.errorDetails = r.message(ErrorDetails, "GroupOutcome.errorDetails");
+          break;
         default:
           r.skip(tag, "GroupOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "GroupOutcome.errorDetails").tag(34);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(26);
     if (m.errorCode !== 0) w.int32(m.errorCode, "GroupOutcome.errorCode").tag(16);
     if (m.group !== "") w.string(m.group).tag(10);
@@ -5553,9 +5740,11 @@ export interface ExplainAccessAnswer {
   reason: string;
   /** The rule that decided; absent when none did. */
   acl: Acl | undefined;
+  /** The principal of the client, if the call has named none. */
+  caller: string | undefined;
 }
 export const ExplainAccessAnswer: MessageType<ExplainAccessAnswer> = messageType<ExplainAccessAnswer>({
-  empty: () => ({ allowed: false, reason: "", acl: undefined }),
+  empty: () => ({ allowed: false, reason: "", acl: undefined, caller: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ExplainAccessAnswer");
@@ -5569,12 +5758,16 @@ export const ExplainAccessAnswer: MessageType<ExplainAccessAnswer> = messageType
         case 26:
           m.acl = r.message(Acl, "ExplainAccessAnswer.acl");
           break;
+        case 34:
+          m.caller = r.string("ExplainAccessAnswer.caller");
+          break;
         default:
           r.skip(tag, "ExplainAccessAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.caller !== undefined) w.string(m.caller).tag(34);
     if (m.acl !== undefined) w.message(m.acl, Acl, "ExplainAccessAnswer.acl").tag(26);
     if (m.reason !== "") w.string(m.reason).tag(18);
     if (m.allowed) w.bool(m.allowed).tag(8);
