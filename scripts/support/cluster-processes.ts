@@ -24,7 +24,7 @@ export interface Site {
   readonly http: number;
   /** The data directory, if it is not below that of the cluster. */
   readonly dataDir?: string;
-  /** See {@link NodeProcessOptions.through}. */
+  /** See `NodeProcessOptions.through`. */
   readonly through?: readonly string[];
 }
 

@@ -14,7 +14,7 @@ export interface ObservedDiskOptions {
 /** How much later a sync is done with `answersBeforeSync`. */
 const lateByMs = 3;
 
-/** Files that are replaced or removed at once. The latter are those with which {@link WindowsDisk} syncs a directory. */
+/** Files that are replaced or removed at once. The latter are those with which `WindowsDisk` syncs a directory. */
 const TEMPORARY = /\.tmp$|\/\.flushed-\d+$/;
 
 /** A disk that records which batches are written to it. */

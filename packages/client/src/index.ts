@@ -76,7 +76,6 @@ export type {
   TopicPartitionOffset,
 } from "./consumer/api.ts";
 export type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
-// Batches and records that are decoded lazily, for @ottla/streams.
 export type { UnreadBatch } from "./consumer/unread-batch.ts";
 export { UnreadRecord } from "./consumer/unread-record.ts";
 export { Consumer } from "./consumer/consumer.ts";

@@ -13,7 +13,7 @@ export type Direction = "in" | "out" | "both";
 
 /** A bridge in the namespace of the run, and a namespace with one leg on it for every node: what happens to a leg happens to that node only. */
 export class Network {
-  /** Call it only in a process that lives apart: see {@link isApart}. */
+  /** Call it only in a process that lives apart: see `isApart`. */
   static async make(): Promise<Network> {
     await mkdir("/run/netns", { recursive: true });
     await run("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]);

@@ -334,7 +334,7 @@ export class Stream<V, K = string> {
 type KeyOf = (value: unknown, record: StreamRecord) => unknown;
 type Pair = (value: unknown, match: unknown) => unknown;
 
-/** The records of a topic. Those with a null value are left out; a {@link table} reads them as deletions. */
+/** The records of a topic. Those with a null value are left out; a `table` reads them as deletions. */
 export function stream<V, K>(topic: Topic<V, K>, options?: Pick<StreamOptions<V, K>, "time">): Stream<V, K>;
 export function stream<V, K = string>(topic: string, values: Codec<V>, options?: StreamOptions<V, K>): Stream<V, K>;
 /** The new values of a table, as they change. */

@@ -50,7 +50,7 @@ export class Standbys implements AsyncDisposable {
   #all: readonly Standby[] = [];
   #reader: Consumer<ReceivedRecord> | null = null;
   #reading: Promise<void> = Promise.resolve();
-  /** Resolves when the latest call of {@link #serialized} has finished. */
+  /** Resolves when the latest call of `#serialized` has finished. */
   #lastChange: Promise<void> = Promise.resolve();
   /** The tasks that were ready at the last call of `onReadyChanged`, joined into a string for comparison. */
   #reported = "";

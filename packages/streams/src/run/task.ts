@@ -79,7 +79,7 @@ export class Task implements Stores {
   #isSourceTimeUsed = false;
   /** Times up to this one are known not to be far ahead of the clock. */
   #plausibleUntilMs = 0;
-  /** The current run of {@link #attempt}. */
+  /** The current run of `#attempt`. */
   #currentAttempt: Attempt | null = null;
   /** The step that has thrown the error which ends the current run. */
   #failedStep: Step | null = null;
@@ -352,7 +352,7 @@ export class Task implements Stores {
     }
   }
 
-  /** Like {@link #attempt}, for a run within another one, which continues if this one fails. */
+  /** Like `#attempt`, for a run within another one, which continues if this one fails. */
   #attemptWithin(outer: Attempt, first: Step, record: ConsumerRecord | null, run: () => void): void {
     const { outbox, skipsFailed } = this.#options;
     if (!skipsFailed) return run();

@@ -86,7 +86,7 @@ export class BatchPreparation {
     return append(ready !== null && partition.leader === leader ? ready : rejected(batch, leadershipEnded(partition)));
   }
 
-  /** @returns null if the batch needs {@link #prepare} */
+  /** @returns null if the batch needs `#prepare` */
   #tryPrepareInline(partition: Partition, batch: Uint8Array): PreparedBatch | null {
     const { settings } = partition;
     const header = headerOf(batch);

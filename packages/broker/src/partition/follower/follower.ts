@@ -317,7 +317,7 @@ export class Follower {
 
   /**
    * Starts the repair of a damaged log, unless the last attach request has already reported the damage. The new request reports it, and the
-   * response says whether the leader still relies on this replica: see {@link #truncateDamage}.
+   * response says whether the leader still relies on this replica: see `#truncateDamage`.
    */
   #attachAgainIfDamaged(): void {
     if (this.#mayRefetch && this.replica.log.isDamaged && !this.#reportedDamaged && this.#stage === "attached") this.#attachAgain();

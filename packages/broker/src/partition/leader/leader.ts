@@ -154,7 +154,7 @@ export class Leader {
   /**
    * Appends one batch. When this throws, the batch was not appended; the outcome of an append comes with `acknowledged`.
    * @throws ProtocolError KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS, INVALID_TIMESTAMP, INVALID_TXN_STATE, and what {@link validateBatch}
-   * and {@link Producers.check} throw
+   * and `Producers.check` throw
    */
   produce(
     batch: Uint8Array,
