@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { alignColumns } from "../packages/cli/src/output/table.ts";
 
 const root = fileURLToPath(new URL("../examples", import.meta.url));
 /** A program begins with what it does, and how to start it. */
@@ -29,8 +30,7 @@ const [, , wanted, ...args] = process.argv;
 const program = programs.find(({ name }) => name === wanted);
 
 if (program === undefined) {
-  const width = Math.max(...programs.map(({ name }) => name.length));
-  const list = programs.map(({ name, does }) => `  ${name.padEnd(width)}  ${does}`).join("\n");
+  const list = alignColumns(programs.map(({ name, does }) => ["", name, does])).join("\n");
   const problem = wanted === undefined ? "Name an example" : `There is no example "${wanted}"`;
   console.error(`${problem}: npm run example NAME [ARGUMENTS], while a node runs (npm start)\n\n${list}`);
   process.exitCode = 2;

@@ -1,5 +1,6 @@
 import type { Need } from "./faults/fault.ts";
 import { faults } from "./faults/all.ts";
+import { alignColumns } from "../../packages/cli/src/output/table.ts";
 
 interface Row {
   readonly trouble: string;
@@ -43,18 +44,19 @@ export const matrix: readonly Row[] = [
 
 /** A line for each trouble: how often it happened, or why not.
  * @param only what the run was to choose from; everything when empty */
-export function* matrixLines(
+export function matrixLines(
   happened: ReadonlyMap<string, number>,
   lacks: ReadonlyMap<Need, string>,
   only: readonly string[],
-): Generator<string> {
-  const width = Math.max(...matrix.map(({ trouble }) => trouble.length));
+): string[] {
+  const rows: string[][] = [];
   const isWanted = (kind: string): boolean => only.length === 0 || only.includes(kind);
   for (const { trouble, kinds = [], elsewhere } of matrix) {
     const told = kinds.filter(isWanted).map((name) => `${name} ${happened.get(name) ?? whyNot(name, lacks)}`);
     if (elsewhere !== undefined && only.length === 0) told.push(`by ${elsewhere}`);
-    if (told.length > 0) yield `${trouble.padEnd(width)}  ${told.join(", ")}`;
+    if (told.length > 0) rows.push([trouble, told.join(", ")]);
   }
+  return alignColumns(rows);
 }
 
 function whyNot(name: string, lacks: ReadonlyMap<Need, string>): string {

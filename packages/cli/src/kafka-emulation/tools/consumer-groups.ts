@@ -4,6 +4,7 @@ import { UsageError } from "../../exit-codes.ts";
 import { parseTime } from "../../groups/times.ts";
 import type { CommandContext } from "../../invocation.ts";
 import { parseWholeNumber } from "../../option-values.ts";
+import { alignColumns } from "../../output/table.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { ToolOptions } from "./options.ts";
 
@@ -150,15 +151,6 @@ async function describe(
 
 /** Formats rows as aligned columns. An unknown value is shown as a dash. */
 function columns(rows: readonly (readonly (string | number | null | undefined)[])[]): string {
-  const texts = rows.map((row) => row.map((cell) => escapeControlCharacters(String(cell ?? "-"))));
-  const widths = texts[0]?.map((_, at) => Math.max(...texts.map((row) => row[at]?.length ?? 0))) ?? [];
-  return texts
-    .map(
-      (row) =>
-        `${row
-          .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-          .join(" ")
-          .trimEnd()}\n`,
-    )
-    .join("");
+  const cells = rows.map((row) => row.map((cell) => cell ?? null));
+  return `${alignColumns(cells, { gap: 1 }).join("\n")}\n`;
 }
