@@ -9,6 +9,8 @@ export interface StoreDefinition<V = unknown, K = unknown> {
   readonly name: string;
   /** Describes the values, such as `count in windows of 60000 ms`. State that was written under a different description is incompatible. */
   readonly meaning: string;
+  /** For the error about a duplicate name: the call in which a user names the store, and that name if the store adds a suffix. */
+  readonly naming?: { readonly example: string; readonly name?: string };
   readonly key: Codec<K>;
   readonly value: Codec<V>;
   /**

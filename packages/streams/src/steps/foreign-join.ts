@@ -62,6 +62,7 @@ export function foreignJoin<V, W, R, K, N>(options: ForeignJoinDefinition<V, W, 
   const store: StoreDefinition<Match, K> = {
     name,
     meaning: "matches by foreign key",
+    naming: { example: 'join(table, key, pair, { name: "…" })' },
     key: table.keys,
     value: json(),
     // The join must have seen every change of the left table. `follows` refuses to add it to a program that has already run with that

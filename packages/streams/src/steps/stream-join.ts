@@ -44,6 +44,7 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
   const definition = (side: string): StoreDefinition<readonly WaitingRecord[], Windowed<unknown>> => ({
     name: `${name}-${side}`,
     meaning: `records to join within ${withinMs} ms`,
+    naming: { example: 'join(stream, pair, { within: "…", name: "…" })', name },
     key: windowedStoreCodec(keys as Codec<unknown>),
     value: json(),
   });
