@@ -21,6 +21,15 @@ export interface Reason {
   readonly kind: "finished" | "closed-here" | "reset" | "unreachable" | "refused" | "timeout" | "rejected";
   readonly code?: string;
   readonly message: string;
+  /** With the codes `NO_TLS` and `TLS_FAILED`. */
+  readonly tls?: TlsFailure;
+}
+
+/** Why a TLS connection could not be made. */
+export interface TlsFailure {
+  /** The error code of OpenSSL or Node.js; `CLOSED_AFTER_HANDSHAKE` if the peer closed the connection without giving a reason. */
+  readonly code: string;
+  readonly message: string;
 }
 
 /** The error with which `dial` and `probe` reject, and `send` on a session that has ended. */

@@ -1,4 +1,4 @@
-import { messageOf, type NetworkError } from "@ottla/runtime";
+import { explainTlsFailure, messageOf, type NetworkError, type Reason } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 
 /** Why the client can never use an address: a connection error that retrying does not fix. */
@@ -26,7 +26,7 @@ export function explainUnusableAddress(label: string, who: string | null, { reas
     const message = who === null ? `${label} requires authentication: ${fix}` : `${label} refuses ${who}: ${reason.message}`;
     return { error: reason.code, message };
   }
-  if (reason.code === "NO_TLS" || reason.code === "TLS_FAILED") return tlsProblem(label, reason.code, reason.message);
+  if (reason.code === "NO_TLS" || reason.code === "TLS_FAILED") return tlsProblem(label, reason);
   if (reason.code === "UNIMPLEMENTED")
     return {
       error: "UNSUPPORTED_PROTOCOL",
@@ -43,24 +43,22 @@ export function explainUnusableAddress(label: string, who: string | null, { reas
   return null;
 }
 
-function tlsProblem(label: string, code: "NO_TLS" | "TLS_FAILED", message: string): Unusable | null {
+function tlsProblem(label: string, reason: Reason): Unusable | null {
   // A broker that is shutting down also closes connections, so a retry may help.
-  if (message.includes("closed the connection")) return null;
-  const why =
-    code === "NO_TLS"
-      ? "it does not speak TLS; leave out the option tls, or use the port of a listener that does"
-      : withClientOptionNames(message.slice(message.indexOf(": ") + 2));
-  return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: ${why}` };
+  if (reason.tls?.code === "ECONNRESET" || reason.tls?.code === "CLOSED_AFTER_HANDSHAKE") return null;
+  return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: ${tlsAdvice(reason)}` };
 }
 
-/** Rewrites a TLS error text, which names node settings, so that it names the client's options instead. */
-function withClientOptionNames(why: string): string {
-  if (why.startsWith("its certificate is for other host names")) return `${why}; use one of those in bootstrap, or as tls.serverName`;
-  if (why === "it does not speak this protocol") return `it does not speak gRPC; ${PORT_HINT}`;
-  return why
-    .replace("ssl.truststore.location", "option tls.ca; --tls-ca on the command line")
-    .replace("ssl.crl.location", "option tls.crl; --tls-crl on the command line")
-    .replace("ssl.keystore.location", "option tls.cert; --tls-cert on the command line");
+function tlsAdvice({ code, message, tls }: Reason): string {
+  if (code === "NO_TLS") return "it does not speak TLS; leave out the option tls, or use the port of a listener that does";
+  if (tls === undefined) return message;
+  if (tls.code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL") return `it does not speak gRPC; ${PORT_HINT}`;
+  const why = explainTlsFailure(tls, {
+    ca: "option tls.ca; --tls-ca on the command line",
+    crl: "option tls.crl; --tls-crl on the command line",
+    cert: "option tls.cert; --tls-cert on the command line",
+  });
+  return tls.code === "ERR_TLS_CERT_ALTNAME_INVALID" ? `${why}; use one of those in bootstrap, or as tls.serverName` : why;
 }
 
 /** The error for an address that closes plain connections and speaks TLS. */
@@ -79,7 +77,7 @@ export function closesAtOnce({ reason }: NetworkError): boolean {
  * or a server with another protocol listens.
  */
 export function unreachableReason(address: string, error: NetworkError): string {
-  if (error.reason.message.includes("closed the connection after the TLS handshake"))
+  if (error.reason.tls?.code === "CLOSED_AFTER_HANDSHAKE")
     return `${messageOf(error).replace(`${address} `, "it ")}. Perhaps it is the port for other nodes (9095 by default): ${PORT_HINT}`;
   return closesAtOnce(error)
     ? `it accepts connections and closes them at once; if that is a listener for Kafka's clients (9092 by default), ${PORT_HINT}`

@@ -2,6 +2,7 @@ import {
   type Attributes,
   type DialTls,
   inspectKeys,
+  KeyPasswordError,
   messageOf,
   readRevocationLists,
   splitRevocationLists,
@@ -130,7 +131,7 @@ function parseTls(tls: unknown): DialTls {
   } catch (error) {
     const which = cert === undefined ? "tls.ca" : "tls.cert and tls.key";
     const why = messageOf(error);
-    const hint = why.includes("password") ? " (option tls.passphrase; --tls-key-password-file of commands)" : "";
+    const hint = error instanceof KeyPasswordError ? " (option tls.passphrase; --tls-key-password-file of commands)" : "";
     throw new OptionError("tls", `Cannot use ${which}: ${why}${hint}`);
   }
   return toDialTls(crl === undefined ? keys : withRevocationLists(keys, crl), options.serverName);

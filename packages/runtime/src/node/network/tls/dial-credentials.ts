@@ -4,7 +4,7 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { DialTls, PeerCertificate, Reason, TlsKeys } from "../../../network.ts";
 import type { Grpc } from "../grpc.ts";
 import { certifiedConnection } from "./certified-connection.ts";
-import { speaksNoTls, whyHandshakeFailed } from "./failures.ts";
+import { speaksNoTls, tlsFailureOf, whyHandshakeFailed } from "./failures.ts";
 import { peerCertificate } from "./peer-certificate.ts";
 import { secureContext } from "./secure-context.ts";
 import { isTrusted } from "./trusted.ts";
@@ -33,7 +33,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
         const code = speaksNoTls(error) ? "NO_TLS" : "TLS_FAILED";
-        failure = { kind: "unreachable", code, message: `${peer} cannot be reached with TLS: ${whyHandshakeFailed(error)}` };
+        failure = { kind: "unreachable", code, message: `${peer} cannot be reached with TLS: ${whyHandshakeFailed(error)}`, tls: tlsFailureOf(error) };
         reject(new Error(failure.message));
       };
       const secured = tls.connect({
@@ -61,13 +61,15 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
         // - If HTTP/2 ("h2") was negotiated, the peer has refused this side's certificate. With TLS 1.3 it checks that only after this
         //   side's handshake.
         // - If not, the peer does not speak HTTP/2. It may be a Kafka listener.
+        const likelyCause = secured.alpnProtocol === "h2" ? "CLOSED_AFTER_HANDSHAKE" : "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL";
         failure = {
           kind: "unreachable",
           code: "TLS_FAILED",
+          tls: tlsFailureOf(likelyCause),
           message:
-            secured.alpnProtocol === "h2"
+            likelyCause === "CLOSED_AFTER_HANDSHAKE"
               ? `${peer} closed the connection after the TLS handshake: it refuses the certificate of this side, or requires one`
-              : `${peer} cannot be reached with TLS: ${whyHandshakeFailed("ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL")}`,
+              : `${peer} cannot be reached with TLS: ${whyHandshakeFailed(likelyCause)}`,
         };
         resolve({ socket: secured, secure: true });
       };

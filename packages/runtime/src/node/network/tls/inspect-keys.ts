@@ -24,6 +24,10 @@ export interface OwnCertificate {
 }
 
 const KEY_MISMATCH = "the private key does not match the first certificate; the key's own certificate must come first";
+const WRONG_PASSWORD = "the password is missing or wrong";
+
+/** The private key is encrypted, and its password is missing or wrong. */
+export class KeyPasswordError extends Error {}
 
 /** Explains the error codes and texts of OpenSSL. In the explanations "it" is the file with the keys. */
 const problems: readonly (readonly [RegExp, string])[] = [
@@ -31,7 +35,7 @@ const problems: readonly (readonly [RegExp, string])[] = [
   [/NO_START_LINE|no start line/i, "it holds no certificate and private key in PEM"],
   [
     /mac verify failure|BAD_DECRYPT|bad decrypt|MISSING_PASSPHRASE|MISSING_OR_INVALID_PASSPHRASE|bad password/i,
-    "the password is missing or wrong",
+    WRONG_PASSWORD,
   ],
   [/UNSUPPORTED|unsupported/, "it is encrypted in a way that is no longer supported; export it again"],
   [/ASN1|not enough data|wrong tag|header too long/i, "it is damaged, or its format does not match its declared type"],
@@ -61,6 +65,7 @@ export function inspectKeys(keys: TlsKeys): OwnCertificate | null {
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
     const problem = problems.find(([pattern]) => pattern.test(code) || pattern.test(message));
+    if (problem?.[1] === WRONG_PASSWORD) throw new KeyPasswordError(WRONG_PASSWORD, { cause: error });
     throw new Error(problem?.[1] ?? message, { cause: error });
   }
 }
