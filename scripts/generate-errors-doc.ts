@@ -19,6 +19,14 @@ Every error has a code and a message. In your programs, check the code or its na
 
 A retriable error may succeed later, or on another broker. Clients retry these automatically until their timeout. Treat an unknown code as -1.
 
+Some errors also have \`error.details\` (\`error_details\` in gRPC responses):
+
+| Field | With | Holds |
+|---|---|---|
+| \`missingPermission\` | \`*_AUTHORIZATION_FAILED\` | \`principal\`, \`operation\`, \`resourceType\` and \`resource\`. The last is empty if the client may not learn the name, or if any resource would do. |
+| \`damagedOffsets\` | \`KAFKA_STORAGE_ERROR\` | \`fromOffset\` and \`untilOffset\` (exclusive) of damaged records. Seek to \`untilOffset\` to skip them. |
+| \`unsupportedLevel\` | \`FEATURE_UPDATE_FAILED\` | The requested \`level\`, if no node supports it. |
+
 ## Kafka's error codes
 
 ${table((row) => row.code < FIRST_OWN_CODE)}

@@ -14,7 +14,9 @@ export function messageSource(type: protobuf.Type): string {
   const plain = fields.filter(({ field }) => field.partOf === null || field.partOf.isProto3Optional);
 
   const members = [
-    ...plain.map(({ field, source }) => `${docComment(field.comment, "  ")}  ${field.name}${mayBeLeftOut(field) ? "?" : ""}: ${source.type};`),
+    ...plain.map(
+      ({ field, source }) => `${docComment(field.comment, "  ")}  ${field.name}${mayBeLeftOut(field) ? "?" : ""}: ${source.type};`,
+    ),
     ...oneofs.map((oneof) => `${docComment(oneof.comment, "  ")}  ${oneof.name}:${oneofType(oneof, fields)};`),
   ];
   const defaults = [

@@ -44,11 +44,7 @@ export const matrix: readonly Row[] = [
 
 /** A line for each trouble: how often it happened, or why not.
  * @param only what the run was to choose from; everything when empty */
-export function matrixLines(
-  happened: ReadonlyMap<string, number>,
-  lacks: ReadonlyMap<Need, string>,
-  only: readonly string[],
-): string[] {
+export function matrixLines(happened: ReadonlyMap<string, number>, lacks: ReadonlyMap<Need, string>, only: readonly string[]): string[] {
   const rows: string[][] = [];
   const isWanted = (kind: string): boolean => only.length === 0 || only.includes(kind);
   for (const { trouble, kinds = [], elsewhere } of matrix) {

@@ -1,5 +1,5 @@
 // The public API of Ottla's client. `Ottla` is the entry point: it creates producers, consumers, share consumers and the admin client.
-export { ProtocolError, type AccessOperation, type ErrorName, type QuotaKind, type ResourceType } from "@ottla/protocol";
+export { ProtocolError, type AccessOperation, type ErrorDetails, type ErrorName, type QuotaKind, type ResourceType } from "@ottla/protocol";
 export { Admin } from "./admin/admin.ts";
 export type {
   AccessExplanation,

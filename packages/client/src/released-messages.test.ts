@@ -8,7 +8,11 @@ test.each([
   ["TOPIC", 'User:alice may not write topic "orders"', ["User:alice", "write", "topic", "orders"]],
   ["GROUP", 'User:CN=a b,O=c may not read group "my group"', ["User:CN=a b,O=c", "read", "group", "my group"]],
   ["TRANSACTIONAL_ID", 'User:alice may not write transactionalId "t"', ["User:alice", "write", "transactionalId", "t"]],
-  ["CLUSTER", 'User:ANONYMOUS may not alterConfigs cluster "kafka-cluster"', ["User:ANONYMOUS", "alterConfigs", "cluster", "kafka-cluster"]],
+  [
+    "CLUSTER",
+    'User:ANONYMOUS may not alterConfigs cluster "kafka-cluster"',
+    ["User:ANONYMOUS", "alterConfigs", "cluster", "kafka-cluster"],
+  ],
   ["TOPIC", "User:alice may not read topic with id AAAAAAAAAAAAAAAAAAAAAQ", ["User:alice", "read", "topic", ""]],
   [
     "CLUSTER",

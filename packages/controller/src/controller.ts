@@ -3,7 +3,13 @@ import { Acls, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
-import { closeComponents, hasOtherControllers, openComponents, clusterMismatch, type ControllerComponents } from "./controller-components.ts";
+import {
+  closeComponents,
+  hasOtherControllers,
+  openComponents,
+  clusterMismatch,
+  type ControllerComponents,
+} from "./controller-components.ts";
 import { moveDirectoryAside } from "./controller-directory.ts";
 import { DamagedControllerError, type Suspension } from "@ottla/quorum";
 import type { Replica } from "./replica.ts";

@@ -92,7 +92,9 @@ export function csvReader(
       }
     }
     if (!hasRows && parseRow !== null && columns === undefined)
-      warn(advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`);
+      warn(
+        advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`,
+      );
   };
 }
 
@@ -132,7 +134,9 @@ function rowParser(
   const seen = new Set<string>();
   const duplicate = named.find((column) => seen.size === seen.add(column).size);
   if (duplicate !== undefined)
-    throw new InputError(advice`${nameOf(source)} has two columns "${duplicate}"; name them all with ${option("columns")} and ${skipHeader}`);
+    throw new InputError(
+      advice`${nameOf(source)} has two columns "${duplicate}"; name them all with ${option("columns")} and ${skipHeader}`,
+    );
   const keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
   if (keyColumn !== undefined && keyAt < 0)
     throw new InputError(`${nameOf(source)} has no column "${keyColumn}" for the key; it has ${columns.join(", ")}`);

@@ -24,7 +24,9 @@ export function checkedDelimiter(text: string): string {
   if (text.length > MAX_DELIMITER_LENGTH)
     throw new UsageError(advice`${option("delimiter")} is ${text.length} characters long; at most ${MAX_DELIMITER_LENGTH} are allowed`);
   if (text !== "" && !/["\r\n]/.test(text)) return text;
-  throw new UsageError(advice`${option("delimiter")} is ${JSON.stringify(text)}; expected text without quotes and line breaks, such as ';' or '\\t'`);
+  throw new UsageError(
+    advice`${option("delimiter")} is ${JSON.stringify(text)}; expected text without quotes and line breaks, such as ';' or '\\t'`,
+  );
 }
 
 /** Whether more bytes are needed to see the whole first row. */

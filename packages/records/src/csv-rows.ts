@@ -21,8 +21,7 @@ export interface CsvRow {
 const QUOTE = 0x22;
 /** How many bytes of a malformed cell are shown in the error message. */
 const CELL_BEGINNING_BYTES = 256;
-const quotingAdvice =
-  advice`a quoted cell must begin and end with a quote, and quotes inside it must be doubled: "3.5"" disk"; if quotes are ordinary characters in this file, add ${option("no-quotes")}`;
+const quotingAdvice = advice`a quoted cell must begin and end with a quote, and quotes inside it must be doubled: "3.5"" disk"; if quotes are ordinary characters in this file, add ${option("no-quotes")}`;
 const parserErrorTexts = (maxRowBytes: number): Partial<Record<CsvErrorCode, Advice>> => ({
   INVALID_OPENING_QUOTE: advice`a cell has a quote, but does not begin with it; ${quotingAdvice}`,
   CSV_INVALID_CLOSING_QUOTE: advice`text follows the closing quote of a cell; ${quotingAdvice}`,

@@ -45,9 +45,7 @@ export class UnsentLines {
       ? []
       : [`To resume after line ${this.#lastSent}, repeat the ${wording.invocation} with ${lines(unread)}.`];
     if (this.#failed.length > 0)
-      sentences.push(
-        `Earlier lines that were not stored: ${failed.toString()}; use ${lines(unread.with(failed))} to retry them too.`,
-      );
+      sentences.push(`Earlier lines that were not stored: ${failed.toString()}; use ${lines(unread.with(failed))} to retry them too.`);
     if (this.#unknown.length > 0)
       sentences.push(`It is unknown whether line ${unknown.toString()} is stored; sending it again may duplicate it.`);
     return sentences.join(" ");

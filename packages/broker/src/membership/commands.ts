@@ -123,7 +123,8 @@ export class CommandQueue {
           this.resendTimer?.cancel();
           signal?.removeEventListener("abort", abort);
           if (outcome instanceof Error) reject(outcome);
-          else if (outcome.errorCode !== 0) reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage, { details: outcome.errorDetails }));
+          else if (outcome.errorCode !== 0)
+            reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage, { details: outcome.errorDetails }));
           else resolve(outcome);
         },
       };

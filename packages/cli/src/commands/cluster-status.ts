@@ -27,8 +27,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else await context.terminal.write(statusText(status, view));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
-        if (options.exitCode && status.healthy === null)
-          throw healthUnknownError(view);
+        if (options.exitCode && status.healthy === null) throw healthUnknownError(view);
       });
     });
 }

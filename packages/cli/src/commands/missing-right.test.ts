@@ -51,6 +51,15 @@ test("a user who may not write or read a topic is told which right is enough", a
   }
 });
 
+// The quote cannot be told from the end of the name in the message, so this holds only if the node sends the permission as fields.
+test.each([
+  ["group delete", "delete"],
+  ["consume orders --group", "read"],
+])("ottla %s names the right on a group that has a quote in its name", async (command, right) => {
+  const { code, errors } = await as("dora", ...command.split(" "), 'a"b');
+  expect([code, errors]).toEqual([1, expect.stringContaining(`ottla acl allow dora ${right} 'group:a"b'\n`)]);
+});
+
 test("a user who may see all topics gets an empty list without an error", async () => {
   expect(await as("carl", "topic", "list", "--json")).toEqual({ code: 0, output: "[]\n", errors: "" });
 });

@@ -7,7 +7,12 @@ import { detailsOf } from "../response-error.ts";
  * @param item names the item of a result in the error message, such as `topic "orders"`
  * @param resource gives {@link Failure.resource}
  * @throws AdminError naming each item that failed */
-export function requireSuccess<T extends ErrorFields>(action: string, results: readonly T[], item: (result: T) => string, resource?: (result: T) => string): T[] {
+export function requireSuccess<T extends ErrorFields>(
+  action: string,
+  results: readonly T[],
+  item: (result: T) => string,
+  resource?: (result: T) => string,
+): T[] {
   const failed = results.filter(({ errorCode }) => errorCode !== 0);
   throwFailures(
     action,

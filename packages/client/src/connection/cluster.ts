@@ -1,5 +1,5 @@
 import { type Address, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
-import { errorName, formatAddress, pb, ProtocolError } from "@ottla/protocol";
+import { formatAddress, pb, ProtocolError } from "@ottla/protocol";
 import { CallbackScope } from "../callback-scope.ts";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
 import { backoffMs } from "./backoff.ts";
@@ -269,8 +269,7 @@ export class Cluster {
       ...limits,
       what: name,
     });
-    if (response.errorCode !== 0)
-      throw errorOfResponse(response, `${connection.label} refused ${name}`);
+    if (response.errorCode !== 0) throw errorOfResponse(response, `${connection.label} refused ${name}`);
     const answer: { case: unknown; value?: unknown } = response.answer;
     if (!isAnswerTo(answer, name))
       throw new ProtocolError("INVALID_REQUEST", `${connection.label} answered ${name} with ${String(answer.case)}`);

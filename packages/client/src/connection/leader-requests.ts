@@ -137,10 +137,7 @@ function collectResponses<Q extends PartitionRequest, A extends PartitionRespons
     else if (response.errorCode === 0) done.set(request, response);
     else {
       const error = errorName(response.errorCode);
-      failures.set(
-        request,
-        errorOfResponse(response, `${topic.name}-${partition}: ${error}`),
-      );
+      failures.set(request, errorOfResponse(response, `${topic.name}-${partition}: ${error}`));
       if (response.leader !== undefined) cluster.metadata.applyLeaderHint(topic.id, partition, response.leader);
     }
   }

@@ -223,7 +223,12 @@ export class Commits {
       if (stored === undefined) continue;
       if (errorCode === 0 && transaction === undefined) this.#noteCommitted(stored.partition, stored.offset, stored.leaderEpoch);
       if (errorCode !== 0)
-        failures.push({ item: `${stored.partition.label} at offset ${stored.offset}`, error: errorName(errorCode), message: errorMessage, ...detailsOf(outcome) });
+        failures.push({
+          item: `${stored.partition.label} at offset ${stored.offset}`,
+          error: errorName(errorCode),
+          message: errorMessage,
+          ...detailsOf(outcome),
+        });
     }
     const [first, ...rest] = failures;
     if (first !== undefined) throw new AdminError(`commit for group "${this.#group}":`, [first, ...rest]);

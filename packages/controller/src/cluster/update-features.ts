@@ -12,7 +12,9 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
   const { features } = entry.state;
   const currentLevel = features.get(METADATA_VERSION) ?? context.metadataVersions.min;
   const refuse = (why: string, details?: ErrorDetails): never => {
-    throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`, { details });
+    throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`, {
+      details,
+    });
   };
   if (level < currentLevel) refuse("a level is never lowered, because the records written at that level must stay readable");
   const ranges = supportedLevels(context);

@@ -20,5 +20,8 @@ export function checkStoreNames(stores: Iterable<StoreDefinition>): void {
       `Two tables read "${name}": create one with table() and use it for both; use map to convert its values`,
     );
   const example = naming?.example ?? 'count({ name: "…" })';
-  throw new OptionError("name", `Two parts of the program are named "${naming?.name ?? name}": give one a name of its own, as in ${example}`);
+  throw new OptionError(
+    "name",
+    `Two parts of the program are named "${naming?.name ?? name}": give one a name of its own, as in ${example}`,
+  );
 }

@@ -70,7 +70,13 @@ type Scheduled = typeof ALARM | DeferredRecord;
 export function processStep<V, S, W, K>(input: Step, keys: Codec<K>, values: Codec<V>, options: OwnStepOptions<V, S, W, K>): Step {
   const { name } = options;
   const state = withNonFiniteNumbers(options.state ?? stateCodec<S>());
-  const entries: StoreDefinition<Entry<S>, K> = { name, meaning: "state of a step", naming: { example: 'process({ name: "…" })' }, key: keys, value: entryCodec(state) };
+  const entries: StoreDefinition<Entry<S>, K> = {
+    name,
+    meaning: "state of a step",
+    naming: { example: 'process({ name: "…" })' },
+    key: keys,
+    value: entryCodec(state),
+  };
   const schedule: StoreDefinition<Scheduled, Windowed<K>> = {
     name: `${name}-alarms`,
     meaning: "alarms",

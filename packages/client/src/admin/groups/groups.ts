@@ -90,5 +90,10 @@ export async function groupHistory(cluster: Cluster, group: string, limits: Call
 
 export async function deleteGroups(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<void> {
   const answer = await cluster.call("deleteGroups", { case: "deleteGroups", value: { groups: [...groups] } }, limits);
-  requireSuccess("delete", answer.groups, ({ group }) => `group "${group}"`, ({ group }) => group);
+  requireSuccess(
+    "delete",
+    answer.groups,
+    ({ group }) => `group "${group}"`,
+    ({ group }) => group,
+  );
 }

@@ -1,4 +1,4 @@
-import { errorName, pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
 import type { TopicPartition } from "../../consumer/api.ts";

@@ -88,7 +88,12 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
     allowAutoCreation: false,
   };
   const answer = await cluster.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS });
-  const topics = requireSuccess("describe", answer.topics, ({ name }) => `topic "${name}"`, ({ name }) => name);
+  const topics = requireSuccess(
+    "describe",
+    answer.topics,
+    ({ name }) => `topic "${name}"`,
+    ({ name }) => name,
+  );
   return topics.map(({ name, topicId, partitions }) => ({
     name,
     id: uuidToText(uuidFromBytes(topicId)),

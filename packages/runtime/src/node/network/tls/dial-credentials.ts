@@ -33,7 +33,12 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
         const code = speaksNoTls(error) ? "NO_TLS" : "TLS_FAILED";
-        failure = { kind: "unreachable", code, message: `${peer} cannot be reached with TLS: ${whyHandshakeFailed(error)}`, tls: tlsFailureOf(error) };
+        failure = {
+          kind: "unreachable",
+          code,
+          message: `${peer} cannot be reached with TLS: ${whyHandshakeFailed(error)}`,
+          tls: tlsFailureOf(error),
+        };
         reject(new Error(failure.message));
       };
       const secured = tls.connect({

@@ -33,10 +33,7 @@ export class KeyPasswordError extends Error {}
 const problems: readonly (readonly [RegExp, string])[] = [
   [/KEY_VALUES_MISMATCH|key values mismatch/i, KEY_MISMATCH],
   [/NO_START_LINE|no start line/i, "it holds no certificate and private key in PEM"],
-  [
-    /mac verify failure|BAD_DECRYPT|bad decrypt|MISSING_PASSPHRASE|MISSING_OR_INVALID_PASSPHRASE|bad password/i,
-    WRONG_PASSWORD,
-  ],
+  [/mac verify failure|BAD_DECRYPT|bad decrypt|MISSING_PASSPHRASE|MISSING_OR_INVALID_PASSPHRASE|bad password/i, WRONG_PASSWORD],
   [/UNSUPPORTED|unsupported/, "it is encrypted in a way that is no longer supported; export it again"],
   [/ASN1|not enough data|wrong tag|header too long/i, "it is damaged, or its format does not match its declared type"],
 ];
