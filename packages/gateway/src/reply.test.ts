@@ -19,7 +19,7 @@ async function messagesAbout(query: string, body: string): Promise<(string | und
 
 test.each([
   ["", "a,a\n1,2\n", "name them all with columns and leave out the header with lines=2-"],
-  ["", "a,b\n1,2\n", "; numbers stores them as numbers, and no-numbers suppresses this hint"],
+  ["", "a,b\n", "give the names with columns"],
   ["format=json", '{"value":1}\n{"other":2}', "use format=json-values"],
   ["lines=x", "", 'lines is "x"'],
 ])("errors and hints name the parameters of the URL (%j, %j)", async (query, body, text) => {
