@@ -113,12 +113,7 @@ function pidOf(holder: string): string {
   return holder.split(" ")[0] ?? holder;
 }
 
-async function writeDurably(file: string, content: string): Promise<void> {
-  const handle = await fs.open(file, "w", 0o644);
-  try {
-    await handle.writeFile(content);
-    await handle.datasync();
-  } finally {
-    await handle.close();
-  }
+function writeDurably(file: string, content: string): Promise<void> {
+  // Not through a FileHandle: under Yarn's Plug'n'Play those cannot sync.
+  return fs.writeFile(file, content, { mode: 0o644, flush: true });
 }
