@@ -1,6 +1,6 @@
 // The certificate library needs this polyfill loaded before it.
 import "reflect-metadata";
-import { SubjectAlternativeNameExtension, X509Certificate, X509Crl, type X509CrlEntry } from "@peculiar/x509";
+import { SubjectAlternativeNameExtension, X509Certificate, X509Crl } from "@peculiar/x509";
 import type { Subject } from "./subject.ts";
 
 /** A certificate that an `Authority` has issued. */
@@ -30,8 +30,14 @@ export function parseIssuedCertificate(pem: string, revoked: ReadonlySet<string>
   return { subject, endsAt, serialNumber, isRevoked: revoked.has(serialNumber) };
 }
 
+/** Not the type of the certificate library, whose declarations compile only with the types of a browser. */
+interface RevokedEntry {
+  readonly serialNumber: string;
+  readonly revocationDate: Date;
+}
+
 /** The entries of a certificate revocation list (CRL) in PEM. */
-export function revokedEntries(list: string): readonly X509CrlEntry[] {
+export function revokedEntries(list: string): readonly RevokedEntry[] {
   // By default the ASN.1 parser limits the number of elements, and a long list would exceed that limit.
   return new X509Crl(list, { berOptions: { maxNodes: Infinity } }).entries;
 }
