@@ -15,6 +15,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
   long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
   upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },
   windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
+  publish: {
+    about: "a release to a local registry, installed by each package manager",
+    needsBuild: true,
+    run: () => runLongTests("test/publish"),
+  },
   raft: { about: "many seeds of the Raft core alone", needsBuild: false, run: () => import("../scripts/raft-seeds.ts") },
   streams: { about: "drawn stream programs against a reference", needsBuild: false, run: () => import("./streams/drawn/main.ts") },
   fuzz: { about: "damaged bytes for every decoder", needsBuild: false, run: () => import("./fuzz/main.ts") },

@@ -1,0 +1,50 @@
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { type Command, tools } from "./tools.ts";
+
+export interface PackageManager {
+  readonly name: string;
+  readonly add: Command;
+  /** Runs the command of an installed package. */
+  readonly exec: Command;
+  /** What must be installed to run a TypeScript file, and the command that does. */
+  readonly typeScript: { readonly needs: readonly string[]; readonly run: Command };
+}
+
+export const packageManagers: readonly PackageManager[] = [
+  withTsx("npm", ["npm", "install"], ["npm", "exec", "--no", "--"]),
+  withTsx("pnpm", [...tools.pnpm, "add"], [...tools.pnpm, "exec"]),
+  withTsx("Yarn 1", [...tools.yarnClassic, "add"], [...tools.yarnClassic, "--silent", "run"]),
+  withTsx("Yarn 4 with Plug'n'Play", [...tools.yarnBerry, "add"], [...tools.yarnBerry, "run"]),
+  { name: "Bun", add: [...tools.bun, "add"], exec: [...tools.bun, "run"], typeScript: { needs: [], run: tools.bun } },
+];
+
+function withTsx(name: string, add: Command, exec: Command): PackageManager {
+  return { name, add, exec, typeScript: { needs: ["tsx@4.23.15"], run: [...exec, "tsx"] } };
+}
+
+/** The environment of a new user, for whom every package manager knows only the given registry. The caches are empty: an earlier run has
+ * published other contents under the same version.
+ * @param npmrc more lines for the user's .npmrc */
+export async function newUser(home: string, registry: string, npmrc: readonly string[] = []): Promise<NodeJS.ProcessEnv> {
+  const files = {
+    ".npmrc": [`registry=${registry}`, "audit=false", "fund=false", "update-notifier=false", ...npmrc],
+    ".yarnrc": [`registry "${registry}"`, "disable-self-update-check true"],
+    ".yarnrc.yml": [
+      `npmRegistryServer: "${registry}"`,
+      'unsafeHttpWhitelist: ["127.0.0.1"]',
+      "enableTelemetry: false",
+      // Yarn would refuse packages that were published a moment ago.
+      "npmMinimalAgeGate: 0",
+    ],
+  };
+  await mkdir(home, { recursive: true });
+  for (const [name, lines] of Object.entries(files)) await writeFile(join(home, name), `${lines.join("\n")}\n`);
+  return {
+    HOME: home,
+    PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`,
+    npm_config_registry: registry,
+    NO_COLOR: "1",
+    DO_NOT_TRACK: "1",
+  };
+}

@@ -1,0 +1,134 @@
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { dependsOn, type PublicPackage, publicPackages } from "../../scripts/support/public-packages.ts";
+import { examplesOf } from "../stranger/examples.ts";
+import { startInBackground } from "./background.ts";
+import { newUser, packageManagers } from "./package-managers.ts";
+import { PROTECTED_PACKAGE, type Registry, startRegistry } from "./registry.ts";
+import { type Command, installTools, root, run, tools } from "./tools.ts";
+
+const packages = publicPackages();
+const names = packages.map(({ manifest }) => manifest.name);
+const cleanups: (() => PromiseLike<void>)[] = [];
+let scratch: string;
+let registry: Registry;
+
+beforeAll(async () => {
+  scratch = await mkdtemp(join(tmpdir(), "ottla-publish-"));
+  cleanups.unshift(() => rm(scratch, { recursive: true, force: true }));
+  await installTools();
+  registry = await startRegistry(join(scratch, "registry"));
+  cleanups.unshift(() => registry[Symbol.asyncDispose]());
+});
+
+afterAll(async () => {
+  for (const cleanup of cleanups) await cleanup();
+});
+
+function storedTarball({ manifest }: PublicPackage): string {
+  return join(registry.storage, manifest.name, `${basename(manifest.name)}-${manifest.version}.tgz`);
+}
+
+function published(): string[] {
+  return packages.filter((each) => existsSync(storedTarball(each))).map(({ manifest }) => manifest.name);
+}
+
+async function release(args: readonly string[], token = "anonymous"): Promise<string> {
+  const env = await newUser(join(scratch, "releaser"), registry.url, [
+    `${registry.url.replace("http:", "")}:_authToken=${token}`,
+    // Nothing can be published under this path, so the release succeeds only if --registry wins over it.
+    `@ottla:registry=${registry.url}not/the/registry/`,
+  ]);
+  return run(["npm", "run", "--silent", "release", "--", "--no-build", ...args], { cwd: root, env });
+}
+
+async function emptyProject(type: "module" | "commonjs"): Promise<{ cwd: string; env: NodeJS.ProcessEnv }> {
+  const home = await mkdtemp(join(scratch, "user-"));
+  const cwd = join(home, "shop");
+  await mkdir(cwd);
+  await writeFile(join(cwd, "package.json"), JSON.stringify({ name: "shop", private: true, type }));
+  return { cwd, env: await newUser(home, registry.url) };
+}
+
+// These publish what the later tests install.
+describe("npm run release", () => {
+  test("needs the URL of a registry, even if npm has one configured", async () => {
+    await expect(release([])).rejects.toThrow("Name the registry");
+    await expect(release(["--registry="])).rejects.toThrow("must be an http or https URL");
+    expect(published()).toEqual([]);
+  });
+
+  test("stops at a package that is rejected, and leaves none published without its dependencies", async () => {
+    await expect(release(["--registry", registry.url])).rejects.toThrow(`Could not publish ${PROTECTED_PACKAGE}@`);
+    const done = published();
+    expect(done).toContain("@ottla/protocol");
+    const missing = names.filter((name) => !done.includes(name));
+    const broken = packages.filter(({ manifest }) => done.includes(manifest.name) && missing.some((name) => dependsOn(manifest, name)));
+    expect(broken).toEqual([]);
+  });
+
+  test("with --dry-run lists what is left, and publishes nothing", async () => {
+    const done = published();
+    const output = await release(["--registry", registry.url, "--dry-run"]);
+    const listed = [...output.matchAll(/^Would publish (.+)@/gm)].map(([, name]) => name);
+    expect(listed).toEqual(names.filter((name) => !done.includes(name)));
+    expect(published()).toEqual(done);
+  });
+
+  test("publishes the rest when it is run again", async () => {
+    expect(await release(["--registry", registry.url], await registry.logIn())).toMatch(
+      /^Skipped @ottla\/protocol@\S+ already published$/m,
+    );
+    expect(published()).toEqual(names);
+  });
+});
+
+describe.concurrent("from the registry", () => {
+  test.for(packageManagers)("$name installs a node and the client, which run the README's program", async ({ add, exec, typeScript }) => {
+    const project = await emptyProject("module");
+    await run([...add, "ottla", "@ottla/client", ...typeScript.needs], project);
+    const listeners = ["grpc", "http"].flatMap((kind) => [`--${kind}-listeners`, "127.0.0.1:0"]);
+    await using node = await startInBackground([...exec, "ottla", "start", "--json", ...listeners], /"bootstrap"/, project);
+    const { bootstrap }: { bootstrap: string[] } = JSON.parse(node.line);
+    const [example] = await examplesOf("README.md");
+    if (example?.source.includes("localhost:9093") !== true) throw new Error("The README has no program that connects to localhost:9093");
+    await writeFile(join(project.cwd, "shop.ts"), example.source.replace("localhost:9093", bootstrap.join(",")));
+    expect(await run([...typeScript.run, "shop.ts"], project)).toBe(example.output);
+  });
+
+  test("the client alone brings no LevelDB", async () => {
+    const project = await emptyProject("module");
+    await run(["npm", "install", "@ottla/client"], project);
+    const lock: { packages: object } = JSON.parse(await readFile(join(project.cwd, "package-lock.json"), "utf8"));
+    expect(Object.keys(lock.packages).filter((path) => /level/.test(path))).toEqual([]);
+    expect(await run([process.execPath, "-p", 'typeof require("@ottla/client").Ottla'], project)).toBe("function\n");
+  });
+
+  test("a CommonJS project with module node16 compiles against the types of every package, and loads it", async () => {
+    const project = await emptyProject("commonjs");
+    // Without hoisting, a package finds only the dependencies that it declares.
+    await run([...tools.pnpm, "add", "--config.hoist=false", "@types/node@20.19.43", ...names], project);
+    const source = [
+      ...names.map((name, at) => `import * as package${at} from "${name}";\nObject.keys(package${at});`),
+      'import { Ottla, type OttlaOptions } from "@ottla/client";',
+      "// @ts-expect-error This would compile if the types were lost.",
+      "export const options: OttlaOptions = { bootstrap: 9093 };",
+      "console.log(Ottla.name);",
+    ];
+    await writeFile(join(project.cwd, "main.ts"), source.join("\n"));
+    const compilerOptions = { module: "node16", target: "es2022", lib: ["es2023", "esnext.disposable"], types: ["node"], strict: true };
+    await writeFile(join(project.cwd, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["main.ts"] }));
+    const tsc7: Command = [process.execPath, join(root, "node_modules/typescript/bin/tsc")];
+    for (const tsc of [tsc7, tools.tsc5]) await run(tsc, project);
+    expect(await run([process.execPath, "--no-experimental-require-module", "main.js"], project)).toBe("Ottla\n");
+  });
+
+  test.for(packages)("publint and attw find nothing in $manifest.name", async (each) => {
+    const options = { cwd: scratch, env: await newUser(await mkdtemp(join(scratch, "user-")), registry.url) };
+    expect(await run([...tools.publint, "run", "--strict", storedTarball(each)], options)).toContain("All good!");
+    expect(await run([...tools.attw, "--no-definitely-typed", storedTarball(each)], options)).toContain("No problems found");
+  });
+});
