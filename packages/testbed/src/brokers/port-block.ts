@@ -41,6 +41,12 @@ export class PortBlock implements Disposable {
     throw new Error("This cluster has no ports for another broker");
   }
 
+  /** Lets the process end while it holds the block. */
+  unref(): this {
+    this.#reservation.unref();
+    return this;
+  }
+
   [Symbol.dispose](): void {
     this.#reservation.close();
   }
