@@ -58,7 +58,7 @@ export class Bytes {
   }
 }
 
-function isZero(data: Uint8Array): boolean {
+export function isZero(data: Uint8Array): boolean {
   // All bytes are zero if the first one is and each equals the one before it.
   return data[0] === 0 && Buffer.compare(data.subarray(1), data.subarray(0, -1)) === 0;
 }

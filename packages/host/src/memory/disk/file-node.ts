@@ -1,11 +1,14 @@
 import type { SeededRandom } from "@ottla/runtime";
-import { Bytes } from "./bytes.ts";
+import { Bytes, isZero } from "./bytes.ts";
 
 /** Which unsynced changes survive a power failure: none, all, or a random choice of sectors and directory entries. */
 export type KeepUnsynced = "none" | "all" | "random";
 
 /** A disk writes each sector entirely or not at all. */
 const SECTOR_BYTES = 512;
+
+/** Shared by all writes of zeros. Each node reserves megabytes of space at its start, and copies of them cause full garbage collections. */
+const ZEROS = new Uint8Array(1 << 20);
 
 type Change =
   | { readonly kind: "write"; readonly at: number; readonly data: Uint8Array }
@@ -25,10 +28,9 @@ export class FileNode {
     return this.#settledCount + this.#pending.length;
   }
 
-  /** Writes a copy of the data. `slice` would not copy: for a Buffer it returns a view. */
   write(data: Uint8Array, at: number): void {
     this.cached.write(data, at);
-    this.#pending.push({ kind: "write", at, data: new Uint8Array(data) });
+    this.#pending.push({ kind: "write", at, data: copyOf(data) });
   }
 
   resize(size: number): void {
@@ -104,4 +106,9 @@ export class FileNode {
     if (change.kind === "write") this.#durable.write(change.data, change.at);
     else this.#durable.resize(change.size);
   }
+}
+
+/** `slice` would not copy: for a Buffer it returns a view. */
+function copyOf(data: Uint8Array): Uint8Array {
+  return data.byteLength <= ZEROS.byteLength && isZero(data) ? ZEROS.subarray(0, data.byteLength) : new Uint8Array(data);
 }
