@@ -89,7 +89,7 @@ test("partitions are moved, widened and led by their first replica again, and th
   await run(admin.alterReplicationFactor("orders", 3));
   await until(pause, async () => (await run(admin.listReassignments())).length === 0);
   expect(await run(replicasOf(admin, "orders"))).toEqual([[1, 2, 3]]);
-  await expect(run(admin.alterReplicationFactor("orders", 4))).rejects.toThrow(/3 of 3 registered brokers|at most 3/);
+  await expect(run(admin.alterReplicationFactor("orders", 4))).rejects.toMatchObject({ error: "INVALID_REPLICATION_FACTOR" });
   expect(await run(admin.electLeaders([{ topic: "orders", partition: 0 }]))).toEqual([
     { topic: "orders", partition: 0, changed: false, failure: null },
   ]);

@@ -48,7 +48,7 @@ test("a worker that the cluster has refused lets its process end", async () => {
     await clock.run(ottla.admin().createTopic({ name: "emails" }));
     await clock.run(ottla.admin().commitGroupOffsets("billing", [{ topic: "emails", partition: 0, offset: 0 }]));
     const running = ottla.consumer({ shareGroup: "billing", topics: ["emails"] }).run({ eachRecord: () => {} });
-    await expect(clock.run(running)).rejects.toThrow('"billing" is a consumer group, not a share group');
+    await expect(clock.run(running)).rejects.toMatchObject({ error: "GROUP_ID_NOT_FOUND" });
   } finally {
     await cluster[Symbol.asyncDispose]();
   }

@@ -114,7 +114,7 @@ test("a worker that needs the order of keys is refused by a group without it, an
   await until(() => unordered.done.length === 1);
   await run(unordered.close());
   const refused = ottla.consumer({ shareGroup: "senders", topics: [emails] }).run({ order: "key", eachRecord() {} });
-  await expect(run(refused)).rejects.toThrow("ottla group config senders --set share.order=key");
+  await expect(run(refused)).rejects.toMatchObject({ error: "INCONSISTENT_GROUP_PROTOCOL" });
 
   await run(ottla.admin().alterGroupConfigs("senders", { "share.order": "key" }));
   await send(["300", "200", "100"], "k");

@@ -109,7 +109,7 @@ test("a proposal is refused before the listener knows that this node leads, when
   const data = new TextEncoder().encode("a");
   expect(() => quorum.propose(data)).toThrow(NotLeaderError);
   quorum.start();
-  expect(() => quorum.propose(data)).toThrow("Cannot append an entry at controller 1: it is not ready to lead");
+  expect(() => quorum.propose(data)).toThrow(expect.objectContaining({ name: "NotLeaderError", leader: 1 }));
   await host.clock.runUntil(() => state.term !== null, 10_000);
   expect(quorum.propose(data)).toBe(2);
   expect(() => quorum.propose(new Uint8Array(0))).toThrow(/an empty entry/);
@@ -123,7 +123,7 @@ test("proposals are refused while more than 64 MiB are uncommitted, and accepted
   const one = await leader(host);
   const large = new Uint8Array(16 << 20);
   for (let i = 0; i < 4; i++) one.quorum.propose(large);
-  expect(() => one.quorum.propose(large)).toThrow(/67108864 bytes are waiting to be committed, and the limit is 67108864/);
+  expect(() => one.quorum.propose(large)).toThrow(expect.objectContaining({ error: "THROTTLING_QUOTA_EXCEEDED" }));
   await host.clock.runUntil(() => one.state.appliedIndex === 5, 10_000);
   expect(one.quorum.propose(large)).toBe(6);
 });

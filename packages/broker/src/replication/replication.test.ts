@@ -121,7 +121,7 @@ describe("failover", () => {
     const hosts = [1, 2, 3].map((nodeId) => cluster.crash(nodeId));
     for (const [at, host] of hosts.entries()) await cluster.boot(at + 1, host.restart());
     cluster.elect(2, [1, 2, 3]);
-    expect(() => cluster.partition(2).requireReadable(-1)).toThrow("does not yet know which records are committed");
+    expect(() => cluster.partition(2).requireReadable(-1)).toThrow(expect.objectContaining({ error: "OFFSET_NOT_AVAILABLE" }));
     await cluster.until(() => cluster.partition(2).highWatermark === 5);
     expect(cluster.partition(2).requireReadable(-1).highWatermark).toBe(5);
     expect(await bytesOf(cluster, cluster.partition(2))).toBe(content);

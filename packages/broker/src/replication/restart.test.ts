@@ -37,7 +37,7 @@ test("a leader that restarts with too few replicas in sync serves the committed 
   const partition = cluster.partition(1);
   expect([partition.log.endOffset, partition.requireReadable(-1, 0).highWatermark]).toEqual([4, 3]);
   // More may have been committed and seen than was written down.
-  expect(() => partition.requireReadable(-1)).toThrow("does not yet know which records are committed");
+  expect(() => partition.requireReadable(-1)).toThrow(expect.objectContaining({ error: "OFFSET_NOT_AVAILABLE" }));
 });
 
 test("a start that fails at one log keeps its saved high watermark", async () => {

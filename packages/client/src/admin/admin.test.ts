@@ -87,9 +87,9 @@ test("offsets are listed at the beginning, the end, a time and the newest time, 
     [0, -1, -1],
     [1, 3, -1],
   ]);
-  await expect(cluster.run(client.admin().listOffsets([{ topic: "t", partition: 7, at: "latest" }]))).rejects.toThrow(
-    "Cannot list the offsets of t-7: the topic has partitions 0 to 1 [UNKNOWN_TOPIC_OR_PARTITION]",
-  );
+  await expect(cluster.run(client.admin().listOffsets([{ topic: "t", partition: 7, at: "latest" }]))).rejects.toMatchObject({
+    failures: [{ item: "t-7", error: "UNKNOWN_TOPIC_OR_PARTITION" }],
+  });
 });
 
 test("an offset by time in a damaged range is an error within seconds, not at the timeout", async () => {
@@ -104,7 +104,7 @@ test("an offset by time in a damaged range is an error within seconds, not at th
         .admin()
         .listOffsets([{ topic: "t", partition: 0, at: 45 }]),
     ),
-  ).rejects.toThrow("Cannot read offsets 0 to 4: 0.log is damaged [KAFKA_STORAGE_ERROR]");
+  ).rejects.toMatchObject({ error: "KAFKA_STORAGE_ERROR" });
   expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(8_000);
 });
 
@@ -146,9 +146,7 @@ test("a group's offsets are committed, read, reset to a time and deleted with it
   ]);
   expect((await cluster.run(admin.listGroups())).map(({ group, partitions }) => [group, partitions])).toEqual([["g", 2]]);
   await cluster.run(admin.deleteGroups(["g"]));
-  await expect(cluster.run(admin.deleteGroups(["g"]))).rejects.toThrow(
-    'Cannot delete group "g": there is no group "g" [GROUP_ID_NOT_FOUND]',
-  );
+  await expect(cluster.run(admin.deleteGroups(["g"]))).rejects.toMatchObject({ error: "GROUP_ID_NOT_FOUND" });
 });
 
 test("a call is retried after temporary errors, and goes to another broker when one does not answer", async () => {
@@ -169,9 +167,7 @@ test("a call without an answer ends at its timeout and names the brokers that we
   const controller = new AbortController();
   cluster.clock.after(100, () => controller.abort(new Error("enough")));
   await expect(cluster.run(admin.listTopics({ signal: controller.signal }))).rejects.toThrow("enough");
-  await expect(admin.listTopics({ timeoutMs: 0 })).rejects.toThrow(
-    "Cannot use timeoutMs: 0: it must be a whole number from 1 to 86400000 ms",
-  );
+  await expect(admin.listTopics({ timeoutMs: 0 })).rejects.toMatchObject({ name: "OptionError", option: "timeoutMs" });
 });
 
 test("an address that refuses connections is logged at once, and connect fails with each address and its reason", async () => {

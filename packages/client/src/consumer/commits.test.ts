@@ -64,9 +64,10 @@ describe("a group", () => {
     await read(cluster, consumer, 4);
     await cluster.run(consumer.commit());
     expect(await cluster.run(consumer.committed())).toEqual([{ topic: "t", partition: 0, offset: 4 }]);
-    await expect(cluster.run(consumer.commit([{ topic: "t", partition: 0, offset: 5 }]))).rejects.toThrow(
-      "Cannot commit offset 5 of t-0: records up to 4 (exclusive) have been delivered",
-    );
+    await expect(cluster.run(consumer.commit([{ topic: "t", partition: 0, offset: 5 }]))).rejects.toMatchObject({
+      name: "OptionError",
+      option: "offset",
+    });
     await cluster.run(consumer.commit([{ topic: "t", partition: 0, offset: 2 }]));
     await cluster.run(consumer.close());
     expect(await committed(cluster)).toEqual([2]);
@@ -110,9 +111,11 @@ describe("a group", () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const consumer = cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "none" });
-    expect((await failure(cluster, consumer.run({ eachRecord: () => {} }))).message).toBe(
-      'Cannot consume t-0: group "g" has no committed offset and offsetReset is none; give an offset in assign, or set offsetReset to earliest or latest',
-    );
+    expect(await failure(cluster, consumer.run({ eachRecord: () => {} }))).toMatchObject({
+      error: "OFFSET_OUT_OF_RANGE",
+      topic: "t",
+      partition: 0,
+    });
   });
 });
 

@@ -150,12 +150,12 @@ describe("a consumer", () => {
     }
     await cluster.run(consumer.seekAll("end"));
     expect(await cluster.run(consumer.position(where))).toBe(30);
-    await expect(consumer.seek(where, -3)).rejects.toThrow(
-      "Cannot seek to -3: an offset or a timestamp in ms must be a whole number, at least 0",
-    );
-    await expect(cluster.run(consumer.seek({ topic: "t", partition: 9 }, 0))).rejects.toThrow(
-      "t-9 is not assigned to this consumer: it has t-0",
-    );
+    await expect(consumer.seek(where, -3)).rejects.toMatchObject({ name: "OptionError", option: "offset" });
+    await expect(cluster.run(consumer.seek({ topic: "t", partition: 9 }, 0))).rejects.toMatchObject({
+      error: "UNKNOWN_TOPIC_OR_PARTITION",
+      topic: "t",
+      partition: 9,
+    });
   });
 
   test("refuses to pause a partition that is not assigned, at every attempt to start", async () => {

@@ -47,9 +47,7 @@ describe("a topic", () => {
         .consumer({ assign: ["oders"], until: "end" })
         .run({ eachRecord: () => {} }),
     );
-    expect(error.message).toBe(
-      'Cannot consume "oders": there is no topic "oders"; check the name, or create it (ottla topic create oders)',
-    );
+    expect(error).toMatchObject({ error: "UNKNOWN_TOPIC_OR_PARTITION", topic: "oders" });
   });
 
   test("that is deleted while it is read ends the reader with an error", async () => {

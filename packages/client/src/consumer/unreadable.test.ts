@@ -61,7 +61,7 @@ describe("an offset that is not in the log", () => {
     await using cluster = await trimmed();
     const consumer = cluster.client().consumer({ assign: [{ topic: "t", offset: 99 }], offsetReset: "none", until: "end" });
     const error = await failure(cluster, consumer.run({ eachRecord: () => {} }));
-    expect(error.message).toContain("Cannot consume t-0 from offset 99: the log has offsets 10 to 30 (exclusive), and offsetReset is none");
+    expect(error).toMatchObject({ error: "OFFSET_OUT_OF_RANGE", topic: "t", partition: 0 });
   });
 });
 
@@ -100,9 +100,7 @@ describe("a log that cannot be read", () => {
       await new Promise<void>((resolve) => cluster.clock.after(20, resolve));
     };
     const error = await failure(cluster, consumer.run({ eachRecord }));
-    expect(error.message).toBe(
-      "Cannot fetch t-0 from offset 0: as scripted (this error has lasted 10 s; seek past this offset to continue)",
-    );
+    expect(error).toMatchObject({ error: "KAFKA_STORAGE_ERROR", topic: "t", partition: 0 });
     expect(last).toBeLessThan(1_000);
     const controller = new AbortController();
     cluster.clock.after(1_000, () => controller.abort());

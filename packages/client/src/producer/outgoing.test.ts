@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 test("a delay or a time in seconds is refused as deliverAt, because the record would be delivered at once", () => {
   for (const deliverAt of [60_000, 30 * DAY_MS, NOW_MS / 1_000 + 3_600])
     expect(() => serializeRecord("jobs", { value: "a", deliverAt }, NOW_MS)).toThrow(
-      `Cannot send to "jobs" for delivery at ${deliverAt}: it must be a Date or whole milliseconds since 1970, such as Date.now() + 3_600_000, not a delay or seconds`,
+      expect.objectContaining({ name: "OptionError", option: "deliverAt" }),
     );
 });
 

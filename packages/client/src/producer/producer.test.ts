@@ -193,14 +193,10 @@ describe("a producer", () => {
     const sends = Array.from({ length: 20 }, (_, n) => producer.send("t", { value: String(n).padStart(100, "0") }));
     expect((await cluster.run(Promise.all(sends))).map(({ offset }) => offset)).toEqual(sends.map((_, n) => n + 1));
     const refused = await failure(cluster, producer.send("t", { value: "x".repeat(600) }));
-    expect(refused.message).toMatch(
-      /^Cannot deliver a record to t-0: broker 1 \(broker1:9093\): a batch of \d+ bytes exceeds max.message.bytes=500. It is certainly not in the log/,
-    );
+    expect(refused).toMatchObject({ error: "MESSAGE_TOO_LARGE", outcome: "not-appended" });
     expect((await cluster.run(producer.send("t", { value: "y" }))).offset).toBe(21);
     const huge = await failure(cluster, producer.send("t", { value: new Uint8Array(9_000_000) }));
-    expect(huge.message).toBe(
-      'Cannot send a record of 9000032 bytes to "t": no message may exceed 8323072 bytes; split it, or store it elsewhere and send a reference to it',
-    );
+    expect(huge).toMatchObject({ error: "MESSAGE_TOO_LARGE", outcome: "not-appended" });
   });
 
   test("splits a batch of hundreds of thousands of records", async () => {
@@ -318,7 +314,7 @@ describe("a producer", () => {
     const second = producer.send("t", { value: "b" });
     await cluster.run(producer.close(), 1_000);
     expect((await second).offset).toBe(1);
-    await expect(producer.send("t", { value: "c" })).rejects.toThrow('Cannot send to "t": this producer is closed');
+    await expect(producer.send("t", { value: "c" })).rejects.toMatchObject({ name: "ClosedError" });
   });
 
   test("close gives up at its timeout, and rejects the remaining records with an unknown outcome", async () => {

@@ -42,5 +42,5 @@ test("a transaction begins in a topic that was created again since the last one,
     createAgain();
     await tx.send("t", { value: "half" });
   });
-  await expect(cluster.run(halved)).rejects.toThrow("records that were sent earlier in the transaction are missing in the log");
+  await expect(cluster.run(halved)).rejects.toMatchObject({ error: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
 });

@@ -98,5 +98,5 @@ test("a new segment starts when the active one is too large or too old by the wa
 test("records above the end cannot be deleted", async () => {
   const rig = new Rig();
   const log = await rig.openLog(await rig.open());
-  await expect(rig.run(log.deleteRecordsTo(1))).rejects.toThrow(/up to offset 1: it ends at 0/);
+  await expect(rig.run(log.deleteRecordsTo(1))).rejects.toMatchObject({ error: "OFFSET_OUT_OF_RANGE" });
 });

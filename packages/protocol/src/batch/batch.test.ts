@@ -150,9 +150,7 @@ test("consecutive batches are iterated in order, and an incomplete one is refuse
     [0, first.length],
     [1, second.length],
   ]);
-  expect(() => [...batches(both.subarray(0, both.length - 1))]).toThrow(
-    `Cannot read the record batch at byte ${first.length}: its size is ${second.length} bytes, but only ${second.length - 1} are left`,
-  );
+  expect(() => [...batches(both.subarray(0, both.length - 1))]).toThrow(expect.objectContaining({ error: "CORRUPT_MESSAGE" }));
 });
 
 test.each(["blocks", "streams"])("xerial snappy data with several %s are decompressed", async (parts) => {

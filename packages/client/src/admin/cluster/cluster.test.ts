@@ -41,13 +41,13 @@ test("partitions are moved at a limited rate; one that cannot move is named, and
     { topic: "t", partition: 0, replicas: [2, 1] },
     { topic: "t", partition: 1, replicas: [9] },
   ];
-  await expect(cluster.run(admin.reassignPartitions(moves, { rate: 1_000_000 }))).rejects.toThrow(
-    "Cannot reassign t-1: broker 9 is not registered [INVALID_REPLICA_ASSIGNMENT]",
-  );
+  await expect(cluster.run(admin.reassignPartitions(moves, { rate: 1_000_000 }))).rejects.toMatchObject({
+    failures: [{ item: "t-1", error: "INVALID_REPLICA_ASSIGNMENT" }],
+  });
   expect(request).toMatchObject({ rate: 1_000_000, partitions: [{ replicas: [2, 1], cancel: false }, { replicas: [9] }] });
-  await expect(cluster.run(admin.reassignPartitions([{ topic: "t", partition: 7, replicas: [1] }]))).rejects.toThrow(
-    "Cannot reassign t-7: the topic has partitions 0 to 1 [UNKNOWN_TOPIC_OR_PARTITION]",
-  );
+  await expect(cluster.run(admin.reassignPartitions([{ topic: "t", partition: 7, replicas: [1] }]))).rejects.toMatchObject({
+    failures: [{ item: "t-7", error: "UNKNOWN_TOPIC_OR_PARTITION" }],
+  });
 });
 
 test("reassignments are listed from the metadata, and all are cancelled when no partition is named", async () => {
@@ -104,9 +104,9 @@ test("an election that is not needed is no error; one that is not possible names
     { changed: true, failure: null },
     { changed: false, failure: "No replica may lead at the moment." },
   ]);
-  await expect(cluster.run(admin.electLeaders([{ topic: "t", partition: 1 }]))).rejects.toThrow(
-    "Cannot elect a leader of t-1: No replica may lead at the moment. [ELIGIBLE_LEADERS_NOT_AVAILABLE]",
-  );
+  await expect(cluster.run(admin.electLeaders([{ topic: "t", partition: 1 }]))).rejects.toMatchObject({
+    failures: [{ item: "t-1", error: "ELIGIBLE_LEADERS_NOT_AVAILABLE" }],
+  });
 });
 
 test("a drain is followed until no replica is left; it ends early when all are stuck and no offline broker may return", async () => {

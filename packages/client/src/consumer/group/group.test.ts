@@ -248,9 +248,7 @@ describe("the members of a group", () => {
     member(cluster, { instanceId: "a" });
     await cluster.clock.advance(1_000);
     const consumer = cluster.client({ logger: silentLogger }).consumer({ group: "g", topics: ["t"], instanceId: "a" });
-    expect((await failure(cluster, consumer.assignment())).message).toBe(
-      'Cannot join group "g": another process has instanceId "a"; give each process its own',
-    );
+    expect(await failure(cluster, consumer.assignment())).toMatchObject({ error: "UNRELEASED_INSTANCE_ID", group: "g" });
   });
 
   test("say which topics do not exist, at once and every minute, and read them when they do", async () => {
@@ -319,9 +317,7 @@ describe("a member of a group", () => {
     await cluster.run(iterator.next());
     cluster.membership.expel("g", cluster.membership.memberIds("g")[0] ?? "");
     await cluster.clock.advance(10_000);
-    expect((await failure(cluster, consumer.commit())).message).toMatch(
-      /^Cannot commit t-0 for group "g": the group reassigned the partition/,
-    );
+    expect(await failure(cluster, consumer.commit())).toMatchObject({ error: "UNKNOWN_MEMBER_ID", group: "g" });
     expect(committed(cluster)).toEqual([]);
     expect(errors).toEqual([expect.stringMatching(/^group "g" took 1 partition from this consumer, which will rejoin: /)]);
     expect(await cluster.run(iterator.next())).toMatchObject({ value: { offset: 0 } });

@@ -75,10 +75,10 @@ test("options with which records could be processed twice are refused", async ()
   expect((await failure(cluster, dirty.runExactlyOnce(nothing))).message).toContain('isolation: "read_uncommitted"');
   const consumer = consumerOf(client);
   const parallel = { ...nothing, concurrency: 4 };
-  expect((await failure(cluster, consumer.runExactlyOnce(parallel))).message).toContain("transactions run one at a time");
-  expect((await failure(cluster, consumer.runExactlyOnce({}))).message).toContain("give either eachRecord, or eachBatch");
+  expect(await failure(cluster, consumer.runExactlyOnce(parallel))).toMatchObject({ name: "OptionError", option: "concurrency" });
+  expect(await failure(cluster, consumer.runExactlyOnce({}))).toMatchObject({ name: "OptionError", option: "eachRecord" });
   const committing = consumer.runExactlyOnce({ eachRecord: () => consumer.commit() });
-  expect((await failure(cluster, committing)).message).toContain("it commits their offsets with its transaction");
+  expect(await failure(cluster, committing)).toMatchObject({ name: "OptionError", option: "offsets" });
 });
 
 test("it fails when no broker answers in time, as run does, and closes at once meanwhile", async () => {
@@ -151,7 +151,7 @@ test("a record that takes too long is tried three times, then it is an error", a
       await wait(cluster, 2_000);
     },
   });
-  expect((await failure(cluster, running)).message).toContain("open for longer than 1000 ms");
+  expect(await failure(cluster, running)).toMatchObject({ error: "TRANSACTION_ABORTABLE", outcome: "aborted" });
   expect([calls, await payments(cluster)]).toEqual([3, []]);
 });
 

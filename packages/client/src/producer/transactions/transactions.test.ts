@@ -167,13 +167,17 @@ test("records outside of a transaction are refused, and transactions without an 
       escaped = new Promise<void>((resolve) => cluster.clock.after(100, resolve)).then(() => tx.send("t", { value: "late" }));
     }),
   );
-  expect((await failure(cluster, escaped)).message).toBe(
-    "Cannot send: this transaction is over: its callback has returned without waiting for this call",
-  );
+  expect(await failure(cluster, escaped)).toMatchObject({ name: "ClosedError" });
   const client = cluster.client();
-  expect(() => client.producer({ transactionalId: "" })).toThrow("it must be a name with at most 1000 characters");
-  expect(() => client.producer({ transactionalId: "a", acks: 1 })).toThrow('transactions need acks: "all"');
-  expect(() => client.producer({ transactionTimeoutMs: 1_000 })).toThrow("without transactionalId");
+  expect(() => client.producer({ transactionalId: "" })).toThrow(
+    expect.objectContaining({ name: "OptionError", option: "transactionalId" }),
+  );
+  expect(() => client.producer({ transactionalId: "a", acks: 1 })).toThrow(
+    expect.objectContaining({ name: "OptionError", option: "acks" }),
+  );
+  expect(() => client.producer({ transactionTimeoutMs: 1_000 })).toThrow(
+    expect.objectContaining({ name: "OptionError", option: "transactionTimeoutMs" }),
+  );
 });
 
 test("a signal aborts the transaction; closing the producer waits for it", async () => {
