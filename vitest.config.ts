@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { CiReporter } from "./scripts/ci-reporter.ts";
+import { boundImports } from "./scripts/support/bound-imports.ts";
 
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
@@ -23,28 +24,36 @@ const processes = [
   "test/streams/{paused,same-id,takeover}.test.ts",
 ];
 
-// `npm test` runs the project "quick", and `npm run suite processes` the other one. Of a sweep, which fails a disk at each operation or flips each bit, they
-// take one case in ten. `npm run suite long` takes all cases, and also runs the files named *.long.test.ts.
+// `npm test` runs the project "quick", and `npm run suite processes` the other one. Of a sweep, which fails a disk at each operation,
+// flips each bit or draws seeds, they take one case in SWEEP_STRIDE. `npm run suite long` takes all cases, and also runs the files named *.long.test.ts.
 export default defineConfig(({ mode }) => ({
   test: {
-    projects: [project("quick", all, processes, mode), project("processes", processes, [], mode)],
+    projects: [
+      project("quick", { include: all, exclude: processes, stride: 50 }, mode),
+      project("processes", { include: processes, exclude: [], stride: 10 }, mode),
+    ],
     // Much of the time tests wait for sockets and timers, so a small machine needs more workers than it has cores.
     maxWorkers: Math.max(4, availableParallelism() - 1),
     reporters: reports === undefined ? ["default"] : ["default", new CiReporter(reports)],
   },
 }));
 
-function project(name: string, include: string[], exclude: string[], mode: string): TestProjectInlineConfiguration {
+function project(
+  name: string,
+  { include, exclude, stride }: { include: string[]; exclude: string[]; stride: number },
+  mode: string,
+): TestProjectInlineConfiguration {
   return {
     // Packages resolve to their TypeScript sources, so that no test runs what an earlier build left behind.
     resolve: { conditions: ["ottla-source"] },
     ssr: { resolve: { conditions: ["ottla-source"] } },
+    plugins: [boundImports()],
     oxc: { target: "node20" },
     test: {
       name,
       include,
       exclude: [...configDefaults.exclude, ...exclude, ...(mode === "long" ? [] : [long])],
-      env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : "10") },
+      env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)) },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
       // Only a test that hangs meets these: they are far above what a busy machine needs.

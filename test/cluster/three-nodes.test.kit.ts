@@ -24,6 +24,8 @@ export async function cluster(settings: Readonly<Record<string, string | number>
       "grpc.listeners": `node-${nodeId}:9093`,
       "http.listeners": "",
       "node.listeners": `node-${nodeId}:9095`,
+      // The default, for three nodes in each test, makes V8 collect the whole heap every few tests.
+      "log.cache.bytes": 1 << 20,
       ...settings,
     };
     nodes.set(nodeId, await Node.start({ host, config, logger: silentLogger }));

@@ -108,7 +108,7 @@ describe("a consumer", () => {
           expect(seen).toEqual([numbers(300).map(Number), numbers(300).map(Number)]);
         },
       ),
-      { numRuns: 40 },
+      { numRuns: 400 / Number(process.env["SWEEP_STRIDE"]) },
     );
   });
 

@@ -101,7 +101,7 @@ describe("whatever happens to streams, answers and leaders", () => {
         }
         expect(outcomes.filter((outcome) => outcome instanceof ProduceError)).toEqual([]);
       }),
-      { numRuns: 150 },
+      { numRuns: 1_500 / Number(process.env["SWEEP_STRIDE"]) },
     );
   });
 
@@ -132,7 +132,7 @@ describe("whatever happens to streams, answers and leaders", () => {
           if (outcome instanceof ProduceError && outcome.outcome === "not-appended") expect(everything).not.toContain(String(n));
         });
       }),
-      { numRuns: 150 },
+      { numRuns: 1_500 / Number(process.env["SWEEP_STRIDE"]) },
     );
   });
 });

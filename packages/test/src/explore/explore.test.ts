@@ -34,12 +34,13 @@ function eachOrderHasAnInvoice({ check }: Scene): void {
 }
 
 test("a service that waits for its invoices loses none, whatever dies", async () => {
-  const { seeds } = await explore({ topics, seeds: 5, seconds: 600 }, (scene) => {
+  const wanted = Math.ceil(50 / Number(process.env["SWEEP_STRIDE"]));
+  const { seeds } = await explore({ topics, seeds: wanted, seconds: 600 }, (scene) => {
     scene.spawn("shop", shop, { dies: false });
     scene.spawn("billing", (ottla) => bill(ottla, true));
     eachOrderHasAnInvoice(scene);
   });
-  expect(seeds).toBe(5);
+  expect(seeds).toBe(wanted);
 });
 
 test("a service that commits before the work is done is found out, and the seed repeats it", async () => {

@@ -49,6 +49,6 @@ test("each record is processed once and in order while members come and go, lead
       expect(committed(cluster)).toEqual(Array.from({ length: PARTITIONS }, () => RECORDS));
       expect(members.flatMap(({ events }) => events).filter((event) => event.startsWith("lost"))).toEqual([]);
     }),
-    { numRuns: 15 },
+    { numRuns: 150 / Number(process.env["SWEEP_STRIDE"]) },
   );
 });

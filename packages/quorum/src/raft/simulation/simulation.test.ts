@@ -3,7 +3,8 @@ import { runSeed, SABOTAGES } from "./index.ts";
 import { REGRESSION_SEEDS } from "./regression-seeds.ts";
 
 const STEPS = 3000;
-const seeds = 300 / Number(process.env["SWEEP_STRIDE"]);
+// Fewer seeds do not meet each kind of fault often enough.
+const seeds = Math.max(30, 300 / Number(process.env["SWEEP_STRIDE"]));
 
 for (const voters of [3, 5]) {
   test(`${voters} voters keep every rule while messages, disks and processes fail, and agree once they stop failing`, () => {
