@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
-import { dirname, join, posix } from "node:path";
+import { basename, dirname, join, posix } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Installation, installPackedFile, root, startNode } from "./installation.ts";
@@ -38,7 +38,8 @@ test.each([
 async function declarations(directory: string): Promise<Set<string>> {
   const code = await readFile(join(directory, "dist/index.cjs"), "utf8");
   // esbuild notes above each part which source it comes from.
-  const sources = [...code.matchAll(/^\/\/ packages\/\w+\/src\/(.+)\.ts$/gm)].map(([, source]) => `dist/${source}.d.ts`);
+  const ownSource = new RegExp(`^// packages/${basename(directory)}/src/(.+)\\.ts$`, "gm");
+  const sources = [...code.matchAll(ownSource)].map(([, source]) => `dist/${source}.d.ts`);
   const found = new Set(["dist/index.d.ts", ...sources]);
   for (const file of found) {
     const text = await readFile(join(directory, file), "utf8");
