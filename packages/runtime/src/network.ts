@@ -21,8 +21,15 @@ export interface Reason {
   readonly kind: "finished" | "closed-here" | "reset" | "unreachable" | "refused" | "timeout" | "rejected";
   readonly code?: string;
   readonly message: string;
+  /** If dialling failed: the message without the peer's address, such as "refuses connections", for a caller that names the peer itself. */
+  readonly symptom?: string;
   /** With the codes `NO_TLS` and `TLS_FAILED`. */
   readonly tls?: TlsFailure;
+}
+
+/** The two texts of a {@link Reason} why a peer could not be dialled. */
+export function dialFailureTexts(peer: string, symptom: string): Pick<Reason, "message" | "symptom"> {
+  return { message: `${peer} ${symptom}`, symptom };
 }
 
 /** Why a TLS connection could not be made. */

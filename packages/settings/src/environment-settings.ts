@@ -36,12 +36,10 @@ export function addEnvironment(
       collected.problems.push({ name, value: shownValue({ name, value }), source: where, text: error.message });
       continue;
     }
-    const entry: Entry = { name, value, source: "environment", where };
+    const entry: Entry = { name, value, source: "environment", where, variable };
     const previousEntry = collected.entries.get(name);
-    if (previousEntry?.source === "environment" && previousEntry.value !== value) {
-      collected.warnings.add(
-        `${name} is set by two environment variables: ${variable} applies, not ${previousEntry.where.replace("environment variable ", "")}`,
-      );
+    if (previousEntry?.variable !== undefined && previousEntry.value !== value) {
+      collected.warnings.add(`${name} is set by two environment variables: ${variable} applies, not ${previousEntry.variable}`);
     }
     if (prefix === "OTTLA_" || isSetting(name) || ignoredKafkaSetting(name) !== null) addEntry(entry, collected);
     else warnOfMisspelling(entry, prefix, collected);

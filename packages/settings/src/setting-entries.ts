@@ -15,6 +15,8 @@ export interface Entry {
   readonly source: "file" | "environment" | "flag";
   /** The exact place, for messages: `server.properties line 3`. */
   readonly where: string;
+  /** The name of the environment variable, if that is the source. */
+  readonly variable?: string;
 }
 
 /** The settings of all sources, before their values are checked. */

@@ -181,7 +181,7 @@ export class BrokerConnection {
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
       unusable = tlsRequiredError(this.label);
     if (unusable !== null) return connectionError(this.label, unusable.message, { sent: false, error: unusable.error, reason, cause });
-    const why = cause instanceof NetworkError ? unreachableReason(formatAddress(this.address), cause) : messageOf(cause);
+    const why = cause instanceof NetworkError ? unreachableReason(cause) : messageOf(cause);
     return connectionError(this.label, `Cannot connect to ${this.label}: ${why}`, { sent: false, reason, cause });
   }
 

@@ -1,4 +1,4 @@
-import { explainTlsFailure, messageOf, type NetworkError, type Reason } from "@ottla/runtime";
+import { explainTlsFailure, type NetworkError, type Reason } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 
 /** Why the client can never use an address: a connection error that retrying does not fix. */
@@ -76,10 +76,12 @@ export function closesAtOnce({ reason }: NetworkError): boolean {
  * Explains why an address cannot be reached now. If it accepts connections and closes them at once, a broker is just shutting down there,
  * or a server with another protocol listens.
  */
-export function unreachableReason(address: string, error: NetworkError): string {
+export function unreachableReason(error: NetworkError): string {
+  const { symptom, message } = error.reason;
+  const why = symptom === undefined ? message : `it ${symptom}`;
   if (error.reason.tls?.code === "CLOSED_AFTER_HANDSHAKE")
-    return `${messageOf(error).replace(`${address} `, "it ")}. Perhaps it is the port for other nodes (9095 by default): ${PORT_HINT}`;
+    return `${why}. Perhaps it is the port for other nodes (9095 by default): ${PORT_HINT}`;
   return closesAtOnce(error)
     ? `it accepts connections and closes them at once; if that is a listener for Kafka's clients (9092 by default), ${PORT_HINT}`
-    : messageOf(error).replace(`${address} `, "it ");
+    : why;
 }

@@ -1,6 +1,7 @@
 import { dialAbortedError } from "../aborted.ts";
 import { acceptSession } from "../accept-session.ts";
 import {
+  dialFailureTexts,
   type Address,
   type DialOptions,
   type FramedConnection,
@@ -212,7 +213,7 @@ export class MemoryNetwork implements Network {
     await this.#awaitDelivery(host, addressText(peer), signal);
     const listener = this.registry.listeners.get(`${host}:${peer.port}`);
     if (listener === undefined || this.#faultTo(host).refused === true) {
-      throw new NetworkError({ kind: "refused", message: `${addressText(peer)} refuses connections: nothing listens there` });
+      throw new NetworkError({ kind: "refused", ...dialFailureTexts(addressText(peer), "refuses connections: nothing listens there") });
     }
     return listener;
   }

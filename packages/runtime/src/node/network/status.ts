@@ -1,5 +1,5 @@
 import type { StatusObject } from "@grpc/grpc-js";
-import type { Reason } from "../../network.ts";
+import { dialFailureTexts, type Reason } from "../../network.ts";
 import type { Grpc } from "./grpc.ts";
 import { decodeText, encodeText, replaceLoneSurrogates } from "./attributes.ts";
 
@@ -39,13 +39,13 @@ export function reasonOf(grpc: Grpc, status: StatusObject, peer: string, accepte
     case grpc.status.UNAVAILABLE:
       if (accepted) return { kind: "reset", message: `the connection to ${peer} broke: ${status.details}` };
       if (status.details.includes("ECONNREFUSED"))
-        return { kind: "refused", message: `${peer} refuses connections: nothing listens there` };
-      return { kind: "unreachable", message: `${peer} cannot be reached: ${status.details}` };
+        return { kind: "refused", ...dialFailureTexts(peer, "refuses connections: nothing listens there") };
+      return { kind: "unreachable", ...dialFailureTexts(peer, `cannot be reached: ${status.details}`) };
     case grpc.status.CANCELLED:
     case grpc.status.INTERNAL:
       return accepted
         ? { kind: "reset", message: `${peer} aborted the session: ${status.details}` }
-        : { kind: "unreachable", message: `${peer} aborted the call before accepting the session: ${status.details}` };
+        : { kind: "unreachable", ...dialFailureTexts(peer, `aborted the call before accepting the session: ${status.details}`) };
     default:
       return { kind: "rejected", code: grpc.status[status.code] ?? String(status.code), message: status.details };
   }

@@ -1,7 +1,7 @@
 import net from "node:net";
 import tls from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import type { DialTls, PeerCertificate, Reason, TlsKeys } from "../../../network.ts";
+import { dialFailureTexts, type DialTls, type PeerCertificate, type Reason, type TlsKeys } from "../../../network.ts";
 import type { Grpc } from "../grpc.ts";
 import { certifiedConnection } from "./certified-connection.ts";
 import { speaksNoTls, tlsFailureOf, whyHandshakeFailed } from "./failures.ts";
@@ -36,7 +36,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
         failure = {
           kind: "unreachable",
           code,
-          message: `${peer} cannot be reached with TLS: ${whyHandshakeFailed(error)}`,
+          ...dialFailureTexts(peer, `cannot be reached with TLS: ${whyHandshakeFailed(error)}`),
           tls: tlsFailureOf(error),
         };
         reject(new Error(failure.message));
@@ -71,10 +71,12 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
           kind: "unreachable",
           code: "TLS_FAILED",
           tls: tlsFailureOf(likelyCause),
-          message:
+          ...dialFailureTexts(
+            peer,
             likelyCause === "CLOSED_AFTER_HANDSHAKE"
-              ? `${peer} closed the connection after the TLS handshake: it refuses the certificate of this side, or requires one`
-              : `${peer} cannot be reached with TLS: ${whyHandshakeFailed(likelyCause)}`,
+              ? "closed the connection after the TLS handshake: it refuses the certificate of this side, or requires one"
+              : `cannot be reached with TLS: ${whyHandshakeFailed(likelyCause)}`,
+          ),
         };
         resolve({ socket: secured, secure: true });
       };
