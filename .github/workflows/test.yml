@@ -24,6 +24,8 @@ jobs:
         if: runner.os == 'Linux' && matrix.node == '24'
       - run: npm test
         if: runner.os != 'Windows'
+      - run: npm run suite processes
+        if: runner.os != 'Windows'
       # Many other tests use what only POSIX systems have, such as signals and shell scripts.
       - run: npm run suite windows
         if: runner.os == 'Windows'

@@ -6,7 +6,7 @@ import type { ProducerSettings } from "./settings.ts";
 
 /** Encodes the batch with its producer id and sequence number, and stores the bytes in `batch.encoded`.
  * @returns null without compression; otherwise a promise that resolves when the compression, which runs in the background, has finished
- * @throws ProtocolError (also as a rejection) when the package for the compression is not installed */
+ * @throws ProtocolError (also as a rejection) when the codec is unavailable */
 export function encodeForSending(
   batch: Batch,
   producerId: ProducerId | null,

@@ -10,7 +10,7 @@ export interface BatchRecords {
 
 /** Decompresses the records of a batch. Returns null if they are corrupt or expand beyond the limit, as those of an unchecked batch
  * may.
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the package of the codec is not installed */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable */
 export function decompressRecords({ header, bytes }: SourceBatch, codecs: Codecs): BatchRecords | Promise<BatchRecords | null> {
   if (header.codec === "none") return { bytes, start: BATCH_HEADER_BYTES };
   return decompress(header.codec, bytes.subarray(BATCH_HEADER_BYTES), codecs, MAX_DECOMPRESSED_BYTES).then(

@@ -7,7 +7,7 @@ import { isXerial, readXerial, readXerialSync } from "./xerial.ts";
 export const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 
 /** Compresses records. Snappy data are one raw block, as librdkafka writes it: every client can read that.
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable */
 export async function compress(codec: CodecName, data: Uint8Array, codecs: Codecs, level?: number): Promise<Uint8Array> {
   try {
     return await codecs.compress(codec, data, level);
@@ -17,7 +17,7 @@ export async function compress(codec: CodecName, data: Uint8Array, codecs: Codec
 }
 
 /** Decompresses records. Snappy data may be a raw block or have the xerial framing of the Java client.
- * @throws ProtocolError CORRUPT_MESSAGE when the data is damaged; UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed
+ * @throws ProtocolError CORRUPT_MESSAGE when the data is damaged; UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable
  * @throws DecodeLimitError when the records would exceed `maxOutputBytes` */
 export async function decompress(codec: CodecName, data: Uint8Array, codecs: Codecs, maxOutputBytes: number): Promise<Uint8Array> {
   try {

@@ -16,7 +16,7 @@ export interface DecodeLimits {
 /**
  * Checks the CRC of the batch that begins at byte `at`, and opens a cursor with which its records are read one at a time.
  * @returns the cursor, or a promise of it for a compressed batch
- * @throws ProtocolError CORRUPT_MESSAGE when the batch is invalid; UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed
+ * @throws ProtocolError CORRUPT_MESSAGE when the batch is invalid; UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable
  */
 export function openBatch(bytes: Uint8Array, at: number, codecs: Codecs, limits: DecodeLimits = {}): RecordCursor | Promise<RecordCursor> {
   const header = verifiedHeader(bytes, at);

@@ -28,13 +28,13 @@ export function encodeBatchSync(records: readonly RecordToEncode[], options: Bat
 }
 
 /** The same as {@link encodeBatchSync} with compressed records.
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable */
 export async function encodeBatch(records: readonly RecordToEncode[], options: CompressedBatchOptions): Promise<Uint8Array> {
   return compressBatch(encodeBatchSync(records, options), options.codec, options.codecs);
 }
 
 /** Compresses the records of a batch.
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable */
 export async function compressBatch(batch: Uint8Array, codec: CodecName | "none", codecs: Codecs): Promise<Uint8Array> {
   if (codec === "none") return batch;
   return withRecords(batch, codec, await compress(codec, view(batch, BATCH_HEADER_BYTES, batch.length), codecs));

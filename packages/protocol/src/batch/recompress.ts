@@ -10,7 +10,7 @@ export interface Compression {
 
 /** Compresses the records of a batch with another codec. Everything else in the batch stays the same.
  * @param records the records of the batch, uncompressed
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec's package is not installed */
+ * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE when the codec is unavailable */
 export async function recompress(
   batch: Uint8Array,
   records: Uint8Array,

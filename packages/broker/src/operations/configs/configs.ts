@@ -62,7 +62,7 @@ function deadLetterAuthorizationError(
 }
 
 /** Forwards to the controllers the changes of those resources that the client may alter. Each other resource gets an authorization error.
- * @throws ProtocolError INVALID_CONFIG if a change sets a compression.type whose codec is not installed on this node */
+ * @throws ProtocolError INVALID_CONFIG if a change sets a compression.type whose codec is unavailable on this node */
 export async function alterConfigs(
   components: Components<"access" | "clock" | "codecs" | "controllerLink" | "image" | "nodeId">,
   context: RequestContext,

@@ -129,7 +129,7 @@ export class BatchPreparation {
       return { records: await recompress(batch, records.bytes, target, this.#components.codecs), refusal: null, checked: records.times };
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      // The codec's npm package is not installed on this node, although it may be on the node that accepted the topic's compression.type.
+      // The codec is unavailable on this node, although it may work on the node that accepted the topic's compression.type.
       this.#warn(partition, `recompress batches to ${target.codec}`, error);
       return prepared;
     }
