@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { npm, pack } from "./support/npm.ts";
 import { type PublicPackage, publicPackages } from "./support/public-packages.ts";
+import { checkTag } from "./support/release-tag.ts";
 
 const USAGE = "npm run release -- --registry URL [--tag NAME] [--dry-run] [--no-build]";
 const root = join(import.meta.dirname, "..");
@@ -30,6 +31,10 @@ function release(): void {
   const registry = registryOptions(values.registry);
   const packages = publicPackages();
   checkVersions(packages);
+  checkTag(
+    packages.map(({ manifest }) => manifest),
+    values.tag ?? process.env["npm_config_tag"],
+  );
   if (!values["no-build"]) build();
 
   const tarballs = mkdtempSync(join(tmpdir(), "ottla-release-"));
