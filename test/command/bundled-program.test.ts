@@ -1,8 +1,11 @@
-import { mkdir, symlink } from "node:fs/promises";
-import { join } from "node:path";
+import { execFile } from "node:child_process";
+import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 import { expect, test } from "vitest";
+import { examplesOf } from "../stranger/examples.ts";
 import { emptyFolder, expectWorkerToWork, runBundle, startNode, workerProgram } from "./bundled-program.test.kit.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -21,6 +24,19 @@ test.each<[string, string, BuildOptions]>([
   ["a minified ES module", "worker.mjs", { format: "esm", banner, minify: true }],
 ])("a worker that esbuild has bundled as %s uses all codecs and keeps its locks", async (_, name, options) => {
   await expectWorkerToWork(await bundle(workerProgram, name, options));
+});
+
+test("the guide's esbuild command bundles the README's program", async () => {
+  await using node = await startNode();
+  const [example] = await examplesOf("README.md");
+  const [, command] = /^```sh\n(esbuild [^]*?)^```/m.exec(await readFile(join(root, "docs/guides/backend.md"), "utf8")) ?? [];
+  if (example === undefined || command === undefined) throw new Error("The README's program or the guide's command is missing");
+  const cwd = await emptyFolder();
+  await writeFile(join(cwd, "shop.ts"), example.source.replace('"localhost:9093"', "process.argv[2]"));
+  const modules = join(root, "node_modules");
+  const env = { PATH: [join(modules, ".bin"), process.env["PATH"]].join(delimiter), NODE_PATH: modules };
+  await promisify(execFile)("sh", ["-c", command], { cwd, env });
+  expect(await runBundle(join(cwd, "shop.mjs"), node)).toEqual({ stdout: example.output, stderr: "" });
 });
 
 const streamsProgram = `
