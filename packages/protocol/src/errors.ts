@@ -1,8 +1,8 @@
 import { errors, type ErrorName } from "./error-table.ts";
-import type * as pb from "./grpc/generated/client.ts";
+import type { ErrorDetails as WireErrorDetails } from "./grpc/generated/client.ts";
 
 /** What the message of an error says, for programs. */
-export type ErrorDetails = pb.ErrorDetails;
+export type ErrorDetails = WireErrorDetails;
 
 /** An error as responses carry it. */
 export interface ErrorFields {
