@@ -3,6 +3,8 @@ import { messageOf } from "../../message-of.ts";
 
 /** How zlib, zstd and V8 say that they lack memory. Not all of them have codes for it. */
 const OUT_OF_MEMORY = /memory|allocat/i;
+/** The densest element of the snappy format copies 64 bytes and takes 3. */
+const MAX_SNAPPY_RATIO = 22;
 
 /** The error for data that would expand beyond the limit. It is thrown before memory of the announced size is allocated. */
 export function outputTooLargeError(codec: string, bytes: number, maxOutputBytes: number): Error {
@@ -55,6 +57,7 @@ export function checkSnappy(data: Uint8Array, maxOutputBytes: number): void {
     size += (byte & 0x7f) * 2 ** (7 * at);
     if (byte < 0x80) {
       if (size > maxOutputBytes) throw outputTooLargeError("snappy", size, maxOutputBytes);
+      if (size > data.length * MAX_SNAPPY_RATIO) throw decompressError("snappy", `${data.length} bytes cannot expand to ${size}`);
       return;
     }
   }

@@ -112,9 +112,11 @@ function packagedZstd(): Codec {
 
 function withoutAddon(name: WasmCodecName): Codec {
   const wasm = wasmCodec(name);
+  // Promises alone would run all waiting batches in one turn of the event loop, without timers or I/O between them.
+  const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   return {
-    compress: async (data, level) => wasm.compress(data, level),
-    decompress: async (data, maxOutputBytes) => wasm.decompress(data, maxOutputBytes),
+    compress: (data, level) => nextTurn().then(() => wasm.compress(data, level)),
+    decompress: (data, maxOutputBytes) => nextTurn().then(() => wasm.decompress(data, maxOutputBytes)),
     decompressSync: wasm.decompress,
   };
 }
