@@ -36,6 +36,8 @@ test.each([
   ["user list", "describe cluster"],
   ["quota list", "describe-configs cluster"],
   ["topic describe orders", "describe topic:orders"],
+  ["partition reassign orders 0 --to 1", "describe topic:orders"],
+  ["partition elect-leader orders 0", "describe topic:orders"],
 ])("ottla %s fails for a user who may see nothing of it, and names the right", async (command, right) => {
   const { code, output, errors } = await as("alice", ...command.split(" "));
   expect([code, output]).toEqual([1, ""]);

@@ -1,6 +1,7 @@
 import { delay, messageOf } from "@ottla/runtime";
-import { errorName, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
+import { errorOfResponse } from "../response-error.ts";
 import type { HeldRecordId } from "./held-record.ts";
 
 /** The timeout of one ShareAcknowledge request. */
@@ -129,7 +130,7 @@ export class Acknowledger {
     const failedByRenewal: PendingAck[] = [];
     for (const one of batch) {
       const { errorCode = 0, errorMessage = "" } = errors.get(keyOf(one.held.at.topicId, one.held.at.partition)) ?? {};
-      const error = errorCode === 0 ? null : new ProtocolError(errorName(errorCode), errorMessage);
+      const error = errorCode === 0 ? null : errorOfResponse({ errorCode, errorMessage });
       if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) failedByLostLock.push(one);
       else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) failedByRenewal.push(one);
       else one.settle(error);

@@ -2,6 +2,7 @@ import { errorName, errors, type pb, uuidFromBytes, uuidToText } from "@ottla/pr
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
 import type { Failure } from "../../errors.ts";
+import { detailsOf } from "../../response-error.ts";
 import { requireSuccess, throwFailures } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import { describeTopics } from "../topics/topics.ts";
@@ -149,9 +150,10 @@ async function sendReassignments(
   );
 }
 
-function failureOf({ errorCode, errorMessage }: pb.PartitionOutcome, item: string): Failure {
+function failureOf(outcome: pb.PartitionOutcome, item: string): Failure {
+  const { errorCode, errorMessage } = outcome;
   const error = errorName(errorCode);
-  return { item, error, message: errorMessage === "" ? errors[error].meaning : errorMessage };
+  return { item, error, message: errorMessage === "" ? errors[error].meaning : errorMessage, ...detailsOf(outcome) };
 }
 
 /** Returns a function that gives the topic name of an outcome, and as `item` a label such as "orders-3". Brokers only send the topic id. */

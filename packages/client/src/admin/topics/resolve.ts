@@ -33,7 +33,8 @@ export async function withTopics<T>(
           return [];
         } catch (error) {
           if (!(error instanceof ProtocolError)) throw error;
-          return [{ item: `topic "${name}"`, error: error.error, message: error.message }];
+          const { message, details } = error;
+          return [{ item: `topic "${name}"`, error: error.error, message, ...(details && { details }) }];
         }
       }),
     );
