@@ -25,7 +25,8 @@ const processes = [
 ];
 
 // `npm test` runs the project "quick", and `npm run suite processes` the other one. Of a sweep, which fails a disk at each operation,
-// flips each bit or draws seeds, they take one case in SWEEP_STRIDE. `npm run suite long` takes all cases, and also runs the files named *.long.test.ts.
+// flips each bit or draws seeds, they take one case in SWEEP_STRIDE. `npm run suite long` takes all cases, and also runs the files named
+// *.long.test.ts.
 export default defineConfig(({ mode }) => ({
   test: {
     projects: [

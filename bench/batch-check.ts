@@ -1,5 +1,6 @@
-// What it costs a broker to check compressed batches on produce, for each codec: processor time of all threads for each MiB of records, and how much of it
-// keeps the event loop busy. The records are JSON of about 250 bytes. Checking the same records without compression is the baseline.
+// What it costs a broker to check compressed batches on produce, for each codec: processor time of all threads for each MiB of records, and
+// how much of it keeps the event loop busy. The records are JSON of about 250 bytes. Checking the same records without compression is the
+// baseline.
 import { performance } from "node:perf_hooks";
 import { BatchChecker } from "../packages/broker/src/operations/records/batch-checker.ts";
 import { nodeHost } from "../packages/host/src/index.ts";

@@ -1,4 +1,5 @@
-// Throughput of our client with our broker, and of kafkajs with Kafka: 1 KiB records, six partitions, acks=all, synced before the acknowledgement on both sides.
+// Throughput of our client with our broker, and of kafkajs with Kafka: 1 KiB records, six partitions, acks=all, synced before the
+// acknowledgement on both sides.
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NodeProcess } from "../scripts/support/node-process.ts";

@@ -1,4 +1,5 @@
-// Failover of 6 000 partitions with three replicas: how long after one node is killed until a record is acknowledged in each partition that it led.
+// Failover of 6 000 partitions with three replicas: how long after one node is killed until a record is acknowledged in each partition that
+// it led.
 import { Ottla } from "@ottla/client";
 import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
 import { benchOptions } from "./support/options.ts";
@@ -15,7 +16,8 @@ const admin = ottla.admin();
 const createdMs = performance.now();
 await admin.createTopic({ name: topic, partitions, replicationFactor: 3 }, { timeoutMs: 120_000 });
 await using producer = ottla.producer({ lingerMs: 0 });
-// The metadata says at once that all replicas are in sync, while followers still open their logs. An acknowledged record in each partition shows that they have.
+// The metadata says at once that all replicas are in sync, while followers still open their logs. An acknowledged record in each partition
+// shows that they have.
 await Promise.all(Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "before", partition })));
 console.log(`${partitions} partitions created and written once in ${Math.round(performance.now() - createdMs)} ms`);
 const seconds: number[] = [];

@@ -1,5 +1,5 @@
-// How long three nodes take to their first acknowledged record with three replicas: a new cluster from the start of its last node, a cluster that was stopped
-// from the start of its second node.
+// How long three nodes take to their first acknowledged record with three replicas: a new cluster from the start of its last node, a
+// cluster that was stopped from the start of its second node.
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";

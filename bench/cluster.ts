@@ -1,7 +1,8 @@
-// Throughput and latency of three nodes: replication factor 3, acks=all, 1 KiB records, six partitions. Also the processor time of the servers, under both flush
-// policies, the 99th percentile at 5 000 records a second, and the memory and processor time of three idle nodes. With `--kafka-libs` the same with three Kafka
-// nodes in turn: a topic with flush.messages=1 is compared with `commit`, Kafka's default with `os`. Each cluster is written to by its own client. Before each
-// run that counts, the same cluster takes a whole one that does not, so that neither a JVM nor V8 is measured cold.
+// Throughput and latency of three nodes: replication factor 3, acks=all, 1 KiB records, six partitions. Also the processor time of the
+// servers, under both flush policies, the 99th percentile at 5 000 records a second, and the memory and processor time of three idle nodes.
+// With `--kafka-libs` the same with three Kafka nodes in turn: a topic with flush.messages=1 is compared with `commit`, Kafka's default
+// with `os`. Each cluster is written to by its own client. Before each run that counts, the same cluster takes a whole one that does not,
+// so that neither a JVM nor V8 is measured cold.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

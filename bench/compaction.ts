@@ -1,5 +1,5 @@
-// Compaction of a log on one core: records of 1 KiB and of 100 bytes, each key written ten times; appends to another log meanwhile, against appends alone; and the memory
-// for ten million keys.
+// Compaction of a log on one core: records of 1 KiB and of 100 bytes, each key written ten times; appends to another log meanwhile, against
+// appends alone; and the memory for ten million keys.
 import { join } from "node:path";
 import { type Host, nodeHost, silentLogger } from "../packages/host/src/index.ts";
 import { type CompactionOptions, type Log, LogDirectory, Pace } from "../packages/log/src/index.ts";

@@ -1,6 +1,6 @@
 // The longest gap between two acknowledgements that a producer sees when the leader of its partition is killed or suspended; three nodes,
-// replication factor 3, acks=all, flush policy commit. `--rounds N` of each kind; in the environment: KINDS=killed|frozen. With `--kafka-libs` once
-// the same for three Kafka nodes whose leader is killed, seen by Kafka's own producer.
+// replication factor 3, acks=all, flush policy commit. `--rounds N` of each kind; in the environment: KINDS=killed|frozen. With
+// `--kafka-libs` once the same for three Kafka nodes whose leader is killed, seen by Kafka's own producer.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";

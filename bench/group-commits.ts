@@ -1,5 +1,5 @@
-// Offset commits on three nodes: how many offsets a second are acknowledged when 200 groups commit 50 partitions in each request, and how long a commit takes at
-// 5 000 offsets a second. With --kafka-libs the same with Kafka. --rounds N  --kafka-libs DIR
+// Offset commits on three nodes: how many offsets a second are acknowledged when 200 groups commit 50 partitions in each request, and how
+// long a commit takes at 5 000 offsets a second. With --kafka-libs the same with Kafka. --rounds N  --kafka-libs DIR
 import { kafka as protocol } from "@ottla/protocol";
 import { KafkaWire } from "../test/compat/rig/wire.ts";
 import { kafka, ottla, type Subject } from "./support/kafka-subject.ts";

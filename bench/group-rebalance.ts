@@ -1,5 +1,6 @@
-// Rebalances on three nodes: the time to the first record of a new group, and until 1 000 partitions are shared evenly again after one member is added to 100 or
-// taken from them; then the same with 10 of Java's consumers (group.protocol=consumer) and 100 partitions on one node of Ottla and of Kafka.
+// Rebalances on three nodes: the time to the first record of a new group, and until 1 000 partitions are shared evenly again after one
+// member is added to 100 or taken from them; then the same with 10 of Java's consumers (group.protocol=consumer) and 100 partitions on one
+// node of Ottla and of Kafka.
 // --rounds N  --kafka-libs DIR
 import { spawn } from "node:child_process";
 import { join } from "node:path";

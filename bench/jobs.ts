@@ -1,6 +1,8 @@
-// Jobs for many workers: how many are done in a second, each acknowledged for good; the 99th percentile from a send to its worker at 1 000 a second; and the processor time that idle workers
-// take. One node, then three. With --peers DIR, a folder in which `bullmq` and `amqplib` are installed, the same with BullMQ on Redis (each write synced, and as it is by default) and with a
-// quorum queue of RabbitMQ; their servers must be installed. With --kafka-libs DIR, the jars of Kafka 4.4, the same with Java's share consumers on Kafka and on Ottla. --rounds N  --idle N: how many idle workers (10 000)
+// Jobs for many workers: how many are done in a second, each acknowledged for good; the 99th percentile from a send to its worker at 1 000
+// a second; and the processor time that idle workers take. One node, then three. With --peers DIR, a folder in which `bullmq` and `amqplib`
+// are installed, the same with BullMQ on Redis (each write synced, and as it is by default) and with a quorum queue of RabbitMQ; their
+// servers must be installed. With --kafka-libs DIR, the jars of Kafka 4.4, the same with Java's share consumers on Kafka and on Ottla.
+// --rounds N  --idle N: how many idle workers (10 000)
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { bullmq, javaWorkers, type JobSystem, ottlaJobs, rabbitmq } from "./support/job-systems.ts";

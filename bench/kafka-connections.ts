@@ -1,5 +1,5 @@
-// Connections of Kafka clients on one node: the memory of 2 000 idle ones; how equally 200 busy ones are served; the 99th percentile of a client that writes
-// little, alone and beside one that writes as much as it can. With Ottla and Kafka in turn.
+// Connections of Kafka clients on one node: the memory of 2 000 idle ones; how equally 200 busy ones are served; the 99th percentile of a
+// client that writes little, alone and beside one that writes as much as it can. With Ottla and Kafka in turn.
 // --rounds N  --kafka-libs DIR; in the environment: IDLE=2000, BUSY=200, SECONDS=10
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

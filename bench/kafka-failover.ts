@@ -1,5 +1,6 @@
-// The longest time between two acknowledgements that an idempotent librdkafka producer sees when the leader of its partition is killed (SIGKILL): three
-// nodes, replication factor 3, acks=all, flush policy commit. --rounds N kills of a leader that does not lead the controllers, then N of one that does
+// The longest time between two acknowledgements that an idempotent librdkafka producer sees when the leader of its partition is killed
+// (SIGKILL): three nodes, replication factor 3, acks=all, flush policy commit. --rounds N kills of a leader that does not lead the
+// controllers, then N of one that does
 import { Ottla } from "@ottla/client";
 import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
 import { LedPartition } from "./support/led-partition.ts";
@@ -19,7 +20,8 @@ for (const alsoController of [false, true]) {
   const gaps: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const victim = await partition.leaderThatIs(alsoController);
-    // A producer that lost the next leader, too, within the last seconds would keep away from it (reconnect.backoff.max.ms): each kill has its own.
+    // A producer that lost the next leader, too, within the last seconds would keep away from it (reconnect.backoff.max.ms): each kill has
+    // its own.
     const meter = new LibrdkafkaGapMeter(cluster.kafkaBootstrap.join(","), topic);
     await meter.reached(200);
     meter.reset();

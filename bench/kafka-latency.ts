@@ -1,5 +1,6 @@
-// Latency of librdkafka at 5 000 records a second: percentiles from handing a record over to its acknowledgement, with a linger of 5 ms and without
-// any, for both flush policies; with Ottla and Kafka in turn. --rounds N  --kafka-libs DIR; in the environment: NODES=1|3, POLICIES=commit,os, LINGERS=5,0
+// Latency of librdkafka at 5 000 records a second: percentiles from handing a record over to its acknowledgement, with a linger of 5 ms and
+// without any, for both flush policies; with Ottla and Kafka in turn. --rounds N  --kafka-libs DIR; in the environment: NODES=1|3,
+// POLICIES=commit,os, LINGERS=5,0
 import { kafka, ottla, type Policy, type Subject } from "./support/kafka-subject.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { pacedLatency } from "./support/librdkafka.ts";

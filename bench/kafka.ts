@@ -1,6 +1,6 @@
-// Throughput of unmodified Kafka clients with Ottla and with Kafka in turn: kcat (librdkafka) and Kafka's own load generator with large and with default
-// batches, 1 KiB records, six partitions, acks=all; one node and, with --nodes 3, replication factor 3. Kafka syncs as Ottla does: flush.messages=1
-// beside `commit`, its default beside `os`. Each cluster is fresh and takes one run that does not count.
+// Throughput of unmodified Kafka clients with Ottla and with Kafka in turn: kcat (librdkafka) and Kafka's own load generator with large and
+// with default batches, 1 KiB records, six partitions, acks=all; one node and, with --nodes 3, replication factor 3. Kafka syncs as Ottla
+// does: flush.messages=1 beside `commit`, its default beside `os`. Each cluster is fresh and takes one run that does not count.
 // --rounds N  --kafka-libs DIR  --directory DIR; in the environment: NODES=1|3, RECORDS=N, POLICIES=commit,os, CLIENTS=kcat,java,java16
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,5 +1,6 @@
-// 10 000 groups with 100 000 committed offsets on three nodes: their memory, the start of a node that has them, and what a commit takes beside them; then one
-// member in each that only sends heartbeats, through the two nodes that do not lead the controllers; and how fast our client reads in a group and without one.
+// 10 000 groups with 100 000 committed offsets on three nodes: their memory, the start of a node that has them, and what a commit takes
+// beside them; then one member in each that only sends heartbeats, through the two nodes that do not lead the controllers; and how fast our
+// client reads in a group and without one.
 // --rounds N
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";

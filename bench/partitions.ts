@@ -1,4 +1,5 @@
-// How long 1 000 new partitions take until a record is acknowledged in each; and a restart with 6 000, after a clean stop, to the first acknowledged record.
+// How long 1 000 new partitions take until a record is acknowledged in each; and a restart with 6 000, after a clean stop, to the first
+// acknowledged record.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";

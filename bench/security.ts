@@ -1,6 +1,6 @@
-// What TLS, rules and logins cost Kafka's clients, on one node. kcat, and with --kafka-libs Java's producer, write and read 1 KiB records through a plain and an
-// encrypted listener of the same node, and of Kafka; then through a node with 10 000 access rules. At last 1 000 clients log in at once after a restart, each as
-// another user, while a further client sends requests.
+// What TLS, rules and logins cost Kafka's clients, on one node. kcat, and with --kafka-libs Java's producer, write and read 1 KiB records
+// through a plain and an encrypted listener of the same node, and of Kafka; then through a node with 10 000 access rules. At last 1 000
+// clients log in at once after a restart, each as another user, while a further client sends requests.
 // --rounds N  --kafka-libs DIR; in the environment: RECORDS=1000000, CLIENTS=1000, PARTS=tls,rules,logins
 import { spawnSync } from "node:child_process";
 import { rm } from "node:fs/promises";

@@ -1,5 +1,5 @@
-// Time from the start of the process to the first acknowledged record, in a new data directory; with --kafka-libs the same for Kafka, without formatting its
-// directory. A first round does not count: it loads the client libraries, so that only the server is measured.
+// Time from the start of the process to the first acknowledged record, in a new data directory; with --kafka-libs the same for Kafka,
+// without formatting its directory. A first round does not count: it loads the client libraries, so that only the server is measured.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";

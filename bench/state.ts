@@ -1,5 +1,6 @@
-// How much memory a program takes whose state grows to many gigabytes, and how fast a process without a state directory restores it. One node and one process; the
-// variables GB (10) and VALUE (10 000 bytes) set the size of the state and of each value. --directory DIR needs five times the size.
+// How much memory a program takes whose state grows to many gigabytes, and how fast a process without a state directory restores it. One
+// node and one process; the variables GB (10) and VALUE (10 000 bytes) set the size of the state and of each value. --directory DIR needs
+// five times the size.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -16,7 +17,10 @@ const partitions = 4;
 const valueBytes = Number(process.env["VALUE"] ?? 10_000);
 const stateBytes = Number(process.env["GB"] ?? 10) * 1e9;
 const keys = Math.floor(stateBytes / valueBytes);
-/** The program, compiled to JavaScript, because the loader of TypeScript would add 50 MB. It lies below node_modules, where it finds the packages. */
+/**
+ * The program, compiled to JavaScript, because the loader of TypeScript would add 50 MB. It lies below node_modules, where it finds the
+ * packages.
+ */
 const program = fileURLToPath(new URL("../node_modules/.cache/keeping-program.mjs", import.meta.url));
 
 const { directory } = await benchOptions();

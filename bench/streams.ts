@@ -1,5 +1,5 @@
-// Throughput of stream programs with one node: records that are only changed, records that are counted in windows, words that are counted, each exactly once. With --kafka-libs
-// Kafka Streams does the same on a node of Kafka. --rounds N  --kafka-libs DIR
+// Throughput of stream programs with one node: records that are only changed, records that are counted in windows, words that are counted,
+// each exactly once. With --kafka-libs Kafka Streams does the same on a node of Kafka. --rounds N  --kafka-libs DIR
 import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -79,8 +79,8 @@ async function fill(bootstrap: string): Promise<void> {
   await producer.disconnect();
 }
 
-/** Measures from the first tenth of the results to the last, without the time to start the program, and to wait for late records at the end. Counts offsets: less than a
- * hundredth of them are markers of transactions. */
+/** Measures from the first tenth of the results to the last, without the time to start the program, and to wait for late records at the
+ * end. Counts offsets: less than a hundredth of them are markers of transactions. */
 async function resultsPerSecond(bootstrap: string, topic: string, results: number): Promise<number> {
   const admin = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING }).admin();
   await admin.connect();

@@ -1,5 +1,6 @@
-// How long the partitions of a program stand still when one of its two processes is killed: from SIGKILL until the other process has written results for all of them. On three nodes, first
-// without and then with a copy of the state in the other process. The variable MB sets the size of the state in megabytes (100), --rounds N how often a process is killed.
+// How long the partitions of a program stand still when one of its two processes is killed: from SIGKILL until the other process has
+// written results for all of them. On three nodes, first without and then with a copy of the state in the other process. The variable MB
+// sets the size of the state in megabytes (100), --rounds N how often a process is killed.
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";

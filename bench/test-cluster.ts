@@ -1,5 +1,6 @@
-// What a test file pays for a cluster of its own with @ottla/test: its start, memory and end, and 100 cases that test a kafkajs service, with a reset before each; beside Kafka that
-// is started for the file, formatted as its container does at each start, and not emptied between the cases.
+// What a test file pays for a cluster of its own with @ottla/test: its start, memory and end, and 100 cases that test a kafkajs service,
+// with a reset before each; beside Kafka that is started for the file, formatted as its container does at each start, and not emptied
+// between the cases.
 import { fileURLToPath } from "node:url";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";

@@ -1,5 +1,6 @@
-// Transactions of 100 records in three partitions, three nodes: transactions a second from 32 and from 1 000 producers, the 99th percentile of a commit at 20
-// transactions a second, and the brokers' CPU for each record of a transactional and of an idempotent producer. With --kafka-libs the same against Kafka.
+// Transactions of 100 records in three partitions, three nodes: transactions a second from 32 and from 1 000 producers, the 99th percentile
+// of a commit at 20 transactions a second, and the brokers' CPU for each record of a transactional and of an idempotent producer. With
+// --kafka-libs the same against Kafka.
 // --rounds N  --kafka-libs DIR
 import { cpuSeconds, kafka, ottla, type Subject } from "./support/kafka-subject.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";

@@ -1,5 +1,5 @@
-// The least processor time that replication can take: for each gigabyte that one node sends to another over gRPC in messages of 1 MiB, and that is written
-// to a new file without a sync. With replication factor 3 a gigabyte of records is sent twice and written three times.
+// The least processor time that replication can take: for each gigabyte that one node sends to another over gRPC in messages of 1 MiB, and
+// that is written to a new file without a sync. With replication factor 3 a gigabyte of records is sent twice and written three times.
 // --rounds N  --directory DIR
 import { spawn } from "node:child_process";
 import { once } from "node:events";

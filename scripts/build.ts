@@ -1,4 +1,5 @@
-// Builds what runs: the `ottla` command and the packages, whose types come from the compiler. With the argument `command` only the command, without the compiler.
+// Builds what runs: the `ottla` command and the packages, whose types come from the compiler. With the argument `command` only the command,
+// without the compiler.
 import { existsSync } from "node:fs";
 import { cp, readdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";

@@ -1,4 +1,5 @@
-// Imports between packages only go down, through each package's src/index.ts, and package.json and tsconfig.json name exactly what is imported.
+// Imports between packages only go down, through each package's src/index.ts, and package.json and tsconfig.json name exactly what is
+// imported.
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,5 @@
-// Checks that the links between the pages of the repository lead to files and headings that exist, and so do the paths in ARCHITECTURE.md. Names that follow a
-// path there (`packages/node/src/node.ts`: `Node.start`) must be declared in that file.
+// Checks that the links between the pages of the repository lead to files and headings that exist, and so do the paths in ARCHITECTURE.md.
+// Names that follow a path there (`packages/node/src/node.ts`: `Node.start`) must be declared in that file.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";

@@ -9,7 +9,9 @@ const schema = path.join("settings", "src");
 /** The files in which the settings of a topic, of a group and of a listener fall back to the node's. */
 const inheritance = ["topic-settings.ts", "group-config.ts", "per-listener.ts"].map((file) => path.join(schema, file));
 
-/** Settings that accept a single form, so that a configuration made for Kafka that asks for another one is refused. Nothing else reads them. */
+/**
+ * Settings that accept a single form, so that a configuration made for Kafka that asks for another one is refused. Nothing else reads them.
+ */
 const checkedOnly = new Set(["process.roles", "ssl.truststore.type"]);
 
 const sources = readdirSync(packages, { recursive: true, encoding: "utf8" }).filter(

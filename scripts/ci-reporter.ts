@@ -11,8 +11,8 @@ interface Counts {
   skips: string[];
 }
 
-/** Writes the counts of a run into a file of its own below `directory`. A file that cannot be loaded, and an error outside any test, count as a
- * failed test each. */
+/** Writes the counts of a run into a file of its own below `directory`. A file that cannot be loaded, and an error outside any test, count
+ * as a failed test each. */
 export class CiReporter implements Reporter {
   readonly #directory: string;
 

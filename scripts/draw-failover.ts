@@ -1,5 +1,5 @@
-// Draws docs/images/failover.svg, the terminal in docs/getting-started.md, from the output of a real cluster: npm run build && npx tsx scripts/draw-failover.ts
-// Three nodes use their default ports meanwhile, so no other node may run on this machine.
+// Draws docs/images/failover.svg, the terminal in docs/getting-started.md, from the output of a real cluster: npm run build && npx tsx
+// scripts/draw-failover.ts Three nodes use their default ports meanwhile, so no other node may run on this machine.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

@@ -1,4 +1,5 @@
-// Writes docs/reference/http-calls.md: every call of client.proto as the HTTP API takes it. `npx tsx scripts/generate-http-doc.ts [--check]`; --check only compares.
+// Writes docs/reference/http-calls.md: every call of client.proto as the HTTP API takes it. `npx tsx scripts/generate-http-doc.ts
+// [--check]`; --check only compares.
 import { callFromJson, type CallName } from "../packages/protocol/src/grpc/json.ts";
 import { writeGenerated } from "./support/write-generated.ts";
 

@@ -1,4 +1,5 @@
-// Draws the programs of examples/ in their pages. `npx tsx --conditions=ottla-source scripts/generate-pictures.ts [--check]`; --check only compares.
+// Draws the programs of examples/ in their pages. `npx tsx --conditions=ottla-source scripts/generate-pictures.ts [--check]`; --check only
+// compares.
 import { readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { drawProgram, type Program } from "@ottla/streams";

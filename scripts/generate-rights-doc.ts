@@ -1,4 +1,5 @@
-// Writes docs/reference/acls.md from the table that brokers check. `npx tsx scripts/generate-rights-doc.ts [--check]`; --check only compares.
+// Writes docs/reference/acls.md from the table that brokers check. `npx tsx scripts/generate-rights-doc.ts [--check]`; --check only
+// compares.
 import { type Requirement, requiredRights } from "../packages/metadata/src/access/required-rights.ts";
 import { accessOperations, resourceTypes, type ResourceType } from "../packages/protocol/src/access/names.ts";
 import { formatOperation, resourceTypeWord } from "../packages/protocol/src/access/words.ts";

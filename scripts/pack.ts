@@ -1,5 +1,5 @@
-// The last step of `npm pack` in the root: packs the command and the packages that it needs as tarballs side by side. Installing the tarball of the command
-// installs them all, without a registry that has them.
+// The last step of `npm pack` in the root: packs the command and the packages that it needs as tarballs side by side. Installing the
+// tarball of the command installs them all, without a registry that has them.
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";

@@ -4,7 +4,10 @@ import type { SeedResult } from "../packages/quorum/src/raft/simulation/index.ts
 import type { SimulationOptions } from "../packages/quorum/src/raft/simulation/simulation.ts";
 import { type Edit, edited } from "./support/edited-source.ts";
 
-/** The guards of the Raft core, by the rule that each keeps (docs/internals/invariants.md), with the edits that remove them. The files are those of `packages/quorum/src/raft`. */
+/**
+ * The guards of the Raft core, by the rule that each keeps (docs/internals/invariants.md), with the edits that remove them. The files are
+ * those of `packages/quorum/src/raft`.
+ */
 const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
   R8: [
     {

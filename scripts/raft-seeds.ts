@@ -1,6 +1,6 @@
 // Runs the simulation of the Raft core for many seeds: npm run suite raft -- --seeds 10000 [--from 1] [--voters 3|5] [--steps 3000]
-// --sabotage NAME removes a guard of the core (R8, R9, R15, …), or makes its caller break a promise, such as persisted-before-synced. --sabotage all removes each guard in turn;
-// the simulation must notice each.
+// --sabotage NAME removes a guard of the core (R8, R9, R15, …), or makes its caller break a promise, such as persisted-before-synced.
+// --sabotage all removes each guard in turn; the simulation must notice each.
 import { parseArgs } from "node:util";
 import { runSeed, SABOTAGES, type Sabotage, type SeedResult } from "../packages/quorum/src/raft/simulation/index.ts";
 import { GUARD_NAMES, withoutGuard } from "./raft-guards.ts";

@@ -1,4 +1,5 @@
-// The programs of `bench/streams.ts`: clicks-program.ts BOOTSTRAP OUTPUT STATE_DIRECTORY. Runs the program that writes to the topic OUTPUT, until the parent process disconnects.
+// The programs of `bench/streams.ts`: clicks-program.ts BOOTSTRAP OUTPUT STATE_DIRECTORY. Runs the program that writes to the topic OUTPUT,
+// until the parent process disconnects.
 import { json, string } from "@ottla/client";
 import { type Program, run, stream, tumbling } from "@ottla/streams";
 

@@ -1,4 +1,5 @@
-// The program of `bench/state.ts`: keeping-program.ts BOOTSTRAP STATE_DIRECTORY VALUE_BYTES. Keeps a text of VALUE_BYTES for each key in its state.
+// The program of `bench/state.ts`: keeping-program.ts BOOTSTRAP STATE_DIRECTORY VALUE_BYTES. Keeps a text of VALUE_BYTES for each key in
+// its state.
 import { randomBytes } from "node:crypto";
 import { string } from "@ottla/client";
 import { run, stream } from "@ottla/streams";

@@ -36,8 +36,8 @@ export async function kcatProduce(
   return timed(records, () => capture("kcat", args));
 }
 
-/** Large limits for the records that wait in librdkafka. With the default of 64 MB it stops fetching for a second at a time when the broker is faster than kcat's main thread,
- * so that a fast broker would look slow. */
+/** Large limits for the records that wait in librdkafka. With the default of 64 MB it stops fetching for a second at a time when the broker
+ * is faster than kcat's main thread, so that a fast broker would look slow. */
 const neverFull = ["queued.min.messages=10000000", "queued.max.messages.kbytes=2000000"];
 
 /** Reads a topic up to its end with kcat.

@@ -13,7 +13,10 @@ export interface BenchOptions {
   readonly directory: string;
 }
 
-/** The same for every benchmark: `--rounds N`, `--directory DIR`, and `--kafka VERSION` to download Kafka, or `--kafka-libs DIR` for its jars. */
+/**
+ * The same for every benchmark: `--rounds N`, `--directory DIR`, and `--kafka VERSION` to download Kafka, or `--kafka-libs DIR` for its
+ * jars.
+ */
 export async function benchOptions(): Promise<BenchOptions> {
   const { values } = parseArgs({
     options: {

@@ -1,6 +1,9 @@
 import { readFile } from "node:fs/promises";
 
-/** Resident memory and CPU time of a process, as Linux accounts for them. `ownBytes` leaves out files that it has mapped: their pages are the system's cache. */
+/**
+ * Resident memory and CPU time of a process, as Linux accounts for them. `ownBytes` leaves out files that it has mapped: their pages are
+ * the system's cache.
+ */
 export async function usage(pid: number): Promise<{ rssBytes: number; ownBytes: number; cpuSeconds: number }> {
   const [status, stat] = await Promise.all([readFile(`/proc/${pid}/status`, "utf8"), readFile(`/proc/${pid}/stat`, "utf8")]);
   const bytes = (name: string): number => 1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1]);

@@ -15,7 +15,10 @@ export interface TransactionalProducerOptions {
   readonly transactionalId: string | null;
 }
 
-/** A minimal producer that speaks Kafka's protocol as clients since 4.0 do. It does little work of its own, so that a benchmark measures the brokers. */
+/**
+ * A minimal producer that speaks Kafka's protocol as clients since 4.0 do. It does little work of its own, so that a benchmark measures the
+ * brokers.
+ */
 export class TransactionalProducer {
   readonly #options: TransactionalProducerOptions;
   readonly #wires = new Map<number, KafkaWire>();

@@ -4,7 +4,8 @@ import type { Clock } from "../../packages/host/src/index.ts";
 const file = openSync("/proc/self/schedstat", "r");
 const text = Buffer.alloc(64);
 
-/** Measures the longest turn of the event loop in processor time of the main thread. By the clock, turns would also count in which another program had the processor.
+/** Measures the longest turn of the event loop in processor time of the main thread. By the clock, turns would also count in which another
+ * program had the processor.
  * Only on Linux. */
 export class Turns {
   longestMs = 0;

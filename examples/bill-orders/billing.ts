@@ -14,7 +14,8 @@ export async function startBilling(config: KafkaConfig): Promise<Billing> {
   const kafka = new Kafka({ clientId: "billing", ...config });
   // kafkajs stops only between two waits, which take 5 s by default.
   const consumer = kafka.consumer({ groupId: "billing", maxWaitTimeInMs: 500 });
-  // Not idempotent: after an error, kafkajs gives the next record the sequence of the one that failed, and the broker then takes it for a repetition and drops it.
+  // Not idempotent: after an error, kafkajs gives the next record the sequence of the one that failed, and the broker then takes it for a
+  // repetition and drops it.
   // So an invoice may come twice, and whoever pays it goes by the number of the order.
   const producer = kafka.producer();
   await Promise.all([consumer.connect(), producer.connect()]);

@@ -2,7 +2,8 @@
 //
 //   npx tsx examples/collect-logs/collect.ts app.log other.log
 //
-// The program may be killed at any moment: every record says which bytes of which file it holds, and the next run reads that from the topic.
+// The program may be killed at any moment: every record says which bytes of which file it holds, and the next run reads that from the
+// topic.
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";

@@ -70,7 +70,9 @@ function splitLines(file: LogFile, start: number, isComplete: boolean): Line[] {
   return lines;
 }
 
-/** Lists the log and the files that it was rotated to, such as app.log.1 or app.log-20260131, the oldest first; no empty or compressed ones. */
+/**
+ * Lists the log and the files that it was rotated to, such as app.log.1 or app.log-20260131, the oldest first; no empty or compressed ones.
+ */
 function listFiles(path: string): LogFile[] {
   const name = basename(path);
   return readdirSync(dirname(path))

@@ -1,4 +1,5 @@
-// Counts the sales of a shop by country and minute, and prints those of the present minute. The shop is made up and sells as long as this runs:
+// Counts the sales of a shop by country and minute, and prints those of the present minute. The shop is made up and sells as long as this
+// runs:
 //
 //   npm run example sales-per-minute
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,4 +1,5 @@
-// Takes orders from the topic "orders" and writes a payment for each into the topic "payments", exactly once. Start several, each with a name of its own:
+// Takes orders from the topic "orders" and writes a payment for each into the topic "payments", exactly once. Start several, each with a
+// name of its own:
 //
 //   npx tsx examples/take-payments/take-payments.ts cashier-1
 import { Ottla } from "@ottla/client";

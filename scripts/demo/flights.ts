@@ -32,7 +32,9 @@ function departure(date: string): number {
   return Date.parse(`${date.replaceAll("/", "-").replace(" ", "T")}:00Z`);
 }
 
-/** Returns a digest of the values of each key, in their order. Two are equal only if no value is missing, doubled, changed or out of order. */
+/**
+ * Returns a digest of the values of each key, in their order. Two are equal only if no value is missing, doubled, changed or out of order.
+ */
 export function digests(flights: Iterable<{ key: string | null; value: string }>): Map<string, string> {
   const hashes = new Map<string, ReturnType<typeof createHash>>();
   for (const { key, value } of flights) {
@@ -44,7 +46,10 @@ export function digests(flights: Iterable<{ key: string | null; value: string }>
   return new Map([...hashes].map(([key, hash]) => [key, hash.digest("hex")]));
 }
 
-/** Counts the records that are missing in `read`, and those that are in it too often. Each record is counted, because real data has equal ones. */
+/**
+ * Counts the records that are missing in `read`, and those that are in it too often. Each record is counted, because real data has equal
+ * ones.
+ */
 export function compare(
   sent: Iterable<{ key: string | null; value: string }>,
   read: Iterable<{ key: string | null; value: string }>,

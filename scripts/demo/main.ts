@@ -1,5 +1,5 @@
-// npm run demo: writes real flights to three nodes, kills the leader of the busiest partition in the middle, reads everything in other processes, and reports
-// whether any record is missing or doubled. With --sabotage it drops a record, which the report must notice.
+// npm run demo: writes real flights to three nodes, kills the leader of the busiest partition in the middle, reads everything in other
+// processes, and reports whether any record is missing or doubled. With --sabotage it drops a record, which the report must notice.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -10,7 +10,10 @@ export interface ReadRecord {
   readonly value: string;
 }
 
-/** Ends a reader with SIGKILL once it has printed `after` records and `until` has resolved. All records that it has printed by then count as read. */
+/**
+ * Ends a reader with SIGKILL once it has printed `after` records and `until` has resolved. All records that it has printed by then count as
+ * read.
+ */
 export interface Kill {
   readonly after: number;
   until(): Promise<void>;

@@ -7,7 +7,8 @@ import { setTimeout as pause } from "node:timers/promises";
 
 export interface Kafka extends AsyncDisposable {
   readonly directory: string;
-  /** Runs one of Kafka's tools, of org.apache.kafka.tools unless the name has a package, until it ends or the time is over. A failure is not an error.
+  /** Runs one of Kafka's tools, of org.apache.kafka.tools unless the name has a package, until it ends or the time is over. A failure is
+   * not an error.
    * @returns what it printed */
   tool(name: string, args: readonly string[], options?: { input?: string; seconds?: number }): Promise<string>;
   /** @throws Error when it does not answer */

@@ -23,7 +23,9 @@ interface Order {
   readonly total: number;
 }
 
-/** Begins the work of a tea shop: programs that write orders, payments and clicks, and groups that read them. They end with this process. */
+/**
+ * Begins the work of a tea shop: programs that write orders, payments and clicks, and groups that read them. They end with this process.
+ */
 export async function openShop(bootstrap: readonly string[]): Promise<void> {
   const ottla = new Ottla({ bootstrap, clientId: "web-shop", logger: false });
   await ottla.admin().createTopics([

@@ -1,5 +1,6 @@
-// Jest runs modules in a context of its own, which has its own `Error` and `Promise`, while Node.js makes errors and promises of the main context. For `instanceof` these are
-// different classes. The CommonJS build of the packages therefore takes these names from here: each also recognises the instances of the main context.
+// Jest runs modules in a context of its own, which has its own `Error` and `Promise`, while Node.js makes errors and promises of the main
+// context. For `instanceof` these are different classes. The CommonJS build of the packages therefore takes these names from here: each
+// also recognises the instances of the main context.
 import { runInThisContext } from "node:vm";
 
 const main = runInThisContext("globalThis") as typeof globalThis;

@@ -8,15 +8,18 @@ import { bundleCommand } from "./bundle-command.ts";
 
 const bundle = fileURLToPath(new URL("../../packages/cli/dist/bundle/ottla.cjs", import.meta.url));
 
-/** Builds the `ottla` command as one file: start-up is mostly module loading, and one file with V8's compiled code beside it starts twice as fast. */
+/**
+ * Builds the `ottla` command as one file: start-up is mostly module loading, and one file with V8's compiled code beside it starts twice as
+ * fast.
+ */
 export async function buildCommand(): Promise<void> {
   // Commands that start meanwhile find the old files or the new ones, each whole.
   const unfinished = `${dirname(bundle)}-${process.pid}`;
   await bundleCommand(join(unfinished, basename(bundle)));
   await mkdir(dirname(bundle), { recursive: true });
   const files = await readdir(unfinished);
-  // Compiled code of former sources is removed first, for every version of Node.js: V8 would accept it for a new source of the same length. Files that end in a process id
-  // belong to another build, which is about to rename them.
+  // Compiled code of former sources is removed first, for every version of Node.js: V8 would accept it for a new source of the same length.
+  // Files that end in a process id belong to another build, which is about to rename them.
   for (const file of await readdir(dirname(bundle)))
     if (!files.includes(file) && !/-\d+$/.test(file)) await rm(join(dirname(bundle), file), { recursive: true, force: true });
   for (const file of files) await rename(join(unfinished, file), join(dirname(bundle), file));

@@ -11,8 +11,8 @@ const dist = join(root, "packages/test/dist");
 const COMPILING_MS = 60_000;
 const compiler = fileURLToPath(new URL("compile-thread.ts", import.meta.url));
 
-/** Builds the thread in which `@ottla/test` runs its brokers: its code as one file, V8's compiled form of that, and what loads both. A cluster starts four times as fast as
- * from one file for each package. */
+/** Builds the thread in which `@ottla/test` runs its brokers: its code as one file, V8's compiled form of that, and what loads both. A
+ * cluster starts four times as fast as from one file for each package. */
 export async function buildThread(): Promise<void> {
   await bundle("main.ts", "brokers.cjs");
   await bundle("launch.ts", "thread.cjs");

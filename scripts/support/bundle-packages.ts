@@ -11,10 +11,15 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Dependencies that exist only as ES modules. Jest cannot load those, so the package that uses them contains them. */
 const contained = new Set(["jose"]);
 
-/** The compiler has one set of types, those of the ES module. It would refuse them in a CommonJS module, which matters only to what runs. */
+/**
+ * The compiler has one set of types, those of the ES module. It would refuse them in a CommonJS module, which matters only to what runs.
+ */
 const commonJsTypes = '// @ts-ignore\nexport * from "./index.js";\n';
 
-/** The test kit loads no other package into a test runner's sandbox, where globals may be missing or mocked. It contains the one function that it needs. */
+/**
+ * The test kit loads no other package into a test runner's sandbox, where globals may be missing or mocked. It contains the one function
+ * that it needs.
+ */
 const durationParserInTestKit: Plugin = {
   name: "duration-parser-in-test-kit",
   setup: (bundle) =>

@@ -156,7 +156,10 @@ export class ClusterProcesses {
   }
 }
 
-/** On the ports that the documentation has, as long as nothing else uses them: 9092 for Kafka's clients of the first node, 9192 for those of the second. */
+/**
+ * On the ports that the documentation has, as long as nothing else uses them: 9092 for Kafka's clients of the first node, 9192 for those of
+ * the second.
+ */
 export async function documentedSite(nodeId: number): Promise<Site> {
   const first = 8992 + 100 * nodeId;
   return {

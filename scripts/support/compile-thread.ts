@@ -1,4 +1,5 @@
-// Starts a cluster of `@ottla/test` and uses it, and then keeps what V8 has compiled for that: tsx compile-thread.ts packages/test/dist/brokers.cjs
+// Starts a cluster of `@ottla/test` and uses it, and then keeps what V8 has compiled for that: tsx compile-thread.ts
+// packages/test/dist/brokers.cjs
 import { EventEmitter, once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -1,4 +1,5 @@
-// Bundlers follow `require`, but know nothing of files that a package opens or starts as a thread. The build therefore turns those into modules.
+// Bundlers follow `require`, but know nothing of files that a package opens or starts as a thread. The build therefore turns those into
+// modules.
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";

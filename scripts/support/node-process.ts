@@ -135,7 +135,10 @@ export class NodeProcess {
   }
 }
 
-/** The ports that this process has reserved and not yet used. It keeps every block until it ends, because a node may start again at any time. */
+/**
+ * The ports that this process has reserved and not yet used. It keeps every block until it ends, because a node may start again at any
+ * time.
+ */
 let block: Promise<PortBlock> | undefined;
 
 /** Finds a free port that no other test gets, also in another process, for a node that must keep its address when it is started again.
@@ -156,8 +159,8 @@ export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, () => freePort()));
 }
 
-/** Finds a first port for the three nodes of `ottla cluster start`: each has four listeners, and their ports are 100 apart. That is more than
- * a block holds, so they lie below all blocks. */
+/** Finds a first port for the three nodes of `ottla cluster start`: each has four listeners, and their ports are 100 apart. That is more
+ * than a block holds, so they lie below all blocks. */
 export async function freeBasePort(): Promise<number> {
   for (let port = 7_100; port < 7_200; port += 4) {
     const ports = [0, 100, 200].flatMap((node) => [0, 1, 2, 3].map((listener) => port + node + listener));

@@ -1,4 +1,6 @@
-/** Returns a generator of random numbers below a bound (mulberry32). The same seed gives the same numbers, so that a run can be repeated. */
+/**
+ * Returns a generator of random numbers below a bound (mulberry32). The same seed gives the same numbers, so that a run can be repeated.
+ */
 export function seeded(seed: number): (bound: number) => number {
   let state = seed >>> 0;
   return (bound) => {

@@ -4,7 +4,8 @@ import { Node } from "@ottla/node";
 import { encodeBatchSync, errors, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 
-// Producers before Kafka 4.0 keep their epoch from one transaction to the next. A power failure takes the end of one when a topic is not synced.
+// Producers before Kafka 4.0 keep their epoch from one transaction to the next. A power failure takes the end of one when a topic is not
+// synced.
 
 const { apis } = kafka;
 const topic = "t";

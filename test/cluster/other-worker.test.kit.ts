@@ -1,4 +1,5 @@
-// A program that sends some jobs, and then works until it has finished a number of jobs. Arguments: bootstrap, that number, the jobs to send.
+// A program that sends some jobs, and then works until it has finished a number of jobs. Arguments: bootstrap, that number, the jobs to
+// send.
 import { Ottla } from "@ottla/client";
 
 const [bootstrap = "", count, ...toSend] = process.argv.slice(2);

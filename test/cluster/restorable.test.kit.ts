@@ -9,7 +9,10 @@ const DOWN_MS = 2_000;
 /** The files of a data directory by path; null for a directory. */
 type Copy = Map<string, Uint8Array | null>;
 
-/** A cluster in virtual time that is backed up and restored as the manual describes: stop the nodes, copy their data directories, start them. */
+/**
+ * A cluster in virtual time that is backed up and restored as the manual describes: stop the nodes, copy their data directories, start
+ * them.
+ */
 export async function restorable(size = 1) {
   const host = memoryHost({ seed: 9, hostName: "program" });
   const { clock } = host;

@@ -48,7 +48,9 @@ export async function cluster(settings: Readonly<Record<string, string | number>
     replaceDisk(nodeId: number): void {
       hosts.set(nodeId, memoryHost({ seed: nodeId + 100, beside: program, hostName: `node-${nodeId}` }));
     },
-    /** Nothing passes to or from it any more. The connections that there are break when their pings have stayed unanswered for long enough. */
+    /**
+     * Nothing passes to or from it any more. The connections that there are break when their pings have stayed unanswered for long enough.
+     */
     cutOff(nodeId: number): void {
       const host = hosts.get(nodeId) as MemoryHost;
       host.network.setFault({ stalled: true });

@@ -181,7 +181,10 @@ async function pidOf(cluster: RunningCluster, nodeId: number): Promise<number> {
   return cluster.events.findLast(isReady)?.state?.pid ?? 0;
 }
 
-/** A zombie remains until its parent reaps it, and answers signal 0 until then. Only /proc, where it exists, tells it from a running process. */
+/**
+ * A zombie remains until its parent reaps it, and answers signal 0 until then. Only /proc, where it exists, tells it from a running
+ * process.
+ */
 function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);

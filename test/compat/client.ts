@@ -46,8 +46,8 @@ export interface Session extends AsyncDisposable {
   transact?(transactionalId: string, to: Place, transactions: readonly Transaction[]): Promise<void>;
   /** Reads so many records as a member of the group, writes them, and ends the transaction. */
   copy?(step: Copy): Promise<void>;
-  /** Sends `old` in a transaction; then a second producer takes over the transactional id, and commits `next`. Resolves with the error that the first one gets when it
-   * commits. */
+  /** Sends `old` in a transaction; then a second producer takes over the transactional id, and commits `next`. Resolves with the error that
+   * the first one gets when it commits. */
   takenOver?(transactionalId: string, to: Place, old: Sent, next: Sent): Promise<string>;
   /** The state of each transactional id. */
   transactions?(): Promise<Readonly<Record<string, string>>>;

@@ -1,7 +1,9 @@
-// npm run suite compat -- [--kafka VERSION | --against HOST:PORT[,…] [--pids NODE=PID,…]] [--members | --exactly-once | --share-groups] [-t NAME] | --document | --install
-// Every client of the matrix against Ottla, a release of Apache Kafka that it starts, or the cluster named; one cell by its name in docs/reference/compatibility.md, which --document writes.
+// npm run suite compat -- [--kafka VERSION | --against HOST:PORT[,…] [--pids NODE=PID,…]] [--members | --exactly-once | --share-groups] [-t
+// NAME] | --document | --install Every client of the matrix against Ottla, a release of Apache Kafka that it starts, or the cluster named;
+// one cell by its name in docs/reference/compatibility.md, which --document writes.
 // --members: instead, groups of each client whose members and brokers are killed. --exactly-once: instead, programs that
-// read, compute and write: Kafka Streams, Connect and some on other clients. --share-groups: instead, share consumers and their tools. --install only brings the clients, which the others do too.
+// read, compute and write: Kafka Streams, Connect and some on other clients. --share-groups: instead, share consumers and their tools.
+// --install only brings the clients, which the others do too.
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";

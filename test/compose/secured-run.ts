@@ -10,7 +10,8 @@ import { untilHealthy } from "./compose-run.ts";
 const topic = "secured";
 const user = "admin";
 
-/** docker-compose.secure.yml as its first lines describe it: a command in a node, clients on the host with what the nodes have, and nobody else.
+/** docker-compose.secure.yml as its first lines describe it: a command in a node, clients on the host with what the nodes have, and nobody
+ * else.
  * @throws Error when one of them gets another answer than it should */
 export async function runSecured(print: (line: string) => void): Promise<void> {
   await using compose = await Compose.up("docker-compose.secure.yml");

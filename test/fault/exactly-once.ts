@@ -1,5 +1,5 @@
-// Three nodes, and four programs that write results exactly once, two of them with @ottla/streams. One of the seven is killed again and again, and each record must have
-// its results once, in order, and be counted once: npm run suite exactly-once -- --kills N --seed S
+// Three nodes, and four programs that write results exactly once, two of them with @ottla/streams. One of the seven is killed again and
+// again, and each record must have its results once, in order, and be counted once: npm run suite exactly-once -- --kills N --seed S
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -44,7 +44,10 @@ const perSecond = 400;
 /** Characters of what each node wrote last, for a run that fails. */
 const lastWords = 8_000;
 
-/** Three real nodes under load, fault after fault, alone and two at a time; at the end every acknowledged record is looked for, on every replica. */
+/**
+ * Three real nodes under load, fault after fault, alone and two at a time; at the end every acknowledged record is looked for, on every
+ * replica.
+ */
 export async function runFaults(run: FaultRun): Promise<FaultOutcome> {
   const { seed, rounds, directory, whyTogether, print } = run;
   const random = seeded(seed);

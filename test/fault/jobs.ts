@@ -1,5 +1,5 @@
-// Three nodes, a topic of three partitions, and ten times as many workers in a few processes. One of all these processes is killed again and again, and each acknowledged
-// job must be done, or be in the dead-letter topic: npm run suite jobs -- --kills N --seed S
+// Three nodes, a topic of three partitions, and ten times as many workers in a few processes. One of all these processes is killed again
+// and again, and each acknowledged job must be done, or be in the dead-letter topic: npm run suite jobs -- --kills N --seed S
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, open, rm } from "node:fs/promises";

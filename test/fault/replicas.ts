@@ -5,8 +5,8 @@ import type { FinalRead, ReplicaDump } from "@ottla/simulator";
 
 /** What the replicas of one topic hold, read from the files of nodes that have been stopped.
  * @param topicId 32 hex digits, which name the directories of its partitions
- * @param flippedBits how many replicas may be damaged in a place that nobody has read since: a node finds it when it serves it. Such a replica
- * is compared up to there */
+ * @param flippedBits how many replicas may be damaged in a place that nobody has read since: a node finds it when it serves it. Such a
+ * replica is compared up to there */
 export async function dumpReplicas(
   dataDirs: readonly string[],
   topicId: string,

@@ -49,7 +49,10 @@ async function settled(load: Load, voters: readonly number[]): Promise<void> {
   await allVoting(load.ottla, voters, mendedWithinMs);
 }
 
-/** Starts those of the nodes again that have ended by a fault that may end them, until it is aborted; of any other it is a failure of the run. */
+/**
+ * Starts those of the nodes again that have ended by a fault that may end them, until it is aborted; of any other it is a failure of the
+ * run.
+ */
 async function supervise(
   { cluster }: Ground,
   chosen: readonly Fault[],

@@ -164,7 +164,10 @@ async function share({ bootstrap }: NodeProcess): Promise<void> {
   });
 }
 
-/** Leaves a record in a partition that the share group has never fetched from. It is left for the group only because of its stored subscription. */
+/**
+ * Leaves a record in a partition that the share group has never fetched from. It is left for the group only because of its stored
+ * subscription.
+ */
 async function addSharedPartition({ bootstrap }: NodeProcess): Promise<void> {
   await using ottla = new Ottla({ bootstrap });
   await ottla.admin().createPartitions("parcels", 2);

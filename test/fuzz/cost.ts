@@ -1,5 +1,5 @@
-// npm run suite fuzz-cost -- [--cases N] [--seed N] [--target NAME] [--case N]: gives every parser input with very many items, under a small heap, and
-// bounds the processor time that it may take for each byte.
+// npm run suite fuzz-cost -- [--cases N] [--seed N] [--target NAME] [--case N]: gives every parser input with very many items, under a
+// small heap, and bounds the processor time that it may take for each byte.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";

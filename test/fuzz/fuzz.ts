@@ -21,7 +21,9 @@ export async function fuzz(target: Target, seed: number, from: number, until: nu
   }
 }
 
-/** The first seed is read as it is; every seed may be cut off: after every byte where that takes no time, else after some `most` lengths. */
+/**
+ * The first seed is read as it is; every seed may be cut off: after every byte where that takes no time, else after some `most` lengths.
+ */
 export async function truncations(target: Target, most: number): Promise<void> {
   for (const [at, bytes] of (await target.seeds()).entries()) {
     if (!(await checked(target, bytes, () => `seed ${at}`)) && at === 0) throw new FuzzFailure(`${target.name}: its own output is refused`);

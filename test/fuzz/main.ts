@@ -1,4 +1,5 @@
-// npm run suite fuzz -- [--cases N] [--seed N] [--target NAME] [--case N]: feeds damaged bytes to everything that reads from a socket or a disk.
+// npm run suite fuzz -- [--cases N] [--seed N] [--target NAME] [--case N]: feeds damaged bytes to everything that reads from a socket or a
+// disk.
 import { parseArgs } from "node:util";
 import { fuzz, FuzzFailure } from "./fuzz.ts";
 import { targets } from "./targets/index.ts";

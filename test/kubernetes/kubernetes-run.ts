@@ -16,7 +16,10 @@ const awayMs = 5_000;
 /** So much a node has to catch up after each restart, at this rate. */
 const backlog = { records: 24, bytes: 100_000, bytesPerSecond: 2_000_000 };
 
-/** Starts the pods of an empty namespace, updates them one after the other as a StatefulSet does, and goes on to what else happens to them, all under load. */
+/**
+ * Starts the pods of an empty namespace, updates them one after the other as a StatefulSet does, and goes on to what else happens to them,
+ * all under load.
+ */
 export async function runKubernetes(pods: Pods, namespace: string, print: (line: string) => void): Promise<readonly Anomaly[]> {
   const ordinals = Array.from({ length: nodes }, (_, ordinal) => ordinal);
   await Promise.all(ordinals.map((ordinal) => pods.start(ordinal)));

@@ -33,8 +33,8 @@ interface Running {
   ready: boolean;
 }
 
-/** Does with containers what Kubernetes does with the pods of a StatefulSet: gives them their variables, disks, rights, names and addresses, asks their probes and ends
- * them. Each start gets another address, preferably the one that another pod had last. */
+/** Does with containers what Kubernetes does with the pods of a StatefulSet: gives them their variables, disks, rights, names and
+ * addresses, asks their probes and ends them. Each start gets another address, preferably the one that another pod had last. */
 export class Pods implements AsyncDisposable {
   readonly #options: PodsOptions;
   /** Addresses that no pod has, with the one that had it last. */

@@ -10,8 +10,8 @@ const LATER_OPERATIONS = 30;
 export const CODES = ["EIO", "ENOSPC"] as const;
 export type FailureCode = (typeof CODES)[number];
 
-/** Runs the load on a disk whose n-th operation fails once, and then cuts the power. Everything that was acknowledged before or after the failed
- * operation must be there after the restart (S1). Data whose sync has failed never becomes durable on this disk. */
+/** Runs the load on a disk whose n-th operation fails once, and then cuts the power. Everything that was acknowledged before or after the
+ * failed operation must be there after the restart (S1). Data whose sync has failed never becomes durable on this disk. */
 export async function tryDiskFailure(seed: number, n: number, code: FailureCode): Promise<{ findings: Finding[]; acknowledged: number }> {
   const world = World.create(seed);
   let count = 0;

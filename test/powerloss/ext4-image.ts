@@ -61,8 +61,8 @@ export class Ext4Image implements AsyncDisposable {
   async unmount(): Promise<void> {
     await run("umount", [this.mountPoint]);
     this.#mounted = false;
-    // A mount namespace that was made meanwhile, as for a container, has a copy of the mount. That keeps the file system alive, and after a power cut
-    // the next mount would get the one that is shut down. Removing the mount point detaches all copies.
+    // A mount namespace that was made meanwhile, as for a container, has a copy of the mount. That keeps the file system alive, and after a
+    // power cut the next mount would get the one that is shut down. Removing the mount point detaches all copies.
     await rmdir(this.mountPoint);
     const deadlineMs = performance.now() + RELEASE_TIMEOUT_MS;
     while ((await run("losetup", ["--associated", this.#image])).stdout !== "") {

@@ -17,7 +17,9 @@ export interface Change {
 /** An event whose result can still be filled in. */
 type Open<T> = { -readonly [K in keyof T]: T[K] };
 
-/** The requests of all clients and their answers. Times are numbers that increase with each event, so that no two events have the same time. */
+/**
+ * The requests of all clients and their answers. Times are numbers that increase with each event, so that no two events have the same time.
+ */
 export class Journal {
   #now = 0;
   #sends: Open<Send>[] = [];

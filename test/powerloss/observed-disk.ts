@@ -6,8 +6,8 @@ export interface ObservedDiskOptions {
   readonly written: WrittenLog;
   /** Whether syncs succeed at once and are done later. This simulates a broken build that acknowledges records before they are synced. */
   readonly answersBeforeSync: boolean;
-  /** Called when a file is written or synced after a sync of it had failed (S1). Not called for temporary files, because each is a new file under a former
-   * name. */
+  /** Called when a file is written or synced after a sync of it had failed (S1). Not called for temporary files, because each is a new file
+   * under a former name. */
   onAfterFailedSync(operation: string, path: string): void;
 }
 

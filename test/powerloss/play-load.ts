@@ -59,7 +59,8 @@ export async function playLoad(
   disk.fault = fault(journal);
   const afterFailedSync: string[] = [];
   const onAfterFailedSync = (operation: string, path: string): void => void afterFailedSync.push(`"${operation}" of ${path}`);
-  // Each start gets a new observer, because S1 holds for one process. After a restart, recovery has to deal with syncs that had failed before.
+  // Each start gets a new observer, because S1 holds for one process. After a restart, recovery has to deal with syncs that had failed
+  // before.
   const start = (): Promise<Node> =>
     world.startNode(observedDisk(disk, { clock, written, answersBeforeSync: sabotage === "answer-before-sync", onAfterFailedSync }));
   let node: Node;

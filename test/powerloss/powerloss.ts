@@ -80,7 +80,8 @@ class Totals {
   }
 }
 
-/** Runs a share of the trials in a new process. Resolves when all are reported. If the process hangs or ends early, its next trial is reported as failing.
+/** Runs a share of the trials in a new process. Resolves when all are reported. If the process hangs or ends early, its next trial is
+ * reported as failing.
  * @param report called with each result; returns whether to continue */
 function runWorker(share: Share, report: (seed: number, trial: Trial, result: TrialReport) => boolean): Promise<void> {
   const pending = share.plan.flatMap(({ seed, trials }) => trials.map((trial) => ({ seed, trial })));

@@ -21,8 +21,8 @@ export interface RecordedLoad {
   readonly cutPoints: readonly CutPoint[];
 }
 
-/** Runs the scripted load once and keeps an image of the machine in the middle of every disk operation. A power failure at any of them can then be
- * simulated many times without running the load again. */
+/** Runs the scripted load once and keeps an image of the machine in the middle of every disk operation. A power failure at any of them can
+ * then be simulated many times without running the load again. */
 export async function recordLoad(seed: number, sabotage: BrokenBuild | null): Promise<RecordedLoad> {
   const world = World.create(seed);
   const cutPoints: CutPoint[] = [];

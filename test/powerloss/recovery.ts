@@ -31,8 +31,8 @@ export interface LaterCuts {
   readonly keep: KeepUnsynced;
 }
 
-/** Restarts a node after a power failure and checks everything that it serves. Then cuts its power again during a new load, restarts it, waits until
- * the client has all answers, and checks everything again.
+/** Restarts a node after a power failure and checks everything that it serves. Then cuts its power again during a new load, restarts it,
+ * waits until the client has all answers, and checks everything again.
  * @returns what is wrong */
 export async function tryRecovery(survivor: CrashedNode, { duringRecovery, duringLoad, keep }: LaterCuts): Promise<Finding[]> {
   const { journal } = survivor;

@@ -13,7 +13,8 @@ export interface LoadContext {
 
 const settings = { lingerMs: 1, batchBytes: 700, deliveryTimeoutMs: 4_000 };
 
-/** Makes the node write everything that it can write for clients: records, offsets, topics, partitions and settings, mostly at the same time.
+/** Makes the node write everything that it can write for clients: records, offsets, topics, partitions and settings, mostly at the same
+ * time.
  * Resolves when all requests are answered. */
 export async function scriptedLoad({ connect, clock, random, restartNode }: LoadContext): Promise<void> {
   let client = connect();

@@ -31,7 +31,10 @@ const RECOVERY_EVERY = 60;
 const RECOVERY_OPERATIONS = 60;
 /** The last power failure comes at one of the first so many operations of the new load. */
 const LATER_OPERATIONS = 30;
-/** The seeds of restarted machines begin here. They differ from the seeds of loads, because ids that are drawn before and after a restart must differ. */
+/**
+ * The seeds of restarted machines begin here. They differ from the seeds of loads, because ids that are drawn before and after a restart
+ * must differ.
+ */
 const RESTART_SEEDS = 2 ** 40;
 
 export function trialName(trial: Trial): string {

@@ -116,7 +116,9 @@ function loadFor(name: SabotageName): Pick<Job, "only" | "workers" | "processors
   };
 }
 
-/** Whether a finding is a violated safety invariant, and not a crash, a run that differs when repeated, or a recovery that took too long. */
+/**
+ * Whether a finding is a violated safety invariant, and not a crash, a run that differs when repeated, or a recovery that took too long.
+ */
 export function isSafetyViolation(kind: string): boolean {
   return kind !== "hangs" && kind !== "stopped" && kind !== "not repeatable" && !/^L\d/.test(kind);
 }

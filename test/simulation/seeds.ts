@@ -12,7 +12,10 @@ export function mixedLoad(seed: number): Load {
   return { ...loads[seed % loads.length], ...(seed % 5 === 0 ? { windows: true } : {}) };
 }
 
-/** Reads the seeds that once failed, and their loads. Each line of the file has a seed, the options that it needs, and a description of the bug. */
+/**
+ * Reads the seeds that once failed, and their loads. Each line of the file has a seed, the options that it needs, and a description of the
+ * bug.
+ */
 export function regressionSeeds(): ReadonlyMap<number, Load> {
   const text = readFileSync(new URL("regression-seeds.txt", import.meta.url), "utf8");
   return new Map(

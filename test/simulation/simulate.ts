@@ -121,8 +121,8 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
 const findingsOf = (report: SimulationReport | string): SimulationReport["findings"] =>
   typeof report === "string" ? [{ kind: "hangs", text: report }] : report.findings;
 
-/** Finds faults that a failing seed does not need: leaves out one after the other, beginning with the last, and keeps it out if the seed still fails
- * in the same way.
+/** Finds faults that a failing seed does not need: leaves out one after the other, beginning with the last, and keeps it out if the seed
+ * still fails in the same way.
  * @returns the numbers of the faults that can be left out */
 async function minimise(workers: Workers, report: SimulationReport): Promise<readonly number[]> {
   const kind = report.findings[0]?.kind;

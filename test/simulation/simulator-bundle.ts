@@ -8,8 +8,10 @@ import { sabotages, type SabotageName } from "./sabotages.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Bundles the simulator and everything that it runs into one file. Workers then start faster, and a safety check can be removed from the bundle.
- * Each process bundles its own file and removes it at its end, so that all of its workers run the same code even if sources change meanwhile.
+/** Bundles the simulator and everything that it runs into one file. Workers then start faster, and a safety check can be removed from the
+ * bundle.
+ * Each process bundles its own file and removes it at its end, so that all of its workers run the same code even if sources change
+ * meanwhile.
  * @returns the path of the file */
 export async function bundleSimulator(sabotage: SabotageName | null): Promise<string> {
   const outfile = join(root, "node_modules/.cache/ottla-simulator", `${sabotage ?? "intact"}-${process.pid}.cjs`);

@@ -5,13 +5,17 @@ import type { Job } from "./simulator-worker.ts";
 /** Real time that one seed may take on a busy machine. */
 const SEED_TIMEOUT_MS = 240_000;
 
-/** A process is replaced after this many seeds. Its heap grows with each, and after some hundred it spends most of its time collecting garbage. */
+/**
+ * A process is replaced after this many seeds. Its heap grows with each, and after some hundred it spends most of its time collecting
+ * garbage.
+ */
 const SEEDS_PER_PROCESS = 50;
 
 /** These options make a seed faster. It runs much code for a short time, and with the defaults V8 spends a quarter of the processor time on
- * compilation. With less inlining each compilation is shorter. Most functions never run often enough to be optimized, so each is compiled to simple
- * machine code (Sparkplug) at once instead of being interpreted first, and none is discarded. With a larger heap there are fewer full garbage
- * collections, which discard compiled code. Garbage is collected on the main thread, because the other workers need the other cores. */
+ * compilation. With less inlining each compilation is shorter. Most functions never run often enough to be optimized, so each is compiled
+ * to simple machine code (Sparkplug) at once instead of being interpreted first, and none is discarded. With a larger heap there are fewer
+ * full garbage collections, which discard compiled code. Garbage is collected on the main thread, because the other workers need the other
+ * cores. */
 const V8_OPTIONS = [
   "--max-semi-space-size=64",
   "--initial-heap-size=1024",

@@ -34,7 +34,8 @@ export async function typeErrors(folder: string, files: readonly string[]): Prom
   );
 }
 
-/** Runs an example until it ends. One that handles SIGTERM is a service: it gets that signal once it has printed as many lines as the manual shows.
+/** Runs an example until it ends. One that handles SIGTERM is a service: it gets that signal once it has printed as many lines as the
+ * manual shows.
  * @returns what it printed
  * @throws Error if it fails, or does not end within a minute */
 export async function runExample(folder: string, file: string, { source, output = "" }: Example): Promise<string> {

@@ -41,7 +41,9 @@ export async function installPackedFile(): Promise<Installation> {
   return installation(folder, contents);
 }
 
-/** Installs the repository from a git address. The address is that of a new repository with the files of this checkout, committed or not. */
+/**
+ * Installs the repository from a git address. The address is that of a new repository with the files of this checkout, committed or not.
+ */
 export async function installFromGit(): Promise<Installation> {
   const folder = await emptyProject();
   const repository = join(folder, "repository");

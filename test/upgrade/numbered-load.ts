@@ -3,7 +3,10 @@ import { expect } from "vitest";
 
 const recordsPerRound = 3;
 
-/** Writes numbered records to every partition of a topic until it is stopped, several at a time. Each partition has numbers of its own, from 0 on. */
+/**
+ * Writes numbered records to every partition of a topic until it is stopped, several at a time. Each partition has numbers of its own, from
+ * 0 on.
+ */
 export class NumberedLoad implements AsyncDisposable {
   /** The errors of all sends that failed. */
   readonly failures: string[] = [];

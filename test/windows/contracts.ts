@@ -1,5 +1,5 @@
-// Runs the tests that every disk and store must pass in a plain Node.js, because Vitest does not start under Wine. Bundled by windows.long.test.ts, which puts the functions of
-// collected-tests.ts in the place of Vitest's.
+// Runs the tests that every disk and store must pass in a plain Node.js, because Vitest does not start under Wine. Bundled by
+// windows.long.test.ts, which puts the functions of collected-tests.ts in the place of Vitest's.
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

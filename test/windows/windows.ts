@@ -11,7 +11,10 @@ const LIMIT_MS = 60_000;
 
 const isWindows = process.platform === "win32";
 
-/** Node.js on Windows: on this machine, or under Wine with a disk C: of its own, which treats open files, names, signals and processes as Windows does. */
+/**
+ * Node.js on Windows: on this machine, or under Wine with a disk C: of its own, which treats open files, names, signals and processes as
+ * Windows does.
+ */
 export class Windows implements AsyncDisposable {
   readonly #command: readonly string[];
   readonly #directory: string;

@@ -81,7 +81,9 @@ export const failover = {
   },
 } as const satisfies Record<string, Feature>;
 
-/** Records at a pace; after the first hundreds the leader of the partition is killed, and they end some hundreds after another one leads. */
+/**
+ * Records at a pace; after the first hundreds the leader of the partition is killed, and they end some hundreds after another one leads.
+ */
 async function* killedUnderWay(cluster: Cluster, place: Place, sent: Sent[]): AsyncIterable<Sent> {
   let until = Infinity;
   let failure: unknown = null;

@@ -3,8 +3,8 @@ import { createInterface } from "node:readline";
 
 const withinMs = 60_000;
 
-/** A program in another language or runtime that does what it is told: a JSON object per line, an answer of one line to each that has an `op`
- * other than "record". */
+/** A program in another language or runtime that does what it is told: a JSON object per line, an answer of one line to each that has an
+ * `op` other than "record". */
 export class Driver implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #waiting: { resolve(answer: unknown): void; reject(error: Error): void }[] = [];

@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import type { Nodes } from "./cluster.ts";
 
-/** A cluster that runs already, Kafka's for example: the same tests must pass there. With process ids its nodes are killed and started again
- * with the command line that they had.
+/** A cluster that runs already, Kafka's for example: the same tests must pass there. With process ids its nodes are killed and started
+ * again with the command line that they had.
  * @param pids "1=4711,2=4712,…" */
 export async function givenNodes(bootstrap: string, pids: string | undefined): Promise<Nodes> {
   if (pids === undefined) return { bootstrap, power: null, [Symbol.asyncDispose]: async () => {} };

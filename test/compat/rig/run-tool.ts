@@ -11,7 +11,9 @@ export interface ToolRun {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Runs a command line tool to its end. Resolves with its standard output; rejects, with all that it said, when it fails or takes too long. */
+/**
+ * Runs a command line tool to its end. Resolves with its standard output; rejects, with all that it said, when it fails or takes too long.
+ */
 export async function runTool(command: readonly string[], { lines = [], onLine, env }: ToolRun = {}): Promise<string> {
   const [program = "", ...args] = command;
   const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });

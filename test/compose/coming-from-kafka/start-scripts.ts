@@ -7,7 +7,10 @@ const run = promisify(execFile);
 const PORT = 39_093;
 const SCRIPTS = "/etc/confluent/docker";
 
-/** One way in which the Kafka modules of Testcontainers start a broker: they replace the command by a script, and wait for a line of the log. */
+/**
+ * One way in which the Kafka modules of Testcontainers start a broker: they replace the command by a script, and wait for a line of the
+ * log.
+ */
 export interface StartScript {
   readonly name: string;
   readonly env: Readonly<Record<string, string>>;

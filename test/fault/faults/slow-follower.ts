@@ -4,8 +4,8 @@ import type { Fault, Scene } from "./fault.ts";
 
 const recordBytes = 32 << 10;
 const records = 8 << 10;
-/** What is on its way to each of two followers (two frames and two reads of 1 MiB), and what the collector lets come together: buffers of 64 MiB before
- * it looks for those that are free, and its young generation. */
+/** What is on its way to each of two followers (two frames and two reads of 1 MiB), and what the collector lets come together: buffers of
+ * 64 MiB before it looks for those that are free, and its young generation. */
 const allowanceBytes = (8 + 64 + 32) << 20;
 /** Requests that are still arriving may take half as much again as those that have come. */
 const boundBytes = 1.5 * memoryBudgets["queued.max.request.bytes"] + memoryBudgets["log.cache.bytes"] + allowanceBytes;

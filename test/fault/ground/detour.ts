@@ -8,7 +8,9 @@ interface Connection {
   readonly ways: readonly LateWay[];
 }
 
-/** The long way round between one node and others: their connections can be delayed, stalled, torn off and reset while both ends are well. */
+/**
+ * The long way round between one node and others: their connections can be delayed, stalled, torn off and reset while both ends are well.
+ */
 export class Detour implements AsyncDisposable {
   readonly #network: Network;
   readonly #nodeId: number;

@@ -42,7 +42,10 @@ export class Disks implements AsyncDisposable {
     await rm(join(this.#image(nodeId).mountPoint, "filler"), { force: true });
   }
 
-  /** As when the power goes: nothing more reaches the disk. The node must be killed after it, then {@link restore} gives back what was durable. */
+  /**
+   * As when the power goes: nothing more reaches the disk. The node must be killed after it, then {@link restore} gives back what was
+   * durable.
+   */
   cutPower(nodeId: number): Promise<void> {
     return this.#image(nodeId).cutPower();
   }

@@ -26,7 +26,8 @@ export class Memory implements AsyncDisposable {
     return ["sh", "-c", `echo $$ > ${join(await this.#group(nodeId), "cgroup.procs")} && exec "$@"`, "sh"];
   }
 
-  /** A node may hold no more than what has no name on disk, and a little: what is cached of files goes, and when it needs more the kernel kills it.
+  /** A node may hold no more than what has no name on disk, and a little: what is cached of files goes, and when it needs more the kernel
+   * kills it.
    * @returns the limit in bytes */
   async press(nodeId: number, spareBytes: number): Promise<number> {
     const group = await this.#group(nodeId);

@@ -11,7 +11,9 @@ export const nodePort = 9095;
 
 export type Direction = "in" | "out" | "both";
 
-/** A bridge in the namespace of the run, and a namespace with one leg on it for every node: what happens to a leg happens to that node only. */
+/**
+ * A bridge in the namespace of the run, and a namespace with one leg on it for every node: what happens to a leg happens to that node only.
+ */
 export class Network {
   /** Call it only in a process that lives apart: see `isApart`. */
   static async make(): Promise<Network> {
@@ -82,7 +84,8 @@ export class Network {
     return { host: this.host(nodeId), port: nodePort };
   }
 
-  /** Between this node and the others new connections to a node listener go to its port of {@link hubHost} instead; those that there are break.
+  /** Between this node and the others new connections to a node listener go to its port of {@link hubHost} instead; those that there are
+   * break.
    * @param ports by the node that would have been reached */
   async divert(nodeId: number, ports: ReadonlyMap<number, number>): Promise<void> {
     const table = `ip detour${nodeId}`;

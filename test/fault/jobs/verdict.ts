@@ -101,7 +101,9 @@ function runsOf(witnesses: readonly Witness[]): Map<string, Run[]> {
   return runs;
 }
 
-/** Finds jobs that began before the one before them with the same key had ended. Those that were sent for later have no place in this order. */
+/**
+ * Finds jobs that began before the one before them with the same key had ended. Those that were sent for later have no place in this order.
+ */
 function overtaken(sent: readonly SentJob[], runs: ReadonlyMap<string, readonly Run[]>): Verdict["faults"][number][] {
   const group = groups.keyed;
   const faults: Verdict["faults"][number][] = [];

@@ -12,7 +12,10 @@ const XERIAL_HEADER = Buffer.from("82534e41505059000000000100000001", "hex");
 /** The records of a case have this many times its size, up to a little more than is decompressed. */
 const EXPANSION = 200;
 const MAX_RECORD_BYTES = 70 << 20;
-/** A byte of gzip expands to at most a thousand, which are decompressed and walked three times. The base allowance covers zstd, which expands further. */
+/**
+ * A byte of gzip expands to at most a thousand, which are decompressed and walked three times. The base allowance covers zstd, which
+ * expands further.
+ */
 const MS_PER_BYTE = 0.05;
 
 /** About `bytes` of records that compress very well: one large value, very many records, very many headers, or both. */

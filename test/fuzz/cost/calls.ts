@@ -20,8 +20,8 @@ const methods: readonly (readonly [method: string, before: string, item: (name: 
   ["planGroupReset", `"${KNOWN}",`, (topic) => topic, ',"beginning"'],
 ];
 
-/** Calls that name one thing many times, or many things that do not exist. An input is the path, a space and the body. The gateway passes each call on to the
- * code that serves gRPC. */
+/** Calls that name one thing many times, or many things that do not exist. An input is the path, a space and the body. The gateway passes
+ * each call on to the code that serves gRPC. */
 export function callTargets({ send, topicId }: Fixture): CostTarget[] {
   const run = async (input: Uint8Array): Promise<void> => {
     const space = input.indexOf(0x20);

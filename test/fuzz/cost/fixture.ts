@@ -12,7 +12,9 @@ const PARTITIONS = 50;
 export interface Fixture extends AsyncDisposable {
   /** The id of the topic {@link KNOWN}, in base64. */
   readonly topicId: string;
-  /** Sends a GET, or with a body a POST, and reads the response. Throws for status 500, which stands for an error that is not documented. */
+  /**
+   * Sends a GET, or with a body a POST, and reads the response. Throws for status 500, which stands for an error that is not documented.
+   */
   send(this: void, path: string, body?: Uint8Array): Promise<void>;
 }
 

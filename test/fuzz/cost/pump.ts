@@ -1,8 +1,9 @@
 import type { Draw } from "../draw.ts";
 import { mutated } from "../mutate.ts";
 
-/** One of the seeds, in which one or two short stretches are repeated until it has about `size` bytes. Repeating a stretch makes a list long, a nesting deep or
- * a word endless, without knowing the grammar. A `#` in a stretch becomes the number of its repetition, which makes names distinct. */
+/** One of the seeds, in which one or two short stretches are repeated until it has about `size` bytes. Repeating a stretch makes a list
+ * long, a nesting deep or a word endless, without knowing the grammar. A `#` in a stretch becomes the number of its repetition, which makes
+ * names distinct. */
 export function pumped(seeds: readonly string[], draw: Draw, size: number): Buffer {
   const { below } = draw;
   const encoded = seeds.map((seed) => Uint8Array.from(Buffer.from(seed)));

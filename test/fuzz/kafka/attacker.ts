@@ -17,8 +17,8 @@ const probe = ((): Buffer => {
   return Buffer.concat([size, ...parts]);
 })();
 
-/** Sends malformed frames one after the other, on one connection as long as it lasts. Behind each comes a well-formed request: it must be answered,
- * or the connection closed. */
+/** Sends malformed frames one after the other, on one connection as long as it lasts. Behind each comes a well-formed request: it must be
+ * answered, or the connection closed. */
 export class Attacker {
   readonly #address: string;
   #socket: Socket | null = null;

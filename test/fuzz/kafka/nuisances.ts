@@ -5,8 +5,8 @@ import { placeOf } from "./attacker.ts";
 const QUIET = 50;
 const FLOODS = 4;
 
-/** Clients that are there all the time and do not behave: some open a connection and say half a word, some ask without end and read nothing. Whoever is
- * thrown out comes again. */
+/** Clients that are there all the time and do not behave: some open a connection and say half a word, some ask without end and read
+ * nothing. Whoever is thrown out comes again. */
 export class Nuisances {
   readonly #address: string;
   readonly #topic: string;

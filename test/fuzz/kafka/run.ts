@@ -35,8 +35,8 @@ export interface KafkaFuzzOutcome {
   readonly elapsedMs: number;
 }
 
-/** Malformed frames against a node in a process of its own. Rejects when it ends, hangs, answers what nobody can read, or leaves others without an
- * answer. */
+/** Malformed frames against a node in a process of its own. Rejects when it ends, hangs, answers what nobody can read, or leaves others
+ * without an answer. */
 export async function fuzzKafka({ seed, from, until, dataDir, lanes, maxMs = Infinity, progress }: KafkaFuzz): Promise<KafkaFuzzOutcome> {
   await using target = await startTarget(dataDir);
   const { node, address, seeds } = target;

@@ -7,8 +7,8 @@ const assignedBytes = 16;
 /** Files without which nothing is promised: a node that cannot read one says so and does not start. */
 const mayRefuseToStart = /\/(meta\.properties|controller\/.*|log\/(directory\.id|marks\.slots|states\.journal))$/;
 
-/** Each file of a data directory damaged while the node is down. It starts, or says which file keeps it from starting; once started, it serves what
- * was acknowledged, or says that it is damaged. */
+/** Each file of a data directory damaged while the node is down. It starts, or says which file keeps it from starting; once started, it
+ * serves what was acknowledged, or says that it is damaged. */
 export async function dataDirectoryTargets(): Promise<Target[]> {
   const found: Target[] = [];
   for (const end of ["closed", "killed"] as const) {

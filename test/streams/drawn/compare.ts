@@ -32,7 +32,9 @@ function differences(expected: Results, written: readonly Written[]): string[] {
   });
 }
 
-/** With stragglers, each value must be in exactly one result or be reported as late. The steps of such a case keep the sum of the values. */
+/**
+ * With stragglers, each value must be in exactly one result or be reported as late. The steps of such a case keep the sum of the values.
+ */
 function missingSum({ steps, input }: Pick<Case, "steps" | "input">, written: readonly Written[]): string[] {
   const last = steps.at(-1);
   const endsWithUpdates = last?.kind === "window" && !last.onClose;

@@ -78,8 +78,8 @@ function drawWindows(random: SeededRandom, { keepsSum, isLast }: { keepsSum: boo
   return { kind: "window", shape, sizeMs, everyMs, graceMs: drawGrace(random), onClose: !mayUpdate || random.below(3) > 0 };
 }
 
-/** Draws records with rising times, between which keys fall silent and return. A late record directly follows one of its partition that is in time, so that
- * the partition's time is never behind that of the others, unless the case has stragglers. */
+/** Draws records with rising times, between which keys fall silent and return. A late record directly follows one of its partition that is
+ * in time, so that the partition's time is never behind that of the others, unless the case has stragglers. */
 function drawInput(random: SeededRandom, topics: readonly string[], partitions: number, hasStragglers: boolean): InputRecord[] {
   const input: InputRecord[] = [];
   const write = (topic: string, key: string, timestamp: number, value = random.below(1_000_000)): void =>

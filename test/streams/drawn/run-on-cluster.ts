@@ -8,7 +8,10 @@ import { DrawnProgram } from "./program.ts";
 
 const BOOTSTRAP = "node:9093";
 const STATE_DIRECTORY = "/state";
-/** The results must be right this long after the last record and restart. The transaction of a process that has lost its disk times out before. */
+/**
+ * The results must be right this long after the last record and restart. The transaction of a process that has lost its disk times out
+ * before.
+ */
 const COMPLETE_WITHIN_MS = 40_000;
 /** They must then stay right for this long. */
 const STABLE_MS = 2_000;

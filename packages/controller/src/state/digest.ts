@@ -1,3 +1,4 @@
+import { asBuffer } from "@ottla/host";
 import { DIGEST_BYTES } from "@ottla/quorum";
 
 /** The digest is split into 32-bit words, called lanes. */
@@ -33,7 +34,7 @@ export function sameDigest(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 export function digestText(digest: Uint8Array): string {
-  return Buffer.from(digest.buffer, digest.byteOffset, digest.length).toString("hex");
+  return asBuffer(digest).toString("hex");
 }
 
 /** The state of this replica differs from the state that the leader had when it wrote a log entry. */

@@ -1,8 +1,8 @@
-import type { SeededRandom, StoreOperation } from "@ottla/runtime";
+import { asBuffer, type SeededRandom, type StoreOperation } from "@ottla/runtime";
 import type { KeepUnsynced } from "./disk/file-node.ts";
 
 /** A key as a string with one character for each byte. Such strings sort like the bytes and can be keys of a Map. */
-const text = (key: Uint8Array): string => Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
+const text = (key: Uint8Array): string => asBuffer(key).toString("latin1");
 const bytes = (key: string): Uint8Array => new Uint8Array(Buffer.from(key, "latin1"));
 
 /**

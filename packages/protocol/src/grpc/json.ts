@@ -1,3 +1,4 @@
+import { asBuffer } from "@ottla/runtime";
 import { errorName, ProtocolError } from "../errors.ts";
 import { didYouMean } from "../nearest.ts";
 import { limits } from "../limits.ts";
@@ -123,7 +124,7 @@ function jsonOf(type: string, value: unknown): unknown {
     );
   const enumeration = clientEnums[type];
   if (enumeration !== undefined) return Object.keys(enumeration).find((name) => enumeration[name] === value) ?? value;
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString("base64");
+  if (value instanceof Uint8Array) return asBuffer(value).toString("base64");
   return value;
 }
 

@@ -1,4 +1,4 @@
-import { CodecUnavailableError, type Codecs } from "@ottla/host";
+import { asBuffer, type Codecs, CodecUnavailableError } from "@ottla/host";
 import { crc32c } from "@ottla/protocol";
 
 /** The footer of a table file: the handles (position and length) of its metaindex and index blocks, padding, and the magic number. */
@@ -26,7 +26,7 @@ const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
  * @see https://github.com/google/leveldb/blob/main/doc/table_format.md
  */
 export async function isTableIntact(bytes: Uint8Array, codecs: Codecs): Promise<boolean> {
-  const table = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const table = asBuffer(bytes);
   if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return false;
   const footer = new FieldReader(table.subarray(table.length - FOOTER_BYTES));
   // The first round checks the metaindex block, the second the index block. The values in these two are the handles of all other blocks.
@@ -50,7 +50,7 @@ export async function isTableIntact(bytes: Uint8Array, codecs: Codecs): Promise<
  * @see https://github.com/google/leveldb/blob/main/db/version_edit.cc */
 export function liveTableNumbers(manifest: Uint8Array): Set<number> {
   const tables = new Set<number>();
-  const fields = new FieldReader(joinFragments(Buffer.from(manifest.buffer, manifest.byteOffset, manifest.length)));
+  const fields = new FieldReader(joinFragments(asBuffer(manifest)));
   while (!fields.isAtEnd) {
     const tag = fields.varint();
     if (tag === COMPARATOR) fields.skip("bytes");

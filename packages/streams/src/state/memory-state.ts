@@ -1,3 +1,4 @@
+import { asBuffer } from "@ottla/host";
 import { storePartitionId, type StorePartition, type StorePartitionWrites, type ChangelogPosition, type LocalState } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
 
@@ -66,5 +67,5 @@ export class MemoryState implements LocalState {
 }
 
 function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
+  return asBuffer(bytes).toString("hex");
 }

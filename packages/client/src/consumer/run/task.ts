@@ -1,3 +1,4 @@
+import { asBuffer } from "@ottla/runtime";
 import { decodeRecord, decodeRecords } from "../decode.ts";
 import type { Cursor, Partition, RawRecord } from "../partition.ts";
 import type { RunSettings } from "./settings.ts";
@@ -71,5 +72,5 @@ function readablePart(partition: Partition, records: readonly RawRecord[]): read
 /** Returns a lane for the records with this key. A record without a key gets a lane of its own, because it needs no order. */
 function laneOfKey({ label }: Partition, { key, offset }: RawRecord): string {
   if (key === null) return `${label} at ${offset}`;
-  return `${label} of ${Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1")}`;
+  return `${label} of ${asBuffer(key).toString("latin1")}`;
 }

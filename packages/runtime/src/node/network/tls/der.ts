@@ -1,4 +1,5 @@
 import { strict as assert } from "node:assert";
+import { asBuffer } from "../../../as-buffer.ts";
 
 /** A value in DER, the encoding of certificates. */
 export interface DerElement {
@@ -15,7 +16,7 @@ export const GENERALIZED_TIME = 0x18;
 
 /** Reads consecutive values. The bytes are not validated, because OpenSSL has parsed them before. */
 export function* readDerElements(bytes: Uint8Array): Generator<DerElement, undefined> {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const buffer = asBuffer(bytes);
   for (let at = 0; at < buffer.length;) {
     const tag = buffer.readUInt8(at);
     const first = buffer.readUInt8(at + 1);
