@@ -35,7 +35,7 @@ function release(): void {
     packages.map(({ manifest }) => manifest),
     values.tag ?? process.env["npm_config_tag"],
   );
-  if (!values["no-build"]) build();
+  if (!values["no-build"]) build(packages);
 
   const tarballs = mkdtempSync(join(tmpdir(), "ottla-release-"));
   try {
@@ -84,7 +84,9 @@ function checkVersions(packages: readonly PublicPackage[]): void {
     }
 }
 
-function build(): void {
+function build(packages: readonly PublicPackage[]): void {
+  // Whatever an earlier build has left there would be published too.
+  for (const { directory } of packages) rmSync(join(directory, "dist"), { recursive: true, force: true });
   if (!npm(["run", "--silent", "build"], { cwd: root, stdio: "inherit" }).succeeded)
     throw new Error("The build failed. Nothing was published.");
 }
