@@ -63,8 +63,9 @@ export interface ProducerOptions {
    */
   readonly acks?: "all" | 1 | 0;
   /**
-   * How long a batch waits for more records. 5 ms by default; 0 sends the records of one turn of the event loop together. While another
-   * batch of its partition is in flight, a batch accepts more records until that one is acknowledged or it is full.
+   * How long a batch waits for more records; 0 sends the records of one turn of the event loop together. By default a batch waits only
+   * while the producer has a request in flight, and at most 5 ms. In either case, while another batch of its partition is in flight, a
+   * batch accepts more records until that one is acknowledged or it is full.
    */
   readonly lingerMs?: number;
   /** The largest size of a batch. 1 000 000 by default, just below the default of `max.message.bytes`. If a topic has a lower limit, that

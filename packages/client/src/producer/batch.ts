@@ -28,7 +28,7 @@ export class Batch {
   bytes = 0;
   /** The monotonic time from which the delivery timeout counts. */
   startedMs: number;
-  /** Whether `lingerMs` has passed, so that the batch may be sent before it is full. */
+  /** Whether the batch has waited long enough for more records, so that it may be sent before it is full. */
   hasLingered = false;
   /** The sequence of the first record; -1 until the batch is sent, and always without idempotence. */
   sequence = -1;

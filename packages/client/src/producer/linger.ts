@@ -8,25 +8,34 @@ interface Lingering {
   readonly dueMs: number;
 }
 
-/** Open batches that wait `lingerMs` for more records. One timer is enough, because all wait equally long and the oldest is due first. */
+/** Without `lingerMs`, the longest that a batch waits for the requests in flight. So a slow broker does not hold up the others. */
+const MAX_WAIT_FOR_REQUESTS_MS = 5;
+
+/**
+ * Open batches that wait for more records: for `lingerMs`, or without that option while the producer has a request in flight. One timer is
+ * enough, because all wait equally long and the oldest is due first.
+ */
 export class LingerTimer {
   readonly #clock: Clock;
   readonly #lingerMs: number;
+  readonly #waitsOnlyForRequests: boolean;
   readonly #onDue: (queue: PartitionQueue) => void;
   #waiting: Lingering[] = [];
   #timer: Timer | null = null;
   /** How many flushes are running. */
   #flushes = 0;
+  #requestsInFlight = 0;
 
   /** @param onDue called when the open batch of a queue has waited long enough */
-  constructor(clock: Clock, lingerMs: number, onDue: (queue: PartitionQueue) => void) {
+  constructor(clock: Clock, lingerMs: number | null, onDue: (queue: PartitionQueue) => void) {
     this.#clock = clock;
-    this.#lingerMs = lingerMs;
+    this.#lingerMs = lingerMs ?? MAX_WAIT_FOR_REQUESTS_MS;
+    this.#waitsOnlyForRequests = lingerMs === null;
     this.#onDue = onDue;
   }
 
   add(queue: PartitionQueue, batch: Batch): void {
-    if (this.#lingerMs === 0 || this.#flushes > 0) {
+    if (this.#lingerMs === 0 || this.#flushes > 0 || this.#hasNothingToWaitFor) {
       batch.hasLingered = true;
       this.#onDue(queue);
       return;
@@ -38,15 +47,31 @@ export class LingerTimer {
   /** Called with true when a flush begins, and with false when it ends. While any flush is running, batches do not linger. */
   setFlushing(on: boolean): void {
     this.#flushes += on ? 1 : -1;
-    if (!on) return;
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#release(this.#waiting.splice(0));
+    if (on) this.#releaseAll();
+  }
+
+  onRequestSent(): void {
+    this.#requestsInFlight++;
+  }
+
+  onRequestEnded(): void {
+    this.#requestsInFlight--;
+    if (this.#hasNothingToWaitFor) this.#releaseAll();
   }
 
   close(): void {
     this.#timer?.cancel();
     this.#waiting = [];
+  }
+
+  get #hasNothingToWaitFor(): boolean {
+    return this.#waitsOnlyForRequests && this.#requestsInFlight === 0;
+  }
+
+  #releaseAll(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#release(this.#waiting.splice(0));
   }
 
   #run(): void {

@@ -149,6 +149,8 @@ export class Pipeline {
       transactionalId: this.#settings.transactionalId ?? "",
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
       nextBatch: (queue) => this.#nextBatch(queue, nodeId),
+      onRequestSent: () => this.accumulator.onRequestSent(),
+      onRequestEnded: () => this.accumulator.onRequestEnded(),
       onResponse: (sent, answer, connection) => this.#responses.onResponse(sent, answer, connection),
       onConnectionError: (sent, error) => this.#responses.onConnectionError(sent, error),
       onUnreachable: (queues) => this.#onUnreachable(queues, nodeId),

@@ -21,7 +21,7 @@ export interface RecordAccumulatorOptions {
   readonly pendingRecords: PendingRecords;
   /** The size of the largest request that the brokers accept. */
   readonly maxRequestBytes: () => number;
-  /** Called when a batch of the queue is full or has lingered for `lingerMs`. */
+  /** Called when a batch of the queue is full or has lingered long enough. */
   readonly onBatchReady: (queue: PartitionQueue) => void;
 }
 
@@ -72,6 +72,14 @@ export class RecordAccumulator {
   /** While `on`, open and new batches are sent without lingering. */
   setFlushing(on: boolean): void {
     this.#linger.setFlushing(on);
+  }
+
+  onRequestSent(): void {
+    this.#linger.onRequestSent();
+  }
+
+  onRequestEnded(): void {
+    this.#linger.onRequestEnded();
   }
 
   close(): void {

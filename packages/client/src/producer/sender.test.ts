@@ -22,6 +22,8 @@ test("a batch that fills a request by itself is sent although another partition 
     transactionalId: "",
     timeoutMs: 1000,
     nextBatch: (queue) => (queue === busy ? batchOf(100) : largeBatch.inFlight ? null : largeBatch),
+    onRequestSent: () => {},
+    onRequestEnded: () => {},
     onResponse: () => {},
     onConnectionError: () => {},
     onUnreachable: () => {},

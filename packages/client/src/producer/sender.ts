@@ -34,6 +34,9 @@ export interface SenderOptions {
   readonly timeoutMs: number;
   /** Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is. */
   readonly nextBatch: (queue: PartitionQueue) => Batch | null;
+  readonly onRequestSent: () => void;
+  /** Called before the results of the request's batches. */
+  readonly onRequestEnded: () => void;
   readonly onResponse: (sent: SentBatch, answer: pb.ProducedPartition, connection: BrokerConnection) => void;
   readonly onConnectionError: (sent: SentBatch, error: ConnectionError) => void;
   /** Called with the queues that have batches to send when the node cannot be reached. */
@@ -154,6 +157,7 @@ export class Sender {
     const encode = requestEncoder(batches, { acks, timeoutMs, transactionalId });
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
+    this.#options.onRequestSent();
     let writing = true;
     // Called when the request is written, and again when it ends, because a request that fails or has `acks: 0` may not report the write.
     const written = (): void => {
@@ -166,21 +170,25 @@ export class Sender {
       acks === 0
         ? connection.produce.post(encode(0)).then(() => null)
         : connection.produce.request(encode, { timeoutMs: timeoutMs + RESPONSE_SLACK_MS, what: "Produce", onWritten: written });
-    response
-      .then(
-        (answer) => this.#settle(batches, answer, connection),
-        (error: unknown) => {
-          const failure =
-            error instanceof ConnectionError
-              ? error
-              : connectionError(connection.label, `Produce failed: ${String(error)}`, { sent: true, cause: error });
-          for (const sent of batches) this.#options.onConnectionError(sent, failure);
-        },
-      )
-      .finally(() => {
-        this.#requestsInFlight--;
-        written();
-      });
+    const ended = (): void => {
+      this.#requestsInFlight--;
+      this.#options.onRequestEnded();
+      written();
+    };
+    response.then(
+      (answer) => {
+        ended();
+        this.#settle(batches, answer, connection);
+      },
+      (error: unknown) => {
+        ended();
+        const failure =
+          error instanceof ConnectionError
+            ? error
+            : connectionError(connection.label, `Produce failed: ${String(error)}`, { sent: true, cause: error });
+        for (const sent of batches) this.#options.onConnectionError(sent, failure);
+      },
+    );
   }
 
   /** Passes the result of each batch to `onResponse`.

@@ -14,7 +14,8 @@ const MAX_ID_LENGTH = 1_000;
 /** The options of a producer after validation, with the defaults filled in. */
 export interface ProducerSettings {
   readonly acks: -1 | 0 | 1;
-  readonly lingerMs: number;
+  /** null if batches wait only while a request is in flight. */
+  readonly lingerMs: number | null;
   readonly batchBytes: number;
   readonly compression: "none" | "gzip" | "snappy" | "lz4" | "zstd";
   readonly maxBufferedBytes: number;
@@ -68,7 +69,8 @@ export function producerSettings(options: ProducerOptions): ProducerSettings {
     );
   return {
     acks: acks === "all" ? -1 : acks,
-    lingerMs: wholeNumberOption("lingerMs", options.lingerMs, 5, { min: 0, max: 60_000, unit: "ms" }),
+    lingerMs:
+      options.lingerMs === undefined ? null : wholeNumberOption("lingerMs", options.lingerMs, 0, { min: 0, max: 60_000, unit: "ms" }),
     batchBytes: wholeNumberOption("batchBytes", options.batchBytes, 1_000_000, { min: 1, max: MAX_RECORD_BYTES, unit: "bytes" }),
     compression: enumOption("compression", options.compression, "none", ["none", "gzip", "snappy", "lz4", "zstd"]),
     maxBufferedBytes: wholeNumberOption("maxBufferedBytes", options.maxBufferedBytes, 32 * MIB, {
