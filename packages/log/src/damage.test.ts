@@ -32,7 +32,7 @@ async function readAt(rig: Rig, log: Log, offset: number): Promise<string> {
   }
 }
 
-test("after any flipped bit below the durable mark only the damaged batch cannot be read", async () => {
+test("after any flipped bit below the synced mark only the damaged batch cannot be read", async () => {
   const size = await (async () => {
     const rig = new Rig();
     await threeBatches(rig);
@@ -129,7 +129,7 @@ test("all offsets of a missing segment file count as damaged", async () => {
   expect(await readAt(rig, log, 3)).toBe("damaged");
 });
 
-test("a file that was truncated below the durable mark counts as damaged from there on", async () => {
+test("a file that was truncated below the synced mark counts as damaged from there on", async () => {
   for (const size of [0, 1, 68, 69, 100, 137, 138, 206]) {
     const rig = new Rig();
     await threeBatches(rig);

@@ -72,7 +72,7 @@ export async function resetTo(stage: Stage, offset: number): Promise<void> {
   stage.model.mayLoseFrom(0);
   stage.model.startRequested = offset;
   await stage.rig.run(stage.log.resetTo(offset));
-  Object.assign(stage.model, { batches: [], startTold: offset, durable: offset, epochTold: null });
+  Object.assign(stage.model, { batches: [], startConfirmed: offset, durable: offset, epochConfirmed: null });
 }
 
 export async function beginEpoch(stage: Stage, epoch: number): Promise<void> {

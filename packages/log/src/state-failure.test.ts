@@ -48,7 +48,7 @@ test.each(["EIO", "ENOSPC"])(
   },
 );
 
-test("after a sync of the durable marks failed they are not written again, and onFatal is called", async () => {
+test("after a sync of the synced marks failed they are not written again, and onFatal is called", async () => {
   const rig = new Rig();
   const directory = await rig.open();
   const log = await rig.openLog(directory);

@@ -19,7 +19,7 @@ async function fiveBatches(rig: Rig): Promise<[number, string][]> {
 
 const step = Math.ceil(Number(process.env["SWEEP_STRIDE"]) / 10);
 
-test("recovery truncates a log that was cut at any byte beyond the durable mark after the last complete batch", async () => {
+test("recovery truncates a log that was cut at any byte beyond the synced mark after the last complete batch", async () => {
   for (let at = 2 * size; at <= 5 * size; at += step) {
     const rig = new Rig();
     const content = await fiveBatches(rig);
@@ -34,7 +34,7 @@ test("recovery truncates a log that was cut at any byte beyond the durable mark 
   }
 });
 
-test("recovery truncates the log before a batch beyond the durable mark in which any bit is flipped", async () => {
+test("recovery truncates the log before a batch beyond the synced mark in which any bit is flipped", async () => {
   for (let at = 2 * size; at < 5 * size; at += step) {
     const rig = new Rig();
     const content = await fiveBatches(rig);
@@ -49,7 +49,7 @@ test("recovery truncates the log before a batch beyond the durable mark in which
   }
 });
 
-test("batches beyond the durable mark that recovery keeps are durable afterwards", async () => {
+test("batches beyond the synced mark that recovery keeps are durable afterwards", async () => {
   const rig = new Rig();
   const content = await fiveBatches(rig);
   let log = await rig.openLog(await rig.open(), "t-0", policy);

@@ -5,7 +5,7 @@ export interface MetadataVersions {
 }
 
 /** The levels that this version of the software supports. The constants below say what each level adds. */
-export const metadataVersions: MetadataVersions = { min: 1, max: 9 };
+export const metadataVersions: MetadataVersions = { min: 1, max: 10 };
 
 /** From this level on consumer groups may have members. */
 export const METADATA_VERSION_WITH_GROUPS = 2;
@@ -34,3 +34,5 @@ export const METADATA_VERSION_WITH_ACLS = 7;
 export const METADATA_VERSION_WITH_SHARE_GROUPS = 8;
 /** From this level on the controllers store which topics a share group has subscribed to, and when the retry pauses of its records end. */
 export const METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS = 9;
+/** From this level on brokers use the write journal, which earlier builds cannot replay. */
+export const METADATA_VERSION_WITH_JOURNAL = 10;

@@ -1,6 +1,6 @@
 import type { Address, Attributes, Host, Logger, NetworkError, Session } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import type { ClusterImage, ImageChange } from "@ottla/metadata";
+import { type ClusterImage, type ImageChange, METADATA_VERSION_WITH_JOURNAL } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import type { Partitions } from "../partition/partitions.ts";
@@ -213,7 +213,10 @@ export class Membership {
   }
 
   async #applyChange(change: ImageChange): Promise<void> {
-    const partitionsOpen = this.#options.partitions.applyChange(change);
+    const { image, config, directory, partitions } = this.#options;
+    if (image.metadataVersion >= METADATA_VERSION_WITH_JOURNAL && config.logJournalBytes > 0)
+      void directory.useJournal(config.logJournalBytes);
+    const partitionsOpen = partitions.applyChange(change);
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);

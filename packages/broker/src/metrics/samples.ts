@@ -59,6 +59,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
       "Ranges of offsets whose bytes are damaged",
       all.reduce((sum, { log }) => sum + log.unreadableRanges.length, 0),
     ),
+    gauge(
+      "ottla_broker_journal_bytes",
+      "Size of the write journal; near log.journal.bytes, segments are not synced fast enough",
+      directory.journalBytes,
+    ),
     gauge("ottla_broker_free_bytes", "Free bytes on the file system of the logs", freeBytes),
     gauge("ottla_broker_free_bytes_limit", "Free bytes below which writes are refused", limitBytes),
     gauge("ottla_broker_writes_refused", "1 while writes are refused because the disk is nearly full", low ? 1 : 0),

@@ -43,13 +43,13 @@ export function findCompactableRange(core: LogCore, limits: CompactableLimits): 
  * list stops before the first damaged segment, because a repair may bring its records back.
  */
 export function closedSegments(core: LogCore, { upTo, minLagMs, nowMs }: CompactableLimits): Segment[] {
-  const { segments, durableMark, damage, active } = core;
+  const { segments, syncedMark, damage, active } = core;
   // Damage whose loss an operator has accepted does not hold up compaction.
   const unreadable = damage.filter(({ status }) => status !== "accepted");
   const end = segments.findIndex(
     (segment) =>
       segment === active ||
-      segment.endOffset > Math.min(upTo, durableMark.segmentBase) ||
+      segment.endOffset > Math.min(upTo, syncedMark.segmentBase) ||
       (minLagMs > 0 && newestMs(segment) > nowMs - minLagMs) ||
       unreadable.some(({ from, until }) => from < segment.endOffset && until > segment.base),
   );

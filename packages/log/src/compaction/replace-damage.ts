@@ -113,23 +113,23 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       ? { ...other, startPosition: other.startPosition + shiftBytes, endPosition: other.endPosition + shiftBytes }
       : other;
   });
-  const containsMark = core.durableMark.segmentBase === segment.base;
+  const containsMark = core.syncedMark.segmentBase === segment.base;
   // The mark's position is not valid in the copy. So lower the stored mark to the start of the segment during the swap: that is valid in
   // both files.
   if (containsMark) await marks.lower(core.name, markAtSegmentStart(segment.base));
   // Check again, because the mark may have left the segment during the await. If it has not, move it to the end of the copy. Null leaves it
   // as it is.
   const durable =
-    containsMark && core.durableMark.segmentBase === segment.base
-      ? { ...core.durableMark, position: rewritten.sizeBytes, headerCrc: null }
+    containsMark && core.syncedMark.segmentBase === segment.base
+      ? { ...core.syncedMark, position: rewritten.sizeBytes, headerCrc: null }
       : null;
   const sparseTo = Math.max(core.compaction.sparseTo, range.until);
   await swapSegments(core, [segment], rewritten, {
     compaction: { ...core.compaction, sparseTo },
     damage: shifted.sort((a, b) => a.from - b.from),
-    durableMark: durable,
+    syncedMark: durable,
   });
-  if (containsMark) await marks.set(core.name, core.durableMark);
+  if (containsMark) await marks.set(core.name, core.syncedMark);
   core.notifyProgress();
 }
 

@@ -12,10 +12,10 @@ export interface SwapChanges {
   readonly compaction: Omit<CompactionState, "swap">;
   readonly damage: DamageRange[];
   /**
-   * The durable mark is the byte position up to which the log is synced. If the mark is in the rewritten segment, its position changes, and
+   * The synced mark is the byte position up to which the log is synced. If the mark is in the rewritten segment, its position changes, and
    * this is the new mark. Null leaves the mark as it is.
    */
-  readonly durableMark: Mark | null;
+  readonly syncedMark: Mark | null;
 }
 
 /**
@@ -27,7 +27,7 @@ export async function swapSegments(
   core: LogCore,
   oldSegments: readonly Segment[],
   segment: Segment,
-  { compaction, damage, durableMark }: SwapChanges,
+  { compaction, damage, syncedMark }: SwapChanges,
 ): Promise<void> {
   const { disk, indexes, cache } = core.resources;
   const { base, endOffset } = segment;
@@ -36,7 +36,7 @@ export async function swapSegments(
   segment.hasTemporaryName = true;
   core.segments = core.segments.flatMap((each) => (each === oldSegments[0] ? segment : oldSegments.includes(each) ? [] : each));
   core.damage = damage;
-  if (durableMark !== null) core.durableMark = durableMark;
+  if (syncedMark !== null) core.syncedMark = syncedMark;
   core.compaction = { ...compaction, swap: { base, endOffset } };
   // A reader that sees the version change during a read retries.
   core.version++;

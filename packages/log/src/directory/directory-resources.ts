@@ -1,4 +1,6 @@
-import type { Clock, Disk, Logger } from "@ottla/host";
+import type { Clock, Disk, Logger, Random } from "@ottla/host";
+import { replayJournal } from "../journal/replay.ts";
+import { WriteJournal } from "../journal/write-journal.ts";
 import { BatchCache } from "./batch-cache.ts";
 import { FreeSpace } from "./free-space.ts";
 import { IndexMemory } from "./index-memory.ts";
@@ -12,6 +14,7 @@ import { TurnScheduler } from "./turn-scheduler.ts";
 export interface DirectoryResources {
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
   readonly path: string;
   /** Collects jobs during a turn of the event loop, and runs them together after it. */
@@ -23,6 +26,7 @@ export interface DirectoryResources {
   readonly marks: MarkFile;
   /** The saved state of each log: everything except its batches, such as its start offset and its recovery point. */
   readonly states: StateJournal;
+  readonly journal: WriteJournal;
   readonly space: FreeSpace;
   /** Whether an append to a full disk may use the reserve: disk space that `space` sets aside in a file. */
   readonly appendsMayUseReserve: boolean;
@@ -42,13 +46,13 @@ export interface OpenedResources {
   readonly resources: DirectoryResources;
   /** The names of the existing logs. */
   readonly existingLogs: Set<string>;
-  /** The directories of removed logs that still have to be deleted. */
-  readonly removedDirectories: readonly string[];
+  /** The names of removed logs whose directories still have to be deleted. */
+  readonly removedLogs: readonly string[];
   /** Whether {@link DirectoryResources.reportFatal} was called. */
   hasFailed(): boolean;
 }
 
-/** Opens the resources that the logs of a directory share, and lists its logs. */
+/** Opens the resources that the logs of a directory share, replays the journal, and lists its logs. */
 export async function openDirectoryResources(options: LogDirectoryOptions): Promise<OpenedResources> {
   const { disk, clock, directory, logger } = options;
   let failed = false;
@@ -65,17 +69,18 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
     const states = await StateJournal.open({ disk, directory, name: "states.journal", turn, logger, marks, space });
     const entries = await disk.list(directory);
     const found = new Set(entries.filter((entry) => logNamePattern.test(entry)));
-    const removed = entries.filter((entry) => nameOfRemoved(entry) !== null);
-    await finishRemovals(removed.map(nameOfRemoved), found, { states, marks });
+    const removed = entries.flatMap((entry) => nameOfRemoved(entry) ?? []);
+    await finishRemovals(removed, found, { states, marks });
     // A log with a saved state exists even if it has no directory.
     for (const name of states.names()) found.add(name);
     const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
       fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
     );
     const directorySync = new CoalescedJob(() => files.retryIfOutOfFiles(() => disk.syncDirectory(directory)));
-    const resources: DirectoryResources = {
+    const common: Omit<DirectoryResources, "journal"> = {
       disk,
       clock,
+      random: options.random,
       logger,
       path: directory,
       turn,
@@ -89,7 +94,13 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
       syncRootDirectory: () => directorySync.run(),
       reportFatal: fatal,
     };
-    return { resources, existingLogs: found, removedDirectories: removed, hasFailed: () => failed };
+    const resources = { ...common, journal: new WriteJournal(common) };
+    await replayJournal(resources).catch(async (error: unknown) => {
+      await files.close();
+      await states.close();
+      throw error;
+    });
+    return { resources, existingLogs: found, removedLogs: removed, hasFailed: () => failed };
   } catch (error) {
     await space.close();
     await marks?.close().catch(() => undefined);
@@ -127,12 +138,12 @@ function nameOfRemoved(entry: string): string | null {
  * that is also in `found` is skipped: a new log with that name was created since, and the mark and state are the new log's.
  */
 async function finishRemovals(
-  removed: readonly (string | null)[],
+  removed: readonly string[],
   found: ReadonlySet<string>,
   resources: { states: StateJournal; marks: MarkFile },
 ): Promise<void> {
   for (const name of removed) {
-    if (name === null || found.has(name)) continue;
+    if (found.has(name)) continue;
     await resources.marks.clear(name);
     await resources.states.remove(name);
   }

@@ -1,10 +1,11 @@
 import { type Disk, type Logger, type Random, readWhole, removeIfExists, replaceFile } from "@ottla/host";
-import { type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { FieldReader, FieldWriter } from "../format/fields.ts";
 import { type FileFormat, encodeFile, decodeFile } from "../format/file-header.ts";
 
-/** The format of the identity file. Its version also applies to the segments, which have none of their own. */
-const identityFormat: FileFormat = { magic: "OTTLADIR", version: 1 };
+/** The format of the identity file. Its version is that of the whole directory: from 2 on, acknowledged records may be in the journal only. */
+const identityFormat: FileFormat = { magic: "OTTLADIR", version: 2 };
+const identityWithoutJournal: FileFormat = { ...identityFormat, version: 1 };
 const markerFormat: FileFormat = { magic: "OTTLACLN", version: 1 };
 const IDENTITY_FILE = "directory.id";
 const MARKER_FILE = "clean.marker";
@@ -27,8 +28,13 @@ export async function readOrCreateDirectoryId(disk: Disk, directory: string, ran
   if (payload?.length === UUID_BYTES) return uuidFromBytes(payload);
   const id = random.uuid();
   if (bytes !== null) logger.error({ path }, "The id of the log directory is damaged; the directory gets a new one");
-  await replaceFile(disk, directory, IDENTITY_FILE, encodeFile(identityFormat, id));
+  await replaceFile(disk, directory, IDENTITY_FILE, encodeFile(identityWithoutJournal, id));
   return uuidFromBytes(id);
+}
+
+/** Raises the version of the directory durably. A build that does not know the journal then rejects the directory instead of losing records. */
+export function markAsJournaled(disk: Disk, directory: string, id: Uuid): Promise<void> {
+  return replaceFile(disk, directory, IDENTITY_FILE, encodeFile(identityFormat, uuidToBytes(id)));
 }
 
 /**

@@ -25,9 +25,10 @@ test.each(["directory.id", "marks.slots", "states.journal", "clean.marker"])(
     const path = `/data/log/${name}`;
     const file = await rig.disk.open(path, "write");
     const magic = Buffer.from((await rig.bytesOf(path)).subarray(0, 8)).toString();
-    await file.write([fileHeader({ magic, version: 2 })], 0);
+    const known = name === "directory.id" ? 2 : 1;
+    await file.write([fileHeader({ magic, version: known + 1 })], 0);
     const before = await rig.bytesOf(path);
-    await expect(rig.open()).rejects.toThrow(new NewerFormatError(path, 2, 1).message);
+    await expect(rig.open()).rejects.toThrow(new NewerFormatError(path, known + 1, known).message);
     expect(await rig.bytesOf(path)).toEqual(before);
   },
 );

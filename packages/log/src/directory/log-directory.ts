@@ -1,11 +1,12 @@
 import { type Timer, isMissing, Limiter } from "@ottla/host";
 import type { Uuid } from "@ottla/protocol";
+import { isOutOfFiles } from "../errors.ts";
 import { LogCore } from "../log/core.ts";
 import { Log } from "../log/log.ts";
 import { openContent } from "../log/open-content.ts";
 import type { LogSettings } from "../settings.ts";
 import type { DiskSpace } from "./free-space.ts";
-import { hasIdentity, writeCleanMarker, readOrCreateDirectoryId, consumeCleanMarker } from "./identity.ts";
+import { hasIdentity, writeCleanMarker, readOrCreateDirectoryId, consumeCleanMarker, markAsJournaled } from "./identity.ts";
 import { Incarnations } from "./incarnations.ts";
 import { makeDurableDirectory } from "./make-durable.ts";
 import { MAX_NAME_BYTES } from "./mark.ts";
@@ -13,12 +14,13 @@ import type { LogDirectoryOptions } from "./options.ts";
 import { logNamePattern, openDirectoryResources, removedName, type DirectoryResources } from "./directory-resources.ts";
 
 const CHECKPOINT_MS = 60_000;
+const JOURNAL_RETRY_MS = 10_000;
 /** How many logs are opened, checkpointed or closed at the same time. */
 const MAX_CONCURRENT_LOGS = 64;
 
 /**
  * A directory with logs. It owns the resources that they share (`DirectoryResources`): a file that records how far each log is synced
- * (`marks`), a journal with each log's saved state (`states`), the cache of recent batches, the open files, and the free-space monitor. It
+ * (`marks`), a journal with each log's saved state (`states`), the write journal, the cache of recent batches, the open files, and the free-space monitor. It
  * also writes the marker of a clean shutdown.
  */
 export class LogDirectory implements AsyncDisposable {
@@ -36,8 +38,12 @@ export class LogDirectory implements AsyncDisposable {
   readonly #logs = new Map<string, Promise<Log>>();
   readonly #limiter = new Limiter(MAX_CONCURRENT_LOGS);
   readonly #removals = new Set<Promise<void>>();
+  /** The removed logs whose renamed directories might be found after a power failure, each with its latest deletion. */
+  readonly #inTrash = new Map<string, Promise<void>>();
   #checkpointTimer: Timer | null = null;
   #checkpointing: Promise<void> | null = null;
+  #journalStart: Promise<void> | null = null;
+  #journalRetry: Timer | null = null;
   #closeFailed = false;
   #closing: Promise<void> | null = null;
 
@@ -63,9 +69,9 @@ export class LogDirectory implements AsyncDisposable {
     const { disk, directory, logger } = options;
     if (!(await hasIdentity(disk, directory))) await makeDurableDirectory(disk, directory);
     const id = await readOrCreateDirectoryId(disk, directory, options.random, logger);
-    const { resources, existingLogs, removedDirectories, hasFailed } = await openDirectoryResources(options);
+    const { resources, existingLogs, removedLogs, hasFailed } = await openDirectoryResources(options);
     const opened = new LogDirectory(resources, id, await consumeCleanMarker(disk, directory), existingLogs, hasFailed);
-    for (const entry of removedDirectories) opened.#removeSoon(`${directory}/${entry}`);
+    for (const name of removedLogs) opened.#removeSoon(name);
     return opened;
   }
 
@@ -76,6 +82,33 @@ export class LogDirectory implements AsyncDisposable {
 
   get freeSpace(): DiskSpace {
     return this.#resources.space.space;
+  }
+
+  /** The size of the write journal. */
+  get journalBytes(): number {
+    return this.#resources.journal.sizeBytes;
+  }
+
+  /**
+   * Lets small writes share the sync of one journal from now on. Builds without the journal cannot open the directory afterwards. Only the
+   * first call counts. Never rejects: a failed start is repeated later, and each log syncs its own segments meanwhile.
+   * @param maxBytes the most that the journal's files hold together
+   */
+  useJournal(maxBytes: number): Promise<void> {
+    return (this.#journalStart ??= this.#startJournal(maxBytes));
+  }
+
+  async #startJournal(maxBytes: number): Promise<void> {
+    const { disk, clock, journal, logger } = this.#resources;
+    if (this.#closing !== null) return;
+    try {
+      await markAsJournaled(disk, this.path, this.directoryId);
+      await journal.start(maxBytes);
+    } catch (error) {
+      logger.warn({ err: error, path: this.path }, "Cannot start the journal; each partition syncs its own file meanwhile");
+      if (!this.#hadFatalError())
+        this.#journalRetry = clock.after(JOURNAL_RETRY_MS, () => void (this.#journalStart = this.#startJournal(maxBytes)));
+    }
   }
 
   /** Runs a write that is needed before records can be deleted. On a full disk the write may use the reserved space. */
@@ -128,6 +161,7 @@ export class LogDirectory implements AsyncDisposable {
     const core = new LogCore(name, this.#resources, settings, content, onDisk, () => onProgress(log));
     // After a crash the directory entries of existing files may not be synced yet.
     core.needsDirectorySync = onDisk && this.cleanShutdown === null;
+    core.hasRemovedNamesake = this.#inTrash.has(name);
     const log = new Log(core);
     return log;
   }
@@ -139,7 +173,7 @@ export class LogDirectory implements AsyncDisposable {
       await (await open).close();
       this.#logs.delete(name);
     }
-    const { disk, marks, states } = this.#resources;
+    const { disk, marks, states, journal } = this.#resources;
     const trashPath = `${this.path}/${removedName(name)}`;
     try {
       // Renaming the directory to `trashPath` deletes the log in one atomic step. An earlier log of the same name may still have files at
@@ -153,8 +187,9 @@ export class LogDirectory implements AsyncDisposable {
     }
     await marks.clear(name);
     await states.remove(name);
+    journal.forget(name);
     this.#logNames.delete(name);
-    this.#removeSoon(trashPath);
+    this.#removeSoon(name);
   }
 
   /**
@@ -171,11 +206,14 @@ export class LogDirectory implements AsyncDisposable {
   }
 
   async #close(marker: { brokerEpoch: number } | undefined): Promise<void> {
-    const { files, marks, states, space, disk, logger } = this.#resources;
+    const { files, marks, states, journal, space, disk, logger } = this.#resources;
     this.#checkpointTimer?.cancel();
     await this.#checkpointing;
+    await this.#journalStart;
+    this.#journalRetry?.cancel();
     await Promise.all(Array.from(this.#logs.values(), (log) => this.#limiter.run(async () => this.#closeLog(await log))));
     await Promise.all(this.#removals);
+    await journal.close();
     await this.#incarnations.idle();
     await files.close();
     await space.close();
@@ -195,13 +233,24 @@ export class LogDirectory implements AsyncDisposable {
     if (!log.closedClean) this.#closeFailed = true;
   }
 
-  #removeSoon(path: string): void {
+  #removeSoon(name: string): void {
     const { disk, logger } = this.#resources;
-    const removal = disk
+    const path = `${this.path}/${removedName(name)}`;
+    const removal: Promise<void> = disk
       .removeDirectory(path)
+      .then(() => this.#resources.syncRootDirectory().catch((error: unknown) => this.#onRootSyncFailed(error)))
+      .then(() => {
+        if (this.#inTrash.get(name) === removal) this.#inTrash.delete(name);
+      })
       .catch((error: unknown) => logger.warn({ err: error, path }, "Cannot remove the files of a deleted log; the next start tries again"))
       .finally(() => this.#removals.delete(removal));
     this.#removals.add(removal);
+    this.#inTrash.set(name, removal);
+  }
+
+  #onRootSyncFailed(cause: unknown): never {
+    if (!isOutOfFiles(cause)) this.#resources.reportFatal(new Error(`Cannot sync ${this.path}`, { cause }));
+    throw cause;
   }
 
   #scheduleCheckpoint(): void {

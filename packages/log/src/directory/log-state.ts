@@ -20,6 +20,8 @@ export interface LogState {
    */
   readonly relaxedDurability: boolean;
   readonly compaction: CompactionState;
+  /** The id of the log's entries in the write journal; 0 if it has none. */
+  readonly journalId: number;
 }
 
 /** States are saved as records in a journal file. The first byte of a record is its kind: the state of a log, or the removal of a log. */
@@ -52,8 +54,9 @@ export function encodeState(name: string, state: LogState): Uint8Array {
       .u8(damageStatuses.indexOf(range.status));
   }
   fields.u8(state.relaxedDurability ? 1 : 0);
-  // The compaction state is optional: the record of a log that was never compacted ends here.
-  if (state.compaction !== neverCompacted) encodeCompaction(fields, state.compaction);
+  // The rest is optional, and a record ends with the last part that it needs.
+  if (state.compaction !== neverCompacted || state.journalId !== 0) encodeCompaction(fields, state.compaction);
+  if (state.journalId !== 0) fields.i64(state.journalId);
   return fields.toBytes();
 }
 
@@ -110,7 +113,8 @@ export function decodeState(record: Uint8Array): { name: string; state: LogState
   }));
   const relaxedDurability = fields.u8() === 1;
   const compaction = fields.left > 0 ? decodeCompaction(fields) : neverCompacted;
-  return { name, state: { startOffset, recoveryPoint: point, epochs, segments, damage, relaxedDurability, compaction } };
+  const journalId = fields.left > 0 ? fields.i64() : 0;
+  return { name, state: { startOffset, recoveryPoint: point, epochs, segments, damage, relaxedDurability, compaction, journalId } };
 }
 
 function damageStatusOf(code: number): DamageStatus {

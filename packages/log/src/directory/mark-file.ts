@@ -20,7 +20,7 @@ interface Slot {
 }
 
 /**
- * The file with the durable marks (the positions up to which logs are synced) of all logs of a directory. Each log has a slot with two
+ * The file with the synced marks (the positions up to which logs are synced) of all logs of a directory. Each log has a slot with two
  * copies of its mark, which are written alternately, so that an interrupted write leaves the previous one. Slot 0 contains the file header.
  */
 export class MarkFile {
@@ -56,7 +56,7 @@ export class MarkFile {
     const bytes = new Uint8Array(await file.size());
     await file.read(bytes, 0);
     if (bytes.length >= FILE_HEADER_BYTES && !hasHeader(bytes, format, path)) {
-      logger.warn({ path }, "The file of durable marks is damaged; recovery uses the recovery points of the logs instead");
+      logger.warn({ path }, "The file of synced marks is damaged; recovery uses the recovery points of the logs instead");
       await file.truncate(0);
     }
     const image = hasHeader(bytes, format, path) ? bytes.subarray(0, bytes.length - (bytes.length % SLOT_BYTES)) : new Uint8Array(0);
@@ -136,7 +136,7 @@ export class MarkFile {
     const existing = this.#slots.get(name);
     if (existing !== undefined) return existing;
     const at = this.#free.pop();
-    assert(at !== undefined, `the file of durable marks (${this.#image.length} bytes) has no free slot after growing`);
+    assert(at !== undefined, `the file of synced marks (${this.#image.length} bytes) has no free slot after growing`);
     const slot = { at, name, sequence: 0 };
     this.#slots.set(name, slot);
     return slot;
@@ -205,7 +205,7 @@ export class MarkFile {
     try {
       await this.#file.sync();
     } catch (error) {
-      this.#failure = new Error("Cannot sync the durable marks: the content of the file is unknown until the next start", { cause: error });
+      this.#failure = new Error("Cannot sync the synced marks: the content of the file is unknown until the next start", { cause: error });
       throw this.#failure;
     }
   }

@@ -2,7 +2,7 @@ import { crc32c } from "@ottla/protocol";
 import { ascii, asciiText } from "../format/fields.ts";
 
 /**
- * The durable mark of a log: everything below it was synced. Invalid bytes below the mark are damage; at or beyond it they are a torn tail.
+ * The synced mark of a log: everything below it was synced. Invalid bytes below the mark are damage; at or beyond it they are a torn tail.
  */
 export interface Mark {
   readonly offset: number;

@@ -8,7 +8,8 @@ export interface OpenFile {
   users: number;
   /**
    * Whether the file was written to since its last sync began. If so, it is synced before it is closed: a later sync through a new file
-   * descriptor might not report that the kernel failed to write the data to the disk.
+   * descriptor might not report that the kernel failed to write the data to the disk. Writes that the journal has a copy of
+   * do not count.
    */
   unsynced: boolean;
   /** Set by `closeWithoutSync` and `closeAfterSync`: the file is not handed out again, and is closed when its last user releases it. */

@@ -3,7 +3,7 @@ import type { Clock, Disk, Logger, Random } from "@ottla/host";
 export interface LogDirectoryOptions {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Used to create the directory id at the first open. */
+  /** For the id of the directory and the salts of the journal. */
   readonly random: Random;
   /** The absolute path. The directory is created if it does not exist. */
   readonly directory: string;

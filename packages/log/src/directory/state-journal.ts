@@ -70,6 +70,7 @@ export class StateJournal {
     if (content.damaged)
       options.logger.error({ path }, "The saved states of the logs are damaged; each log is verified completely when it is opened");
     const journal = new StateJournal(options, content);
+    if (content.damaged) journal.#voidJournalIds();
     // Rewrite the file if it is damaged, missing or too large, or if its last valid record (`goodBytes`) does not end at both the synced
     // length and the end of the file. Records beyond the synced length may be only in the page cache after a failed sync, and another sync
     // would not write them.
@@ -88,10 +89,7 @@ export class StateJournal {
 
   /** Resolves once the state is durable. */
   put(name: string, state: LogState): Promise<void> {
-    this.#states.set(name, state);
-    const record = encodeRecord(encodeState(name, state));
-    this.#liveRecords.set(name, record);
-    return this.#append(record);
+    return this.#append(this.#keep(name, state));
   }
 
   remove(name: string): Promise<void> {
@@ -104,6 +102,23 @@ export class StateJournal {
     if (this.#queue.length > 0) this.#startWriting();
     await this.#writing;
     await this.#file?.close();
+  }
+
+  /**
+   * With an outdated id, replay would write truncated batches over newer ones. So nothing is replayed, and the logs are flagged as ones that
+   * may lack acknowledged records.
+   */
+  #voidJournalIds(): void {
+    for (const [name, state] of this.#states)
+      if (state.journalId !== 0) this.#keep(name, { ...state, journalId: 0, relaxedDurability: true });
+  }
+
+  /** Makes a state the current one in memory, and returns its record. */
+  #keep(name: string, state: LogState): Uint8Array {
+    const record = encodeRecord(encodeState(name, state));
+    this.#states.set(name, state);
+    this.#liveRecords.set(name, record);
+    return record;
   }
 
   #append(record: Uint8Array): Promise<void> {

@@ -43,6 +43,16 @@ export class FieldWriter {
     return this;
   }
 
+  get length(): number {
+    return this.#at;
+  }
+
+  /** Starts again in the same memory, which overwrites earlier results of {@link toBytes}. */
+  clear(): this {
+    this.#at = 0;
+    return this;
+  }
+
   /** Returns a view of the written bytes. */
   toBytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#at);

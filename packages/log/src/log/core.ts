@@ -24,8 +24,8 @@ export interface Recovery {
 export interface LogContent {
   readonly segments: Segment[];
   readonly startOffset: number;
-  /** See {@link LogCore.durableMark}. */
-  readonly durableMark: Mark;
+  /** See {@link LogCore.syncedMark}. */
+  readonly syncedMark: Mark;
   readonly epochs: EpochCache;
   readonly damage: DamageRange[];
   /** Whether unsynced batches may have been acknowledged, as the saved state says. */
@@ -66,8 +66,15 @@ export class LogCore {
   readonly relaxedDurability: RelaxedDurability;
   /** Batches below this offset are written to the operating system. */
   writtenOffset: number;
-  /** The durable mark: the position (offset, segment and byte) below which all batches are synced. */
-  durableMark: Mark;
+  /** The synced mark: the position (offset, segment and byte) below which all batches are synced in their segments. */
+  syncedMark: Mark;
+  /** Batches from the synced mark up to this offset are durable in the journal only; 0 if there are none. */
+  journaledOffset = 0;
+  /**
+   * Names this log in the entries of the journal; 0 until a saved state has one. Replay ignores entries with any other id than the saved
+   * one, so a new id makes all earlier entries void.
+   */
+  journalId = 0;
   /** Why the log refuses appends; null while it accepts them. */
   failure: LogFailedError | null = null;
   /** Incremented by every change other than an append. A reader that sees it change during a read retries. */
@@ -78,6 +85,11 @@ export class LogCore {
   pendingStateSave: Promise<void> | null = null;
   /** Whether the log's directory, or a file in it, was created and its directory entry is not synced yet. */
   needsDirectorySync = false;
+  /**
+   * Whether the renamed directory of a removed log of this name may still be on the disk, and this log has not been synced yet. Without a
+   * durable directory of its own, the next open would take it for that log and finish the removal. So it cannot use the journal yet.
+   */
+  hasRemovedNamesake = false;
   /** Whether the log has a directory. */
   onDisk: boolean;
   /** Whether the log had no directory when it was opened, and so has no files left over from an earlier run. */
@@ -124,7 +136,7 @@ export class LogCore {
     this.damage = content.damage;
     this.compaction = content.compaction;
     this.recovery = content.recovery;
-    this.durableMark = content.durableMark;
+    this.syncedMark = content.syncedMark;
     this.writtenOffset = this.endOffset;
     this.cached.writtenOffset = this.writtenOffset;
     this.#onProgress = onProgress;
@@ -138,6 +150,11 @@ export class LogCore {
 
   get endOffset(): number {
     return this.active.endOffset;
+  }
+
+  /** Batches below this offset survive a power failure, and may be acknowledged. */
+  get durableOffset(): number {
+    return Math.max(this.syncedMark.offset, this.journaledOffset);
   }
 
   filePath(segment: Segment): string {
@@ -167,16 +184,18 @@ export class LogCore {
 
   /** Saves the state of the log in the state journal. Resolves once it is durable. */
   saveState(): Promise<void> {
+    this.journalId ||= this.resources.journal.newId();
     const state: LogState = {
       startOffset: this.startOffset,
-      recoveryPoint: { offset: this.durableMark.offset, segmentBase: this.durableMark.segmentBase, position: this.durableMark.position },
+      recoveryPoint: { offset: this.syncedMark.offset, segmentBase: this.syncedMark.segmentBase, position: this.syncedMark.position },
       epochs: this.epochs.entries,
       segments: this.segments.map((segment) => segment.summary()),
       damage: this.damage,
       relaxedDurability: this.relaxedDurability.recordedOrPending,
       compaction: this.compaction,
+      journalId: this.journalId,
     };
-    this.#savedRecoveryPoint = this.durableMark.offset;
+    this.#savedRecoveryPoint = this.syncedMark.offset;
     const saving = this.resources.states.put(this.name, state);
     this.pendingStateSave = saving;
     saving.then(
@@ -200,9 +219,9 @@ export class LogCore {
     return saving;
   }
 
-  /** Whether more batches are durable than the saved state says, so that recovery would scan more than necessary. */
+  /** Whether more batches are synced than the saved state says, so that recovery would scan more than necessary. */
   get recoveryPointIsStale(): boolean {
-    return this.#savedRecoveryPoint !== this.durableMark.offset;
+    return this.#savedRecoveryPoint !== this.syncedMark.offset;
   }
 
   /** Replaces the list of damaged ranges, saves it and notifies the owner. Reads of these ranges fail from now on. */

@@ -63,9 +63,9 @@ export class LogStatus {
     return this.#core.writtenOffset;
   }
 
-  /** Batches below this offset are synced to the disk. */
+  /** Batches below this offset survive a power failure: they are synced in their segments or in the journal. */
   get durableOffset(): number {
-    return this.#core.durableMark.offset;
+    return this.#core.durableOffset;
   }
 
   /**

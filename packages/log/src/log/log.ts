@@ -84,11 +84,10 @@ export class Log extends LogStatus {
     return this.#writer.syncer.whenDurable(offset);
   }
 
-  /** Syncs all batches that have been appended so far. Concurrent calls share a sync.
+  /** Syncs all batches that have been appended so far, in their segments. Concurrent calls share a sync.
    * @throws LogFailedError */
   flush(): Promise<void> {
-    this.#writer.syncer.requestSync(this.endOffset);
-    return this.whenDurable(this.endOffset);
+    return this.#writer.syncer.syncTo(this.endOffset);
   }
 
   /** Reads whole batches, beginning with the one that contains the offset `from`.
@@ -260,7 +259,10 @@ export class Log extends LogStatus {
   /** Applies new settings from the next append on. */
   configure(settings: LogSettings): void {
     const core = this.#core;
+    const wasCommit = core.settings.flush.kind === "commit";
     core.settings = settings;
+    // A change of all topics' settings must not sync the segments of every log.
+    if (wasCommit && settings.flush.kind === "commit" && !core.relaxedDurability.recordedOrPending) return;
     // The flush policies `interval` and `os` set the relaxed-durability flag when they append. Under `commit`, have it cleared once the log
     // is synced up to its current end.
     if (settings.flush.kind === "commit") core.relaxedDurability.endAt(this.endOffset);
@@ -310,7 +312,7 @@ export class Log extends LogStatus {
       core.resources.indexes.release(segment);
       core.resources.files.closeAfterSync(core.filePath(segment));
     }
-    this.#closedClean = saved && core.failure === null && core.durableMark.offset === core.endOffset;
+    this.#closedClean = saved && core.failure === null && core.syncedMark.offset === core.endOffset;
     core.failure ??= new LogFailedError(`Log ${core.name} is closed`, "CLOSED");
   }
 

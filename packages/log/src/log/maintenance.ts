@@ -56,7 +56,7 @@ export class LogMaintenance {
         // into empty batches.
         const damage = core.damage.filter(({ from, until }) => from < segment.base || until > segment.endOffset);
         // `durable: null` leaves the position up to which the log is synced as it is.
-        await swapSegments(core, former, segment, { compaction: compaction(), damage, durableMark: null });
+        await swapSegments(core, former, segment, { compaction: compaction(), damage, syncedMark: null });
         return true;
       } catch (error) {
         this.#fatal(`Cannot swap a compacted segment into log ${core.name} in ${core.path}`, error);
@@ -158,8 +158,7 @@ export class LogMaintenance {
     const segment = core.segmentAt(replacement.range.from);
     // The segment is about to be copied, so it must take no more appends and be fully synced.
     if (segment === core.active) this.#appender.roll();
-    writer.syncer.requestSync(segment.endOffset);
-    await writer.syncer.whenDurable(segment.endOffset);
+    await writer.syncer.syncTo(segment.endOffset);
     await replaceDamage(core, segment, replacement);
   }
 
@@ -180,7 +179,7 @@ export class LogMaintenance {
    * Moves the end of the log (truncation, reset, skip), once all pending writes have finished.
    * @param action describes the change in an error message
    * @param prepare validates the change and returns a job, or null if there is nothing to do. The job makes the change and returns the new
-   * durable mark, the position up to which the log is synced
+   * synced mark, the position up to which the log is synced
    */
   #changeEnd(action: string, prepare: (core: LogCore) => (() => Promise<Mark>) | null): Promise<void> {
     return this.#core.exclusive(async () => {
@@ -192,7 +191,12 @@ export class LogMaintenance {
       core.isMovingEndOffset = true;
       try {
         await writer.idle();
+        // The job saves the state with a new id before it changes a file, so that replay cannot undo the change. Until then the batches
+        // that stay must no longer depend on the journal.
+        await writer.syncer.syncJournaled();
+        await writer.idle();
         if (core.failure !== null) throw core.failure;
+        core.journalId = 0;
         writer.syncer.reset(await job());
       } catch (error) {
         this.#fatal(`Cannot ${action} in ${core.path}`, error);

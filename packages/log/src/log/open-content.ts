@@ -28,7 +28,7 @@ export async function openContent(
     endsAtRecoveryPoint(state) &&
     // No compacted segment was in the middle of replacing older ones.
     state.compaction.swap === null &&
-    // The durable mark, stored separately, says how far the log was synced. If it is beyond the recovery point, the log has batches that
+    // The synced mark, stored separately, says how far the log was synced. If it is beyond the recovery point, the log has batches that
     // the saved state does not cover.
     (resources.marks.get(name)?.offset ?? 0) <= state.recoveryPoint.offset;
   if (canUseSavedState)
@@ -52,7 +52,7 @@ function contentFromSavedState(state: LogState, settings: LogSettings): LogConte
   return {
     segments,
     startOffset: state.startOffset,
-    durableMark: { ...state.recoveryPoint, headerCrc: null },
+    syncedMark: { ...state.recoveryPoint, headerCrc: null },
     epochs: new EpochCache(state.epochs),
     damage: [...state.damage],
     // Whether unsynced batches may have been acknowledged.

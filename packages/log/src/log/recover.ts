@@ -14,7 +14,7 @@ import { scanSegment } from "./scan-segment.ts";
 import { TornTail } from "./torn-tail.ts";
 
 export interface RecoverOptions {
-  /** What all logs of the directory share: the disk, the saved state of each log (`states`) and the durable mark of each log (`marks`). */
+  /** What all logs of the directory share: the disk, the saved state of each log (`states`) and the synced mark of each log (`marks`). */
   readonly resources: DirectoryResources;
   readonly name: string;
   readonly indexIntervalBytes: number;
@@ -23,7 +23,7 @@ export interface RecoverOptions {
 }
 
 /**
- * Recovers a log after a crash: verifies every batch from the recovery point on. The durable mark is the stored position up to which the
+ * Recovers a log after a crash: verifies every batch from the recovery point on. The synced mark is the stored position up to which the
  * log was synced. An invalid batch at or beyond it is a torn tail (an incomplete write), which is truncated. Below the mark it is damage:
  * the bytes stay, but their offsets cannot be read.
  */
@@ -40,8 +40,8 @@ class Recovery {
   readonly #state: LogState | null;
   /** The recovery point: all batches before it are known to be valid, so the scan starts here. */
   #recoveryPoint: Mark = markAtSegmentStart(0);
-  /** Everything before it was durable before the crash: the durable mark of the log, or the recovery point if that is further on. */
-  #durableMark: Mark = this.#recoveryPoint;
+  /** Everything before it was durable before the crash: the synced mark of the log, or the recovery point if that is further on. */
+  #syncedMark: Mark = this.#recoveryPoint;
   #epochs = new EpochCache([]);
   #segments: Segment[] = [];
   #damage: DamageRange[] = [];
@@ -81,7 +81,7 @@ class Recovery {
     const firstFileStart = markAtSegmentStart(bases[0] ?? 0);
     const savedPoint = this.#state === null ? firstFileStart : { ...this.#state.recoveryPoint, headerCrc: null };
     const savedMark = resources.marks.get(name);
-    this.#durableMark = savedMark !== null && savedMark.offset >= savedPoint.offset ? savedMark : savedPoint;
+    this.#syncedMark = savedMark !== null && savedMark.offset >= savedPoint.offset ? savedMark : savedPoint;
     // If the saved state may be outdated, scan the whole log, and rebuild its epochs and damaged ranges from the files.
     this.#recoveryPoint = statesDamaged ? firstFileStart : savedPoint;
     this.#startOffset = this.#state?.startOffset ?? firstFileStart.offset;
@@ -97,7 +97,7 @@ class Recovery {
     return {
       segments: this.#segments,
       startOffset: this.#startOffset,
-      durableMark: this.#end,
+      syncedMark: this.#end,
       epochs: this.#epochs,
       damage: this.#damage,
       // Whether unsynced batches counted as replicated before the crash, so that this replica may lack acknowledged records.
@@ -136,9 +136,9 @@ class Recovery {
       const summary = known.get(base);
       const next = bases[at + 1];
       if (base !== this.#end.offset) {
-        // An overlap, or a gap that reaches beyond the durable mark, is treated as a torn tail. A gap in the durable part means that files
+        // An overlap, or a gap that reaches beyond the synced mark, is treated as a torn tail. A gap in the durable part means that files
         // are missing.
-        if (base < this.#end.offset || base > this.#durableMark.offset) return this.#tornTail.deleteSegments(bases.slice(at));
+        if (base < this.#end.offset || base > this.#syncedMark.offset) return this.#tornTail.deleteSegments(bases.slice(at));
         this.#addMissingFiles(base);
       }
       if (summary !== undefined && base < this.#recoveryPoint.segmentBase) {
@@ -171,7 +171,7 @@ class Recovery {
 
   /** The last known size of a segment. */
   #sizeOf(segmentBase: number): number {
-    if (segmentBase === this.#durableMark.segmentBase) return this.#durableMark.position;
+    if (segmentBase === this.#syncedMark.segmentBase) return this.#syncedMark.position;
     return this.#state?.segments.find(({ base }) => base === segmentBase)?.sizeBytes ?? 0;
   }
 
@@ -193,9 +193,9 @@ class Recovery {
         file: open.file,
         sizeBytes,
         from: { offset: from.offset, position: from.position, lastEpoch: this.#lastEpoch },
-        mark: this.#durableMarkIn(base, next, sizeBytes),
+        mark: this.#syncedMarkIn(base, next, sizeBytes),
         epochs: this.#epochs,
-        epochsKnownUntil: this.#options.statesDamaged ? 0 : this.#durableMark.offset,
+        epochsKnownUntil: this.#options.statesDamaged ? 0 : this.#syncedMark.offset,
         indexIntervalBytes,
         maxTimestamp,
         createdMs: createdMs ?? nowMs,
@@ -219,11 +219,11 @@ class Recovery {
   }
 
   /**
-   * How far one segment is known to be durable. A segment after the one with the log's durable mark is not durable at all. A segment before
+   * How far one segment is known to be durable. A segment after the one with the log's synced mark is not durable at all. A segment before
    * it is durable entirely, because it was synced when it was full.
    */
-  #durableMarkIn(base: number, next: number | undefined, sizeBytes: number): Mark {
-    const mark = this.#durableMark;
+  #syncedMarkIn(base: number, next: number | undefined, sizeBytes: number): Mark {
+    const mark = this.#syncedMark;
     if (base === mark.segmentBase) return mark;
     if (base > mark.segmentBase) return markAtSegmentStart(base);
     // The segment ends where the next file begins, but no later than the mark's segment, whose file may be missing.
@@ -243,9 +243,9 @@ class Recovery {
   /** Determines where the next batch will be appended. Usually that is the end of the last segment. */
   async #setEnd(): Promise<void> {
     // If durable batches are missing at the end, or the last batches are damaged, continue after their offsets in a new segment.
-    if (this.#end.offset < this.#durableMark.offset) {
-      this.#addMissingFiles(this.#durableMark.offset);
-      this.#startSegmentAt(this.#durableMark.offset);
+    if (this.#end.offset < this.#syncedMark.offset) {
+      this.#addMissingFiles(this.#syncedMark.offset);
+      this.#startSegmentAt(this.#syncedMark.offset);
     } else if (this.#damage.some((range) => range.until === this.#end.offset)) this.#startSegmentAt(this.#end.offset);
     // If all segments lie before the log's start offset, delete them and continue at the start offset.
     if (this.#end.offset < this.#startOffset) {
@@ -262,7 +262,7 @@ class Recovery {
    * @param scannedEnd the end of the batches that were found */
   async #save(scannedEnd: number): Promise<void> {
     const { resources, name, statesDamaged } = this.#options;
-    if (scannedEnd > this.#durableMark.offset && this.onDisk) await makeDurable(resources, this.#path, this.#segments, this.#durableMark);
+    if (scannedEnd > this.#syncedMark.offset && this.onDisk) await makeDurable(resources, this.#path, this.#segments, this.#syncedMark);
     const swapped = (this.#state?.compaction.swap ?? null) !== null;
     const hasChanged =
       this.#damage.length > (this.#state?.damage.length ?? 0) || this.#tornTail.bytes > 0 || this.#foundEpochs || statesDamaged || swapped;
@@ -288,6 +288,7 @@ class Recovery {
       damage: this.#damage,
       relaxedDurability: this.#state?.relaxedDurability ?? false,
       compaction: this.#compaction(),
+      journalId: 0,
     };
   }
 

@@ -1,48 +1,33 @@
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
-import { inspectSegment } from "../segment/inspect.ts";
-import { headerCrcOf } from "../segment/verify.ts";
 import { assert } from "@ottla/protocol";
 import { LogFailedError } from "../errors.ts";
 import type { LogCore } from "./core.ts";
+import { verifyWritten } from "./verify-written.ts";
 
 /**
  * Recovers an open log after a failed append: truncates its file to the completely written batches, verifies those that were not durable,
  * and syncs them.
- * @returns the new durable mark: the position up to which the log is synced
+ * @returns the new synced mark: the position up to which the log is synced
  */
 export async function reopen(core: LogCore): Promise<Mark> {
   const { failure } = core;
   assert(failure !== null, `log ${core.name} has not failed`);
   if (failure.reason === "SYNC" || failure.reason === "CLOSED") throw failure;
-  // `marks` stores the durable mark of each log. `syncRootDirectory` syncs the directory that contains all logs, so that a new log survives
+  // `marks` stores the synced mark of each log. `syncRootDirectory` syncs the directory that contains all logs, so that a new log survives
   // a power failure.
   const { disk, files, marks, syncRootDirectory } = core.resources;
   const { active } = core;
   let end: Mark = markAtSegmentStart(active.base);
   try {
     for (const segment of core.segments) {
-      if (!segment.onDisk || segment.base < core.durableMark.segmentBase) continue;
+      if (!segment.onDisk || segment.base < core.syncedMark.segmentBase) continue;
       const open = await files.acquire(core.filePath(segment), "write");
       try {
         await open.file.truncate(segment.writtenBytes);
-        const from = segment.base === core.durableMark.segmentBase ? core.durableMark : { offset: segment.base, position: 0 };
-        let headerCrc = segment.base === core.durableMark.segmentBase ? core.durableMark.headerCrc : null;
-        // `inspectSegment` verifies the batches after `from`. It reports an invalid batch at or beyond `mark` as `torn` (an incomplete
-        // write). Here that applies to every batch, because `mark` equals `from`.
-        const found = await inspectSegment({
-          file: open.file,
-          sizeBytes: segment.writtenBytes,
-          from: { ...from, lastEpoch: -1 },
-          mark: { ...from, headerCrc: null },
-          epochs: core.epochs,
-          epochsKnownUntil: core.endOffset,
-          onBatch: (_header, batch) => (headerCrc = headerCrcOf(batch)),
-        });
-        if (found.torn !== null) throw new Error(`byte ${found.endPosition} of ${open.path}: ${found.torn.reason}`);
+        end = await verifyWritten(core, segment, open.file);
         // Cleared before the sync, so that closing the file does not retry a sync that has failed.
         open.unsynced = false;
         await open.file.sync().catch((error: unknown) => syncFailed(core, open.path, error));
-        end = { offset: found.endOffset, segmentBase: segment.base, position: found.endPosition, headerCrc };
       } finally {
         files.release(open);
       }

@@ -9,16 +9,16 @@ import { EpochCache } from "./epoch-cache.ts";
  * Deletes every batch and starts an empty log at `offset`, durably. A power failure before the new state is saved leaves the old log or its
  * first part; after that the next open removes the remaining files. No write may be pending, and nothing may be appended meanwhile.
  * @param tombstonesRemovedTo the offset below which compaction has removed tombstones in the replica from which the records will be copied
- * @returns the new durable mark: the position up to which the log is synced
+ * @returns the new synced mark: the position up to which the log is synced
  */
 export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: number): Promise<Mark> {
-  // All logs of the directory share these two: `marks` is the file that stores their durable marks, and `cache` holds their recent batches.
+  // All logs of the directory share these two: `marks` is the file that stores their synced marks, and `cache` holds their recent batches.
   const { marks, cache } = core.resources;
   const end = markAtSegmentStart(offset);
   const removed = core.segments;
   const first = removed[0]?.base ?? offset;
-  // The durable mark is lowered to the start of the old log, because until the new state is saved, recovery would still find the old log.
-  if (offset < core.durableMark.offset) await marks.lower(core.name, markAtSegmentStart(first));
+  // The synced mark is lowered to the start of the old log, because until the new state is saved, recovery would still find the old log.
+  if (offset < core.syncedMark.offset) await marks.lower(core.name, markAtSegmentStart(first));
   const segment = Segment.empty(offset, core.settings.indexIntervalBytes);
 
   core.version++; // makes reads that are in progress retry
@@ -31,7 +31,7 @@ export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: 
   core.compaction = tombstonesRemovedTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo };
   // The reset counts as a truncation at offset 0, which makes a running compaction discard its result.
   core.lowestTruncation = 0;
-  core.durableMark = end;
+  core.syncedMark = end;
   core.notifyProgress();
 
   await core.saveState();

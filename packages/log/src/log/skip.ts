@@ -7,12 +7,12 @@ import type { Gap } from "./log-status.ts";
 /**
  * Continues the log after a gap of offsets that no replica has: records the range as lost and starts a new segment after it, durably.
  * Everything before the gap must be durable. After a power failure at any point the log ends either before the gap or after it.
- * @returns the new durable mark: the position up to which the log is synced
+ * @returns the new synced mark: the position up to which the log is synced
  */
 export async function skipOverGap(core: LogCore, { from, until, epochs, accepted }: Gap): Promise<Mark> {
   assert(
-    core.durableMark.offset === from,
-    `cannot skip to offset ${until} in log ${core.name}: it is durable up to ${core.durableMark.offset}, but the gap begins at ${from}`,
+    core.syncedMark.offset === from,
+    `cannot skip to offset ${until} in log ${core.name}: it is durable up to ${core.syncedMark.offset}, but the gap begins at ${from}`,
   );
   const end = markAtSegmentStart(until);
   const segment = Segment.empty(until, core.settings.indexIntervalBytes);
@@ -30,10 +30,10 @@ export async function skipOverGap(core: LogCore, { from, until, epochs, accepted
     ...core.damage,
     { from, until, segmentBase: from, startPosition: 0, endPosition: 0, status: accepted ? "accepted" : "lost" },
   ];
-  core.durableMark = end;
+  core.syncedMark = end;
   core.notifyProgress();
 
-  // Save the log's state, which includes the gap, and then the new durable mark.
+  // Save the log's state, which includes the gap, and then the new synced mark.
   await core.saveState();
   await core.resources.marks.set(core.name, end);
   return end;

@@ -1,24 +1,40 @@
 import type { Timer } from "@ottla/host";
 import { isOutOfFiles, LogFailedError } from "../errors.ts";
 import type { Mark } from "../directory/mark.ts";
+import type { OpenFile } from "../directory/open-files.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
+import { JournaledWrites } from "./journaled-writes.ts";
 import { openSegment } from "./segment-files.ts";
+import { verifyWritten } from "./verify-written.ts";
 import { OffsetWaiters } from "./waiters.ts";
 
+/** Batches that one call has written to a segment. */
+export interface CompletedWrite {
+  readonly segment: Segment;
+  readonly batches: readonly Uint8Array[];
+  readonly bytes: number;
+  /** The file, if it may be closed without a sync because the write is meant for the journal. */
+  readonly unguardedFile: OpenFile | null;
+}
+
 /**
- * Syncs the log with group commit: one fdatasync runs at a time, and all appends that arrive meanwhile share the next one. After each sync
- * the durable mark (the position up to which the log is synced) is written to disk, and then the promises of the waiting callers resolve.
+ * Makes writes durable: small ones through the journal, the others by a sync of their segment.
+ *
+ * Segments are synced with group commit: one fdatasync runs at a time, and all appends that arrive meanwhile share the next one. After each sync
+ * the synced mark (the position up to which the log is synced) is written to disk, and then the promises of the waiting callers resolve.
  */
 export class Syncer {
   /** The state of the log. */
   readonly #core: LogCore;
   readonly #onSynced: () => void;
+  readonly #journaled: JournaledWrites;
   readonly #durableWaiters = new OffsetWaiters();
+  readonly #syncedWaiters = new OffsetWaiters();
   /** The segments that were written to since the last sync began. */
-  #unsynced = new Set<Segment>();
+  #unsynced = new Map<Segment, CompletedWrite["unguardedFile"]>();
   /** The segments of the latest sync that has begun. */
-  #syncing: ReadonlySet<Segment> = new Set();
+  #syncing: ReadonlyMap<Segment, unknown> = new Map();
   /** How far the log is written, synced or not. */
   #writtenEnd: Mark;
   /** The offset up to which a sync was requested. */
@@ -34,26 +50,45 @@ export class Syncer {
   constructor(core: LogCore, onSynced: () => void) {
     this.#core = core;
     this.#onSynced = onSynced;
-    this.#writtenEnd = core.durableMark;
-    this.#requestedOffset = this.#begunOffset = core.durableMark.offset;
+    this.#writtenEnd = core.syncedMark;
+    this.#requestedOffset = this.#begunOffset = core.syncedMark.offset;
+    this.#journaled = new JournaledWrites(core, {
+      name: core.name,
+      syncJournaled: () => this.syncJournaled(),
+      onDurable: () => this.#onDurable(),
+      onNotJournaled: (offset) => this.requestSync(offset),
+    });
   }
 
   isSyncing(segment: Segment): boolean {
     return this.#running !== null && this.#syncing.has(segment);
   }
 
+  /** Whether a write of this size would go through the journal. */
+  mayJournal(bytes: number): boolean {
+    const { settings, resources, hasRemovedNamesake } = this.#core;
+    return settings.flush.kind === "commit" && !hasRemovedNamesake && resources.journal.accepts(bytes);
+  }
+
   get busy(): boolean {
-    return this.#running !== null || this.#markWritesInFlight > 0;
+    return this.#running !== null || this.#markWritesInFlight > 0 || this.#journaled.busy;
   }
 
   /** Called when the log is written up to `end`. */
-  onWritten(segment: Segment, end: Mark): void {
-    this.#unsynced.add(segment);
+  onWritten({ segment, batches, bytes, unguardedFile }: CompletedWrite, end: Mark): void {
+    const from = this.#writtenEnd.offset;
+    this.#unsynced.set(segment, this.#unsynced.get(segment) ?? unguardedFile);
     this.#writtenEnd = end;
-    const { flush } = this.#core.settings;
-    // The flush policy `commit` syncs every write at once. Under the other policies, a write is synced at once only while a request is
-    // outstanding, for example because `requestSync` was called for batches that were not written yet.
-    if (flush.kind === "commit" || this.#requestedOffset > this.#begunOffset) this.requestSync(end.offset);
+    const { settings, syncedMark } = this.#core;
+    const { flush } = settings;
+    // For example, `requestSync` was called for batches that were not written yet.
+    const isRequested = this.#requestedOffset > this.#begunOffset;
+    if (this.mayJournal(bytes)) {
+      this.#journaled.add(from, end, batches, bytes);
+      // Compaction waits for the mark to leave a segment, so it should not stay behind until the next trim.
+      const beginsLaterSegment = end.position === bytes && segment.base > syncedMark.segmentBase;
+      if (isRequested || beginsLaterSegment) this.requestSync(end.offset);
+    } else if (flush.kind === "commit" || isRequested) this.requestSync(end.offset);
     else if (flush.kind === "interval") {
       this.#interval ??= this.#core.resources.clock.after(flush.ms, () => {
         this.#interval = null;
@@ -81,10 +116,25 @@ export class Syncer {
 
   whenDurable(offset: number): Promise<void> {
     if (this.#core.failure !== null) return Promise.reject(this.#core.failure);
-    return offset <= this.#core.durableMark.offset ? Promise.resolve() : this.#durableWaiters.wait(offset);
+    return offset <= this.#core.durableOffset ? Promise.resolve() : this.#durableWaiters.wait(offset);
+  }
+
+  /** Syncs the segments up to `offset`, even if the journal has made those batches durable already. */
+  syncTo(offset: number): Promise<void> {
+    if (this.#core.failure !== null) return Promise.reject(this.#core.failure);
+    if (offset <= this.#core.syncedMark.offset) return Promise.resolve();
+    this.requestSync(offset);
+    return this.#syncedWaiters.wait(offset);
+  }
+
+  /** Resolves once the log needs none of the entries that it has given to the journal so far. */
+  syncJournaled(): Promise<void> {
+    const { endOffset } = this.#journaled;
+    return endOffset === 0 ? Promise.resolve() : this.syncTo(endOffset);
   }
 
   async idle(): Promise<void> {
+    await this.#journaled.idle();
     await this.#running;
     await this.#lastMarkWrite;
   }
@@ -94,13 +144,15 @@ export class Syncer {
     this.#interval = null;
     this.#requestedOffset = this.#begunOffset;
     this.#durableWaiters.fail(failure);
+    this.#syncedWaiters.fail(failure);
   }
 
-  /** Sets the durable end after the log was truncated or reopened. */
+  /** Sets the synced mark after the log was truncated or reopened. */
   reset(end: Mark): void {
-    this.#core.durableMark = end;
+    this.#core.syncedMark = end;
     this.#writtenEnd = end;
     this.#unsynced.clear();
+    this.#journaled.onSynced();
     this.#requestedOffset = this.#begunOffset = end.offset;
   }
 
@@ -109,9 +161,13 @@ export class Syncer {
     const segments = this.#unsynced;
     const end = this.#writtenEnd;
     this.#syncing = segments;
-    this.#unsynced = new Set();
+    this.#unsynced = new Map();
     this.#begunOffset = end.offset;
-    const syncs: Promise<unknown>[] = Array.from(segments, (segment) => this.#syncFile(segment));
+    const syncs: Promise<unknown>[] = [];
+    for (const [segment, unguardedFile] of segments) {
+      // Retention may have deleted an earlier segment since it was written.
+      if (core.segmentAt(segment.base) === segment) syncs.push(this.#syncFile(segment, unguardedFile));
+    }
     if (core.needsDirectorySync) {
       core.needsDirectorySync = false;
       const { disk, files } = core.resources;
@@ -130,12 +186,14 @@ export class Syncer {
     if (core.failure === null) this.#writeMark(end);
   }
 
-  async #syncFile(segment: Segment): Promise<void> {
+  async #syncFile(segment: Segment, unguardedFile: OpenFile | null): Promise<void> {
     const { files } = this.#core.resources;
     const open = await openSegment(this.#core, segment);
     try {
       open.unsynced = false;
       await open.file.sync();
+      // If the kernel failed to write the pages while the file was closed, it may have forgotten both the pages and the error.
+      if (unguardedFile !== null && unguardedFile !== open) await verifyWritten(this.#core, segment, open.file);
     } finally {
       files.release(open);
     }
@@ -158,15 +216,22 @@ export class Syncer {
 
   #advance(end: Mark): void {
     const core = this.#core;
-    const newSegment = end.segmentBase !== core.durableMark.segmentBase;
-    core.durableMark = end;
+    const newSegment = end.segmentBase !== core.syncedMark.segmentBase;
+    core.syncedMark = end;
+    core.hasRemovedNamesake = false;
+    this.#journaled.onSynced();
     // An earlier flush policy may have acknowledged batches without syncing them, which the stored flag `relaxedDurability` records.
     // The policy `commit` adds no such batches, so the flag is cleared once the last of them is synced.
     if (core.settings.flush.kind === "commit") core.relaxedDurability.onSynced(end.offset);
     // The previous segment is now completely synced. Saving the state moves the recovery point past it, so that recovery need not scan it.
     if (newSegment) void core.saveState().catch(() => undefined);
-    this.#durableWaiters.advance(end.offset);
-    core.notifyProgress();
+    this.#syncedWaiters.advance(end.offset);
+    this.#onDurable();
+  }
+
+  #onDurable(): void {
+    this.#durableWaiters.advance(this.#core.durableOffset);
+    this.#core.notifyProgress();
   }
 
   #onSyncError(error: unknown): void {

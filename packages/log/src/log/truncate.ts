@@ -22,9 +22,9 @@ interface Cut {
 
 /**
  * Durably removes the batch that contains `offset`, and all later ones. No write may be pending, and nothing may be appended meanwhile. The
- * durable mark is the stored position up to which the log is synced. Recovery treats batches that are missing below the mark as damage, so
+ * synced mark is the stored position up to which the log is synced. Recovery treats batches that are missing below the mark as damage, so
  * a mark above the cut is lowered before anything is removed.
- * @returns the new durable mark
+ * @returns the new synced mark
  */
 export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const { disk, files, marks, cache } = core.resources;
@@ -33,7 +33,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const index = segment.onDisk ? await loadSegmentIndex(core, segment) : segment.index;
   // The segments after the cut are removed. A cut at the start offset empties the log, so the segments before it are removed too.
   const removed = core.segments.filter((other) => other !== segment && (other.base > segment.base || end.offset === core.startOffset));
-  if (end.offset < core.durableMark.offset) await marks.lower(core.name, end);
+  if (end.offset < core.syncedMark.offset) await marks.lower(core.name, end);
 
   core.version++; // Makes reads that are in progress retry.
   core.segments = [...core.segments.filter((kept) => kept.base < segment.base && !removed.includes(kept)), segment];
@@ -51,7 +51,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   core.compaction = truncateCompactionState(core.compaction, end.offset);
   // Tells a compaction that is in progress how far the log was truncated.
   core.lowestTruncation = Math.min(core.lowestTruncation, end.offset);
-  if (end.offset < core.durableMark.offset) core.durableMark = end;
+  if (end.offset < core.syncedMark.offset) core.syncedMark = end;
   core.notifyProgress();
 
   await core.saveState();
@@ -68,20 +68,20 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
       files.release(open);
     }
   }
-  if (end.offset > core.durableMark.offset) await syncEarlierSegments(core, segment);
+  if (end.offset > core.syncedMark.offset) await syncEarlierSegments(core, segment);
   await marks.set(core.name, end);
   return end;
 }
 
 /**
- * Syncs the segments from the one with the durable mark up to, but excluding, `last`. A truncation sets the mark to the new end of the log,
+ * Syncs the segments from the one with the synced mark up to, but excluding, `last`. A truncation sets the mark to the new end of the log,
  * which may be above the old mark. The batches in between may still be only in the page cache, and must be synced before the mark covers
  * them.
  */
 async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> {
   const { disk, files, syncRootDirectory } = core.resources;
   for (const segment of core.segments) {
-    if (segment === last || !segment.onDisk || segment.base < core.durableMark.segmentBase) continue;
+    if (segment === last || !segment.onDisk || segment.base < core.syncedMark.segmentBase) continue;
     const open = await files.acquire(core.filePath(segment), "write");
     try {
       open.unsynced = false; // Cleared first, because a failed sync must not be retried.

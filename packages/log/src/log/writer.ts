@@ -6,7 +6,7 @@ import { headerCrcOf } from "../segment/verify.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 import { checkSize, openSegment } from "./segment-files.ts";
-import { Syncer } from "./syncer.ts";
+import { type CompletedWrite, Syncer } from "./syncer.ts";
 import { OffsetWaiters } from "./waiters.ts";
 
 /**
@@ -22,6 +22,7 @@ interface Group {
   bytes: number;
   endOffset: number;
   maxTimestamp: number;
+  unguardedFile: CompletedWrite["unguardedFile"];
 }
 
 /** Writes appended batches to the segment files. One write runs at a time; batches that arrive meanwhile are written together. */
@@ -57,7 +58,7 @@ export class Writer {
       last.endOffset = endOffset;
       last.maxTimestamp = Math.max(last.maxTimestamp, maxTimestamp);
     } else {
-      this.#groups.push({ segment, batches: [batch], bytes: batch.length, endOffset, maxTimestamp });
+      this.#groups.push({ segment, batches: [batch], bytes: batch.length, endOffset, maxTimestamp, unguardedFile: null });
     }
     this.#pendingBytes += batch.length;
     if (this.#writing === null) this.#core.resources.turn.add(this.#startAfterTurn);
@@ -104,7 +105,9 @@ export class Writer {
 
   #mustWaitForSync(): boolean {
     const next = this.#groups[0];
-    return next !== undefined && this.#pendingBytes < WAIT_FOR_SYNC_BYTES && this.syncer.isSyncing(next.segment);
+    if (next === undefined || this.#pendingBytes >= WAIT_FOR_SYNC_BYTES || !this.syncer.isSyncing(next.segment)) return false;
+    // A write for the journal does not depend on that sync, which may be a trim's and take long.
+    return !this.syncer.mayJournal(next.bytes);
   }
 
   async #write(group: Group): Promise<void> {
@@ -113,7 +116,9 @@ export class Writer {
     try {
       if (!segment.sizeChecked) await checkSize(open, segment);
       await this.#writeAt(open, segment, group);
-      open.unsynced = true;
+      // With more partitions than open files, a sync before each close would be a sync for each write.
+      if (this.syncer.mayJournal(group.bytes)) group.unguardedFile = open;
+      else open.unsynced = true;
     } finally {
       this.#core.resources.files.release(open);
     }
@@ -154,7 +159,7 @@ export class Writer {
     core.resources.cache.trim();
     // `space` tracks the free space of the disk.
     core.resources.space.onBytesWritten(group.bytes);
-    this.syncer.onWritten(segment, {
+    this.syncer.onWritten(group, {
       offset: group.endOffset,
       segmentBase: segment.base,
       position: segment.writtenBytes,

@@ -6,7 +6,7 @@ import { claimedSize, type ExpectedBatch, headerCrcOf, verifyBatch } from "./ver
 import { FileWindow } from "./file-window.ts";
 
 /**
- * The durable mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a
+ * The synced mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a
  * torn tail, an incomplete write.
  */
 export interface SegmentMark {
@@ -46,12 +46,12 @@ export interface SegmentInspection {
   readonly endOffset: number;
   readonly endPosition: number;
   readonly damage: readonly DamagedBytes[];
-  /** The invalid bytes after the last valid batch, at or beyond the durable mark; null if there are none. */
+  /** The invalid bytes after the last valid batch, at or beyond the synced mark; null if there are none. */
   readonly torn: { readonly bytes: number; readonly reason: string } | null;
 }
 
 /**
- * Verifies every batch of a segment from `from` on. Below the durable mark invalid bytes are recorded as damage, and the scan continues
+ * Verifies every batch of a segment from `from` on. Below the synced mark invalid bytes are recorded as damage, and the scan continues
  * after them. At or beyond the mark the log ends at the first invalid batch.
  */
 export async function inspectSegment(options: InspectOptions): Promise<SegmentInspection> {
@@ -89,7 +89,7 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
       else skipDamageTo(mark.offset, mark.position);
     }
   }
-  // The file ends before the durable mark, so the batches up to the mark are missing.
+  // The file ends before the synced mark, so the batches up to the mark are missing.
   if (offset < mark.offset) skipDamageTo(mark.offset, Math.max(position, mark.position));
   return { endOffset: offset, endPosition: position, damage, torn: null };
 }
@@ -105,21 +105,21 @@ export async function batchAt(window: FileWindow, position: number): Promise<Uin
 }
 
 /**
- * Verifies a batch and, below the durable mark, also that it agrees with the mark. Returns its header, or a string with the reason if it is
+ * Verifies a batch and, below the synced mark, also that it agrees with the mark. Returns its header, or a string with the reason if it is
  * invalid.
  */
 function verifyAgainstMark(batch: Uint8Array, expected: ExpectedBatch, mark: SegmentMark, position: number): BatchHeader | string {
   const header = verifyBatch(batch, expected);
   if (typeof header === "string" || expected.offset >= mark.offset) return header;
   const endOffset = header.lastOffset + 1;
-  if (endOffset > mark.offset) return `it ends at offset ${endOffset} and the durable mark is at offset ${mark.offset}`;
+  if (endOffset > mark.offset) return `it ends at offset ${endOffset} and the synced mark is at offset ${mark.offset}`;
   // A mark without a checksum is compared by its offset only.
   if (mark.headerCrc === null) return header;
   const endPosition = position + header.sizeBytes;
   const endsAtMark = endOffset === mark.offset;
   // A batch must end at both the mark's offset and the mark's byte position, or at neither.
   if (endsAtMark !== (endPosition === mark.position))
-    return `it ends at offset ${endOffset}, byte ${endPosition}, and the durable mark is at offset ${mark.offset}, byte ${mark.position}`;
-  if (endsAtMark && headerCrcOf(batch) !== mark.headerCrc) return "its header does not match the checksum in the durable mark";
+    return `it ends at offset ${endOffset}, byte ${endPosition}, and the synced mark is at offset ${mark.offset}, byte ${mark.position}`;
+  if (endsAtMark && headerCrcOf(batch) !== mark.headerCrc) return "its header does not match the checksum in the synced mark";
   return header;
 }

@@ -1,0 +1,111 @@
+import type { DiskFile, Random } from "@ottla/host";
+import type { Mark } from "../directory/mark.ts";
+import type { MarkFile } from "../directory/mark-file.ts";
+import { FRAME_HEADER_BYTES, frameHeader, JOURNAL_HEADER_BYTES, journalHeader } from "./frames.ts";
+
+export const JOURNAL_FILE_NAMES = ["writes-0.journal", "writes-1.journal"] as const;
+
+/**
+ * Small frames extend the file by this many zeros, which the next frames overwrite. The sync of an overwrite changes no metadata, so it
+ * neither commits the file system's own journal nor waits for a commit that the sync of a segment has begun.
+ */
+const PADDING_BYTES = 256 << 10;
+/** Larger frames would use up the zeros too soon to pay for them. */
+const FRAMES_PER_PADDING = 16;
+let zeros: Uint8Array | undefined;
+
+/** A log whose writes are in the journal. */
+export interface JournaledLog {
+  readonly name: string;
+  /** Syncs the segments as far as the journal holds copies of their writes. Rejects if the log has failed. */
+  syncJournaled(): Promise<void>;
+}
+
+/** One of the two files of the write journal. Its synced length is in the mark file, under its name. */
+export class JournalFile {
+  /** The logs that have entries in this file and may not have synced them in their segments, by name. */
+  readonly logs = new Map<string, JournaledLog>();
+  /** Whether the file takes no more frames until it is emptied. */
+  isSealed = false;
+  readonly #name: string;
+  readonly #file: DiskFile;
+  readonly #marks: MarkFile;
+  readonly #random: Random;
+  readonly #maxBytes: number;
+  #salt = 0;
+  /** The end of the last frame. */
+  #end = 0;
+  /** The size of the file, with its padding. */
+  #size = 0;
+
+  /** @param file an empty file */
+  constructor(name: string, file: DiskFile, { marks, random }: { marks: MarkFile; random: Random }, maxBytes: number) {
+    this.#name = name;
+    this.#file = file;
+    this.#marks = marks;
+    this.#random = random;
+    this.#maxBytes = maxBytes;
+  }
+
+  get sizeBytes(): number {
+    return this.#size;
+  }
+
+  /** The share of the file that is used, from 0 to 1. */
+  get fill(): number {
+    return this.#end / this.#maxBytes;
+  }
+
+  hasRoomFor(payloadBytes: number): boolean {
+    return !this.isSealed && Math.max(this.#end, JOURNAL_HEADER_BYTES) + FRAME_HEADER_BYTES + payloadBytes <= this.#maxBytes;
+  }
+
+  /** Appends a frame. After a failure the file is sealed, so that its trim frees the space. */
+  async write(payload: Uint8Array): Promise<void> {
+    const from = this.#end;
+    const frameAt = Math.max(from, JOURNAL_HEADER_BYTES);
+    const end = frameAt + FRAME_HEADER_BYTES + payload.length;
+    if (from === 0) this.#salt = this.#random.below(2 ** 32);
+    const parts = [frameHeader(frameAt, payload, this.#salt), payload];
+    if (from === 0) parts.unshift(journalHeader(this.#salt));
+    if (end > this.#size) {
+      const padding = payload.length * FRAMES_PER_PADDING > PADDING_BYTES ? 0 : Math.min(PADDING_BYTES, this.#maxBytes - end);
+      if (padding > 0) parts.push((zeros ??= new Uint8Array(PADDING_BYTES)).subarray(0, padding));
+      this.#size = end + padding;
+    }
+    try {
+      await this.#file.write(parts, from);
+    } catch (error) {
+      this.isSealed = true;
+      throw error;
+    }
+    this.#end = end;
+  }
+
+  async sync(): Promise<void> {
+    await this.#file.sync();
+    await this.#marks.set(this.#name, journalMark(this.#end));
+  }
+
+  async empty(): Promise<void> {
+    if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks);
+    this.#end = this.#size = 0;
+    this.isSealed = false;
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}
+
+/** Empties a file of the journal durably. The mark falls first, because a file that is shorter than its mark counts as damaged. */
+export async function emptyJournalFile(name: string, file: DiskFile, marks: MarkFile): Promise<void> {
+  await marks.lower(name, journalMark(0));
+  await file.truncate(0);
+  await file.sync();
+}
+
+/** The journal has no offsets or segments, so its mark holds only a length. */
+export function journalMark(syncedBytes: number): Mark {
+  return { offset: 0, segmentBase: 0, position: syncedBytes, headerCrc: null };
+}
