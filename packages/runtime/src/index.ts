@@ -8,6 +8,7 @@ export type { DeriveKey, HashName } from "./hashing.ts";
 export type { Host, Runtime } from "./host.ts";
 export { asBuffer } from "./as-buffer.ts";
 export { parseDurationMs } from "./duration.ts";
+export { Fifo } from "./fifo.ts";
 export { Limiter } from "./limiter.ts";
 export { silentLogger, type Logger } from "./logger.ts";
 export {

@@ -1,8 +1,10 @@
+import { Fifo } from "./fifo.ts";
+
 /** Runs at most `limit` jobs at a time, in the order in which they were added. */
 export class Limiter {
   readonly #limit: number;
   #running = 0;
-  #waiting: (() => void)[] = [];
+  readonly #waiting = new Fifo<() => void>();
 
   constructor(limit: number) {
     this.#limit = limit;

@@ -1,6 +1,6 @@
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
-import { Fifo } from "./fifo.ts";
+import { Fifo } from "@ottla/runtime";
 import { PartitionQueue } from "./partition-queue.ts";
 import type { SerializedRecord } from "./outgoing.ts";
 import type { TopicPartitioner } from "./partitioner.ts";

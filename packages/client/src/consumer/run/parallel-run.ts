@@ -1,5 +1,5 @@
+import { Fifo } from "@ottla/runtime";
 import { onAbort } from "../../connection/abortable.ts";
-import { Fifo } from "../../producer/fifo.ts";
 import type { RecordBudget } from "../delivery-tracker.ts";
 import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
