@@ -1,4 +1,4 @@
-import type { Clock, Codecs, Disk, Logger } from "@ottla/host";
+import type { Clock, Codecs, Disk, Limiter, Logger } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { pb, ProtocolError, RecordTimes, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
@@ -61,6 +61,8 @@ export interface PartitionPeers {
    * @param brokers the ids of the brokers whose registration has changed
    */
   onImageChanged(brokers: Iterable<number>): void;
+  /** Answers the followers that have asked for the partition before this broker became its leader. */
+  onLeading(topicId: Uuid, index: number): void;
 }
 
 /** A fetch that waits for records. Its methods are called in the turn of the event loop in which the change happens. */
@@ -110,6 +112,10 @@ export interface PartitionOptions {
   readonly topicName: string;
   readonly settings: TopicSettings;
   readonly metrics: TopicMetrics;
+  /** Limits the producer snapshots that the broker's partitions write in the background at the same time. */
+  readonly snapshotSlots: Limiter;
+  /** Called after each event that may end `Partition.isSettled`. */
+  readonly requestReview: () => void;
   /** Called when the log has failed: it accepts no writes until `Partition.reopen` has succeeded. */
   onFailed(): void;
 }

@@ -1,6 +1,6 @@
 import { readWhole, type Timer, coalescedTimer, writeWhole } from "@ottla/host";
 import { type FileFormat, encodeFile, decodeFile } from "@ottla/log";
-import { uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { uuidFromBytes } from "@ottla/protocol";
 import type { Partition } from "./partition.ts";
 import { logName, type PartitionEnvironment } from "./environment.ts";
 
@@ -93,21 +93,19 @@ export class HighWatermarks {
 }
 
 function encode(partitions: readonly Partition[]): Uint8Array {
-  const watermarks = partitions.flatMap(({ topicId, index, highWatermark, log }) => {
+  const bytes = Buffer.alloc(partitions.length * ENTRY_BYTES);
+  let at = 0;
+  for (const { topicId, index, highWatermark, log } of partitions) {
     // While a log is being truncated, its end may be below the high watermark.
     const offset = Math.min(highWatermark, log.endOffset);
-    return offset > log.startOffset ? { topicId, index, offset, epoch: log.epochAt(offset - 1) ?? -1 } : [];
-  });
-  const bytes = new Uint8Array(watermarks.length * ENTRY_BYTES);
-  const view = new DataView(bytes.buffer);
-  for (const [at, { topicId, index, offset, epoch }] of watermarks.entries()) {
-    const begin = at * ENTRY_BYTES;
-    bytes.set(uuidToBytes(topicId), begin);
-    view.setUint32(begin + 16, index);
-    view.setInt32(begin + 20, epoch);
-    view.setBigInt64(begin + 24, BigInt(offset));
+    if (offset <= log.startOffset) continue;
+    bytes.write(topicId, at, "hex");
+    bytes.writeUInt32BE(index, at + 16);
+    bytes.writeInt32BE(log.epochAt(offset - 1) ?? -1, at + 20);
+    bytes.writeBigInt64BE(BigInt(offset), at + 24);
+    at += ENTRY_BYTES;
   }
-  return bytes;
+  return bytes.subarray(0, at);
 }
 
 function* decode(bytes: Uint8Array): Iterable<[name: string, watermark: SavedWatermark]> {

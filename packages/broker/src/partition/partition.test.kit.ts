@@ -1,4 +1,4 @@
-import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
+import { Limiter, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { decodeBatchSync, encodeBatchSync, type pb, type Uuid } from "@ottla/protocol";
 import { type NodeConfig, testConfig, topicSettings } from "@ottla/settings";
@@ -16,6 +16,7 @@ export interface Rig {
   readonly directory: LogDirectory;
   readonly environment: PartitionEnvironment;
   readonly fatal: Error[];
+  readonly snapshotSlots: Limiter;
   /** Runs virtual time until the promise settles. */
   run<T>(promise: Promise<T>): Promise<T>;
   /** Closes the partition and its log directory, as at a clean stop. */
@@ -35,6 +36,7 @@ export const nobody: PartitionPeers = {
   sendAttachRequest: () => {},
   reportTruncation: () => {},
   onImageChanged: () => {},
+  onLeading: () => {},
 };
 
 export interface RigOptions {
@@ -76,9 +78,19 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     onLeading: () => {},
   };
   const settings = topicSettings(config, new Map(Object.entries(options.overrides ?? {})));
+  const snapshotSlots = new Limiter(1);
   const partition = await run(
     Partition.open(
-      { topicId, index: 0, topicName: "orders", settings, metrics: new TopicMetrics("orders"), onFailed: () => {} },
+      {
+        topicId,
+        index: 0,
+        topicName: "orders",
+        settings,
+        metrics: new TopicMetrics("orders"),
+        snapshotSlots,
+        onFailed: () => {},
+        requestReview: () => {},
+      },
       environment,
     ),
   );
@@ -89,6 +101,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     directory,
     environment,
     fatal,
+    snapshotSlots,
     run,
     close: async () => {
       await run(partition.saveProducers());

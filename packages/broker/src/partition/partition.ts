@@ -49,7 +49,13 @@ export class Partition {
       if (partition !== null) partition.#onLogChanged();
     });
     const snapshots = new ProducerSnapshotFiles(environment.disk, environment.directory, environment.logger, PRODUCERS_MAX);
-    const producers = await ProducerStateManager.open(log, snapshots, environment.logger, environment.clock.wallMs());
+    const producers = await ProducerStateManager.open(
+      log,
+      snapshots,
+      options.snapshotSlots,
+      environment.logger,
+      environment.clock.wallMs(),
+    );
     partition = new Partition(new Replica(options, environment, log, producers), () => options.onFailed());
     return partition;
   }
@@ -283,10 +289,15 @@ export class Partition {
 
   /**
    * Lets a leader check whether followers lag, and a follower whether its disk has become full or has space again. Must be called
-   * regularly.
+   * regularly, unless {@link isSettled}.
    */
   checkLagAndDisk(): void {
     this.#roles.current?.checkLagAndDisk();
+  }
+
+  /** Whether the passing of time alone cannot give {@link checkLagAndDisk} anything to do. Valid right after a call of it. */
+  get isSettled(): boolean {
+    return this.#roles.current?.isSettled ?? true;
   }
 
   /** Saves the producers' state before a clean shutdown. */

@@ -1,4 +1,4 @@
-import { type Logger, type Timer, coalescedTimer, Limiter } from "@ottla/host";
+import { type Logger, Limiter } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
@@ -10,12 +10,11 @@ import { type LocalTopic, LocalTopics } from "./local-topics.ts";
 import { Partition } from "./partition.ts";
 import { RefusedBatches } from "./producers/refused-batches.ts";
 import { LogRemovals } from "./removals.ts";
+import { Reviews } from "./reviews.ts";
 import { logName, parseLogName, type PartitionEnvironment } from "./environment.ts";
 
 /** Limit on the logs that are opened concurrently: enough to keep the disk busy. */
 const CONCURRENT_OPENS_MAX = 32;
-/** How often to check whether followers lag, and whether the disk has space for what leaders send. */
-const REVIEW_EVERY_MS = 500;
 
 /**
  * The partitions that this broker holds, kept up to date with the metadata image. A `record` in this file is a partition's metadata in the
@@ -43,13 +42,15 @@ export class Partitions {
   readonly #removals: LogRemovals;
   /** Saves the high watermarks to disk, and restores them after a restart. */
   readonly #highWatermarks: HighWatermarks;
+  readonly #reviews: Reviews;
+  /** With an even load all partitions are due for a snapshot at the same time, and their syncs would hold up those of the records. */
+  readonly #snapshotSlots = new Limiter(1);
   #brokerEpoch = -1;
   /**
    * Whether the image includes this broker's registration. Until then, a partition that the image assigns to this node may be meant for an
    * earlier process of this node.
    */
   #caughtUp = false;
-  #reviewTimer: Timer | null = null;
   /** Why no requests are served any more; null while they are. */
   #closed: ProtocolError | null = null;
 
@@ -67,7 +68,7 @@ export class Partitions {
     );
     this.#removals = new LogRemovals(environment);
     this.#highWatermarks = new HighWatermarks(environment, () => this.all());
-    this.#scheduleReview();
+    this.#reviews = new Reviews(environment, () => this.all());
   }
 
   get(topicId: Uuid, index: number): Partition | undefined {
@@ -153,6 +154,7 @@ export class Partitions {
   /** Stops serving requests, because the broker has had a fatal error. */
   fail(reason: ProtocolError): void {
     this.#closed = reason;
+    this.#reviews.stop();
     this.#failedLogs.stop();
     for (const partition of this.all()) partition.close(reason);
   }
@@ -163,7 +165,7 @@ export class Partitions {
   async close(reason: ProtocolError): Promise<void> {
     const hasFailed = this.#closed !== null;
     this.#closed ??= reason;
-    this.#reviewTimer?.cancel();
+    this.#reviews.stop();
     await Promise.all([...this.#opening.values(), this.#removals.whenIdle(), this.#failedLogs.close()]);
     for (const partition of this.all()) partition.close(reason);
     const savesHighWatermarks = !hasFailed;
@@ -220,8 +222,17 @@ export class Partitions {
   }
 
   async #openOne(topicId: Uuid, index: number, topicName: string, settings: TopicSettings, metrics: TopicMetrics): Promise<void> {
-    const partition = await Partition.open(
-      { topicId, index, topicName, settings, metrics, onFailed: () => this.#failedLogs.scheduleReopen() },
+    const partition: Partition = await Partition.open(
+      {
+        topicId,
+        index,
+        topicName,
+        settings,
+        metrics,
+        snapshotSlots: this.#snapshotSlots,
+        onFailed: () => this.#failedLogs.scheduleReopen(),
+        requestReview: () => this.#reviews.add(partition),
+      },
       this.#environment,
     );
     this.#highWatermarks.restore(partition);
@@ -262,14 +273,6 @@ export class Partitions {
     this.#open.get(partition.topicId)?.delete(partition.index);
     this.#all = null;
     this.#removals.removeReassigned(partition, record.replicas);
-  }
-
-  /** Periodically lets each leader check whether its followers lag, and each follower whether its disk has space. */
-  #scheduleReview(): void {
-    this.#reviewTimer = coalescedTimer(this.#environment.clock, REVIEW_EVERY_MS, () => {
-      for (const partition of this.all()) partition.checkLagAndDisk();
-      if (this.#closed === null) this.#scheduleReview();
-    });
   }
 
   /** Closes the open partitions of a deleted topic. */

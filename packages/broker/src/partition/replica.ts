@@ -18,6 +18,7 @@ export class Replica {
   readonly environment: PartitionEnvironment;
   /** The fetches that wait for records. */
   readonly waitingFetches = new Set<WaitingFetch>();
+  readonly requestReview: PartitionOptions["requestReview"];
   topicName: string;
   settings: TopicSettings;
   metrics: TopicMetrics;
@@ -29,6 +30,7 @@ export class Replica {
     this.log = log;
     this.producers = producers;
     this.environment = environment;
+    this.requestReview = options.requestReview;
     this.topicName = options.topicName;
     this.settings = options.settings;
     this.metrics = options.metrics;

@@ -46,12 +46,15 @@ export class Roles {
    * updated.
    */
   lead(record: pb.PartitionRecord): void {
-    if (this.#role instanceof Leader && this.#role.epoch === record.leaderEpoch && this.#next === null) return this.#role.update(record);
+    if (this.#role instanceof Leader && this.#role.epoch === record.leaderEpoch && this.#next === null) {
+      // A change of one partition is applied to its whole topic, so most calls bring nothing new.
+      if (record !== this.#role.record) this.#role.update(record);
+      return;
+    }
     this.#switchRole(() => {
       const leader = new Leader(this.#replica, record);
       this.#role = leader;
-      // Let replication to the followers adapt to the new leadership. The list is empty because no broker's registration has changed.
-      this.#replica.environment.peers.onImageChanged([]);
+      this.#replica.environment.peers.onLeading(this.#replica.topicId, this.#replica.index);
       this.#replica.wakeReaders();
       this.#replica.environment.onLeading(leader);
     });

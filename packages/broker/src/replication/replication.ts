@@ -62,7 +62,7 @@ export class Replication implements PartitionPeers {
     this.service = this.#leaderSide.service;
   }
 
-  /** Call this when the metadata image or a leadership has changed. The calls of one turn of the event loop are handled together.
+  /** Call this when the metadata image has changed. The calls of one turn of the event loop are handled together.
    * @param brokers the brokers whose registration in the metadata has changed */
   onImageChanged(brokers: Iterable<number>): void {
     for (const broker of brokers) this.#changedBrokers.add(broker);
@@ -73,6 +73,10 @@ export class Replication implements PartitionPeers {
       this.#leaderSide.onImageChanged();
       this.#followerSide.onImageChanged(changed);
     });
+  }
+
+  onLeading(topicId: Uuid, index: number): void {
+    this.#leaderSide.onLeading(topicId, index);
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,6 @@ import { Limiter } from "@ottla/host";
 import type { Leader } from "../leader/leader.ts";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
-import type { Replica } from "../replica.ts";
 
 /** After checking this many partitions, there is a pause for other work. */
 const PARTITIONS_PER_BATCH = 100;
@@ -93,8 +92,8 @@ export class Retention {
 export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { log, producers } = replica;
   // Only batches that a producer snapshot covers may be deleted, or a restart would lose their producers' sequence numbers.
-  // So save a snapshot first, if there may be something to delete.
-  if (await needsProducerSnapshot(replica, nowMs)) await producers.save();
+  // So save a snapshot first, if there is something to delete.
+  if (log.startAfterRetention(nowMs, replica.highWatermark) > Math.max(log.startOffset, producers.snapshotOffset)) await producers.save();
   const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));
   if (start <= log.startOffset) return 0;
   // The followers delete first. Otherwise, after a failover, the new leader could return records that consumers already know to be deleted.
@@ -102,19 +101,4 @@ export async function deleteExpiredSegments({ replica, deletions }: Leader, nowM
   if (!isLeading()) return 0;
   const { deletedSegments } = await log.applyRetention(nowMs, start);
   return deletedSegments;
-}
-
-/**
- * Whether a segment may have expired while the producer snapshot is behind the high watermark. True in case of doubt, which costs at most
- * an unnecessary snapshot.
- */
-async function needsProducerSnapshot({ log, settings, producers, highWatermark }: Replica, nowMs: number): Promise<boolean> {
-  const { retentionMs, retentionBytes } = settings;
-  if (log.endOffset === log.startOffset || producers.snapshotOffset >= highWatermark) return false;
-  if (retentionBytes >= 0 && log.sizeBytes > retentionBytes) return true;
-  if (retentionMs < 0) return false;
-  // Find the first batch that has not expired. Null means that all have expired, or that the search failed: a damaged segment may have
-  // expired too.
-  const firstRetained = await log.offsetForTimestamp(nowMs - retentionMs, highWatermark).catch(() => null);
-  return firstRetained === null || firstRetained.header.baseOffset > log.startOffset;
 }

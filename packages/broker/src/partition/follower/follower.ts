@@ -182,6 +182,10 @@ export class Follower {
       this.replica.environment.peers.reportProgress(this);
   }
 
+  get isSettled(): boolean {
+    return !this.#reportedRefusal;
+  }
+
   /** Bytes that were received and not yet written to the operating system. */
   get pendingBytes(): number {
     return this.replica.log.pendingBytes;
@@ -299,6 +303,7 @@ export class Follower {
   #report(): pb.ReplicaProgress {
     const { log, index: partition, settings } = this.replica;
     this.#reportedRefusal = this.replica.refusesWrites;
+    if (this.#reportedRefusal) this.replica.requestReview();
     return {
       topicId: this.topicId,
       partition,

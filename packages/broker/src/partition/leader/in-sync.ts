@@ -72,6 +72,18 @@ export class InSync {
     return remote && this.#rules.heldBy(remote);
   };
 
+  /** Whether all replicas are in sync and hold the whole log, and no proposal is pending or put off. */
+  get isSettled(): boolean {
+    const { nodeId: ownId, clock } = this.#replica.environment;
+    const { replicas, isr } = this.#record;
+    return (
+      this.#pending === null &&
+      clock.monotonicMs() >= this.#pausedUntilMs &&
+      isr.length === replicas.length &&
+      replicas.every((nodeId) => nodeId === ownId || this.#remotes.get(nodeId)?.isBehind === false)
+    );
+  }
+
   /** Call this when the controllers have committed new metadata of the partition. */
   update(record: pb.PartitionRecord): void {
     this.#record = record;
@@ -170,6 +182,7 @@ export class InSync {
     const before = remote.reported;
     const hasGotWorse = (reported.damaged && !before.damaged) || (reported.refusesWrites && !before.refusesWrites);
     remote.reported = reported;
+    this.#replica.requestReview();
     const nowMs = this.#replica.environment.clock.monotonicMs();
     remote.updateLag(this.#rules.heldBy(remote), this.#replica.log.endOffset, nowMs);
     // Review the set if the follower may have to leave it, or is outside of it and may have caught up.

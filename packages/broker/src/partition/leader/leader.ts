@@ -143,6 +143,10 @@ export class Leader {
     this.deletions.resolveCompleted();
   }
 
+  get isSettled(): boolean {
+    return this.inSync.isSettled && !this.deletions.isWaiting;
+  }
+
   addStream(stream: FollowerStream): void {
     this.#streams.add(stream);
   }
@@ -216,6 +220,7 @@ export class Leader {
   /** Call this when this replica's log or its settings have changed. */
   onReplicaChanged(): void {
     const { log, heldOffset } = this.replica;
+    this.replica.requestReview();
     // Acknowledge the acks=1 batches below `heldOffset`, up to which this replica has stored its log as durably as the flush policy
     // requires.
     this.#acknowledgements.acknowledgeStored(heldOffset);

@@ -30,6 +30,10 @@ export class RecordDeletions {
     this.#announce = announce;
   }
 
+  get isWaiting(): boolean {
+    return this.#waiters.length > 0;
+  }
+
   /** The log start offset that the followers are told to adopt. */
   get followerLogStartOffset(): number {
     return Math.max(this.#announced, this.#replica.log.startOffset);
@@ -93,6 +97,7 @@ export class RecordDeletions {
       };
       const timer = this.#replica.environment.timeouts.after(timeoutMs, () => waiter.settle(timedOut()));
       this.#waiters.push(waiter);
+      this.#replica.requestReview();
     });
   }
 

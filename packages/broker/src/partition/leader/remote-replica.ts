@@ -48,6 +48,11 @@ export class RemoteReplica {
     return this.reported.endOffset;
   }
 
+  /** Whether the follower lacks records of the leader, so that its lag grows with time. */
+  get isBehind(): boolean {
+    return this.#behind;
+  }
+
   /** Call this when the follower has reported its progress.
    * @param held the offset up to which it has stored the log as durably as the flush policy requires */
   updateLag(held: number, leaderEnd: number, nowMs: number): void {

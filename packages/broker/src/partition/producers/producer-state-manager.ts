@@ -1,4 +1,4 @@
-import type { Logger } from "@ottla/host";
+import type { Limiter, Logger } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import type { BatchHeader, pb } from "@ottla/protocol";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
@@ -23,26 +23,35 @@ const SNAPSHOT_AT_STOP_BATCHES = 32;
 export class ProducerStateManager {
   readonly #log: Log;
   readonly #files: ProducerSnapshotFiles;
+  readonly #slots: Limiter;
   readonly #logger: Logger;
   #producers: Producers;
   #unsavedBatches: number;
   #unsavedBytes = 0;
+  #isSaveQueued = false;
   /** Whether the state includes batches that the log has lost. It must not be used or saved until it is read again. */
   #stale = false;
   /** The number of {@link reloadAfter} calls that are running or queued. */
   #reloads = 0;
   #reloading: Promise<void> = Promise.resolve();
 
-  private constructor(log: Log, files: ProducerSnapshotFiles, logger: Logger, loaded: { producers: Producers; batchesRead: number }) {
+  private constructor(
+    log: Log,
+    files: ProducerSnapshotFiles,
+    slots: Limiter,
+    logger: Logger,
+    loaded: { producers: Producers; batchesRead: number },
+  ) {
     this.#log = log;
     this.#files = files;
+    this.#slots = slots;
     this.#logger = logger;
     this.#producers = loaded.producers;
     this.#unsavedBatches = loaded.batchesRead;
   }
 
-  static async open(log: Log, files: ProducerSnapshotFiles, logger: Logger, nowMs: number): Promise<ProducerStateManager> {
-    return new ProducerStateManager(log, files, logger, await files.load(log, nowMs));
+  static async open(log: Log, files: ProducerSnapshotFiles, slots: Limiter, logger: Logger, nowMs: number): Promise<ProducerStateManager> {
+    return new ProducerStateManager(log, files, slots, logger, await files.load(log, nowMs));
   }
 
   /**
@@ -154,7 +163,14 @@ export class ProducerStateManager {
     this.#unsavedBatches++;
     this.#unsavedBytes += header.sizeBytes;
     if (this.#unsavedBatches < SNAPSHOT_EVERY_BATCHES && this.#unsavedBytes < SNAPSHOT_EVERY_BYTES) return;
-    this.save().catch((error: unknown) => {
+    if (this.#isSaveQueued) return;
+    this.#isSaveQueued = true;
+    const saved = this.#slots.run(async () => {
+      this.#isSaveQueued = false;
+      // The log may have been closed during the wait.
+      if (this.matchesLog) await this.save();
+    });
+    saved.catch((error: unknown) => {
       this.#logger.warn({ log: this.#log.name, err: error }, "Cannot write a producer snapshot; the next start reads more of the log");
     });
   }

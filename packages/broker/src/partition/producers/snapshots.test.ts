@@ -118,3 +118,30 @@ test("saving a snapshot ends although a failure moves the log's end back meanwhi
   expect(await rig.run(partition.deleteRecords(3, 10_000))).toBe(3);
   await rig.close();
 });
+
+test("retention does not touch the disk while only a part of the oldest segment has expired", async () => {
+  const rig = await openRig(memoryHost(), { overrides: { "retention.ms": "60000" } });
+  await acknowledge(rig, 0);
+  await rig.host.clock.advance(61_000);
+  await acknowledge(rig, 1);
+  await rig.host.clock.advance(1_000);
+  const touched: string[] = [];
+  rig.host.disk.fault = (operation, path) => void touched.push(`${operation} ${path}`);
+  expect(await rig.run(rig.partition.applyRetention(rig.host.clock.wallMs()))).toBe(0);
+  expect(touched).toEqual([]);
+});
+
+test("a snapshot that is due waits while other partitions write theirs, and records are acknowledged meanwhile", async () => {
+  const rig = await openRig();
+  let finishOther = (): void => {};
+  void rig.snapshotSlots.run(() => new Promise<void>((resolve) => (finishOther = resolve)));
+  const sent = Array.from({ length: 20_001 }, (_, sequence) => send(rig, sequence).acknowledged);
+  expect(await rig.run(Promise.all(sent))).not.toContainEqual(expect.any(ProtocolError));
+  const snapshots = async (): Promise<string[]> =>
+    (await rig.run(rig.host.disk.list(rig.partition.log.directory))).filter((name) => name.endsWith(".snapshot"));
+  await rig.host.clock.advance(1_000);
+  expect(await snapshots()).toEqual([]);
+  finishOther();
+  await rig.host.clock.advance(1_000);
+  expect(await snapshots()).toHaveLength(1);
+});

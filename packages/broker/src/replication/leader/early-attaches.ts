@@ -19,6 +19,10 @@ export class EarlyAttaches {
     return null;
   }
 
+  get(key: string): pb.AttachPartition | undefined {
+    return this.#requests.get(key);
+  }
+
   delete(key: string): void {
     this.#requests.delete(key);
   }

@@ -81,6 +81,11 @@ export class FollowerSession {
     for (const request of this.#early.take()) void this.#attach(request);
   }
 
+  retryEarlyAttach(topicId: Uuid, index: number): void {
+    const request = this.#early.get(`${topicId}-${index}`);
+    if (request !== undefined) void this.#attach(request);
+  }
+
   end(): void {
     if (this.#ended) return;
     this.#ended = true;

@@ -39,6 +39,11 @@ export class FollowerSessions {
     }
   }
 
+  /** Retries the early requests for one partition only: a broker that opens thousands of logs becomes their leader one by one. */
+  onLeading(topicId: Uuid, index: number): void {
+    for (const { followerSession } of this.#sessions.values()) followerSession.retryEarlyAttach(topicId, index);
+  }
+
   close(): void {
     this.#closed = true;
     for (const nodeId of [...this.#sessions.keys()]) this.#end(nodeId);

@@ -1,4 +1,4 @@
-import type { Clock, Session, Timer } from "@ottla/host";
+import { type Clock, Fifo, type Session, type Timer } from "@ottla/host";
 import { encodeFrame } from "../frames.ts";
 import type { Attachment, AttachmentOwner, FramePiece } from "./attachment.ts";
 import type { CatchUpLimits } from "./catch-up-limits.ts";
@@ -37,6 +37,8 @@ export class Sender implements AttachmentOwner {
   readonly #watermarks: WatermarkSender;
   /** The partitions that may have something to send. */
   #queue: Attachment[] = [];
+  /** The partitions that wait for their turn to read from the disk. They are kept apart, or each finished read would go through them all. */
+  readonly #waitingToRead = new Fifo<Attachment>();
   readonly #throttled = new Set<Attachment>();
   #sendTimer: Timer | null = null;
   #throttleTimer: Timer | null = null;
@@ -105,7 +107,7 @@ export class Sender implements AttachmentOwner {
 
   /** Sends data frames as long as there is something to send and fewer than `FRAMES_IN_FLIGHT` are unacknowledged. */
   #sendFrames(): void {
-    while (!this.#ended && this.#framesSent - this.#framesAcknowledged < FRAMES_IN_FLIGHT && this.#queue.length > 0) {
+    while (!this.#ended && this.#framesSent - this.#framesAcknowledged < FRAMES_IN_FLIGHT) {
       const pieces = this.#gather();
       if (pieces.length === 0) return;
       this.#framesSent++;
@@ -122,8 +124,8 @@ export class Sender implements AttachmentOwner {
     const pieces: FramePiece[] = [];
     let room = FRAME_BYTES;
     const toRequeue: Attachment[] = [];
-    for (let left = this.#queue.length; left > 0 && room > 0; left--) {
-      const attachment = this.#queue.shift();
+    while (room > 0) {
+      const attachment = (this.#reads < CONCURRENT_READS_MAX ? this.#waitingToRead.shift() : undefined) ?? this.#queue.shift();
       if (attachment === undefined) break;
       if (!this.#options.isAttached(attachment)) continue;
       if (this.#deferIfThrottled(attachment)) {
@@ -140,8 +142,7 @@ export class Sender implements AttachmentOwner {
         break;
       }
       if (taken === "read" && this.#reads >= CONCURRENT_READS_MAX) {
-        // Keep the partition queued, to try again when a disk read has finished.
-        toRequeue.push(attachment);
+        this.#waitingToRead.push(attachment);
         continue;
       }
       attachment.queued = false;
@@ -170,7 +171,7 @@ export class Sender implements AttachmentOwner {
       this.#reads--;
       // Send again even if this partition was detached meanwhile: other partitions may be waiting for their turn to read.
       if (this.#options.isAttached(attachment)) this.onReadyToSend(attachment);
-      else if (!this.#ended) this.#sendSoon();
+      if (!this.#ended) this.#sendSoon();
     }
   }
 
