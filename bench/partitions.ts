@@ -1,16 +1,21 @@
-// How long 1 000 new partitions take until a record is acknowledged in each; and a restart with 6 000, after a clean stop, to the first
-// acknowledged record.
+// How long 1 000 new partitions take until a record is acknowledged in each; the same for 6 000 (`--partitions N`), what they
+// cost an idle node, and a restart with them to the first acknowledged record.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";
 import { freePort, NodeProcess } from "../scripts/support/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { createPartitions, idleUsage, timed, writeToEach } from "./support/many-partitions.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 
-const { rounds, kafkaLibs, directory } = await benchOptions();
+const { rounds, kafkaLibs, directory, own } = await benchOptions({ partitions: "6000" });
+const partitions = Number(own.partitions);
 const created: number[] = [];
+const allCreated: number[] = [];
+const idle: { cpuPercent: number; megabytes: number }[] = [];
+const recovered: number[] = [];
 const stopped: number[] = [];
 const restarted: number[] = [];
 const kafkaCreated: number[] = [];
@@ -19,15 +24,20 @@ for (let round = 0; round < rounds; round += 1) {
   const options = { dataDir: join(directory, `ottla-${round}`), settings: { "grpc.listeners": `127.0.0.1:${await freePort()}` } };
   let node = await NodeProcess.start(options);
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
-  created.push(await timed(() => createAndWrite(ottla, "thousand", 1_000)));
-  await createAndWrite(ottla, "more", 5_000);
+  const thousandMs = await timed(() => createAndWrite(ottla, "thousand", 1_000));
+  created.push(thousandMs);
+  await using producer = ottla.producer({ lingerMs: 0 });
+  const moreMs = await timed(async () => writeToEach(producer, await createPartitions(ottla, partitions - 1_000, 1)));
+  allCreated.push(thousandMs + moreMs);
+  idle.push(await idleUsage([node.pid]));
   stopped.push(await timed(() => node.stop()));
-  restarted.push(
-    await timed(async () => {
-      node = await NodeProcess.start(options);
-      await ottla.producer({ lingerMs: 0 }).send("more", { value: "again", partition: 4_999 });
-    }),
-  );
+  const startAndWrite = async (): Promise<void> => {
+    node = await NodeProcess.start(options);
+    await ottla.producer({ lingerMs: 0 }).send("thousand", { value: "again", partition: 999 });
+  };
+  restarted.push(await timed(startAndWrite));
+  await node.kill();
+  recovered.push(await timed(startAndWrite));
   await node.stop();
   if (kafkaLibs) {
     const kafka = await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true });
@@ -40,8 +50,25 @@ if (kafkaLibs) {
   console.log(line("Kafka", kafkaCreated, "ms"));
   console.log(ratio("Kafka over Ottla", kafkaCreated, created));
 }
-console.log(line("clean stop with 6 000 partitions", stopped, "ms"));
-console.log(line("restart with 6 000 partitions to the first acknowledged record", restarted, "ms"));
+console.log(line(`${partitions} partitions created and written once`, allCreated, "ms"));
+console.log(
+  line(
+    "idle CPU with them",
+    idle.map(({ cpuPercent }) => cpuPercent),
+    "% of a core",
+    1,
+  ),
+);
+console.log(
+  line(
+    "idle memory",
+    idle.map(({ megabytes }) => megabytes),
+    "MB",
+  ),
+);
+console.log(line("clean stop", stopped, "ms"));
+console.log(line("restart to the first acknowledged record", restarted, "ms"));
+console.log(line("the same after a kill", recovered, "ms"));
 
 async function createAndWrite(ottla: Ottla, topic: string, partitions: number): Promise<void> {
   await ottla.admin().createTopic({ name: topic, partitions });
@@ -59,10 +86,4 @@ async function createAndWriteKafka(bootstrap: string, topic: string, partitions:
     messages: Array.from({ length: partitions }, (_, partition) => ({ value: "record", partition })),
   });
   await producer.disconnect();
-}
-
-async function timed(work: () => Promise<unknown>): Promise<number> {
-  const startedMs = performance.now();
-  await work();
-  return performance.now() - startedMs;
 }

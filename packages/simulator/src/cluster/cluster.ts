@@ -19,6 +19,8 @@ export interface ClusterOptions {
   readonly driver: MemoryHost;
   readonly seed: number;
   readonly nodes: number;
+  /** How many of the nodes are voters of the controllers' quorum; all by default. The others are only brokers. */
+  readonly voters?: number;
   readonly clients: number;
   /** The number of machines for streams programs, which keep state on their disks. */
   readonly programMachines: number;
@@ -63,6 +65,7 @@ export class Cluster {
     const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false } = options;
     const random = new SeededRandom(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
+    const voters = ids.slice(0, options.voters);
     const createMachine = (nodeId: number): Machine => {
       const machine = new Machine({
         nodeId,
@@ -71,7 +74,7 @@ export class Cluster {
         beside: driver,
         windows: options.windows ?? false,
         trace,
-        settings: nodeSettings(nodeId, ids, { flushPolicy, racks, hasRetention, hasPrograms: options.programMachines > 0 }),
+        settings: nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasPrograms: options.programMachines > 0 }),
         observer: options.observer(nodeId),
         onReplayed: (index, term, records) => options.onReplayed(nodeId, index, term, records),
         onBroker: (broker) => options.onBroker?.(broker),
