@@ -116,9 +116,10 @@ export class Sender {
     const batches: SentBatch[] = [];
     const maxBytes = maxBatchBytesIn(connection.produce.maxRequestBytes);
     let bytes = 0;
-    for (let queues = this.#ready.size; queues > 0 && bytes < REQUEST_BYTES; queues--) {
-      const [queue] = this.#ready;
-      if (queue === undefined) break;
+    // Queues that are added again come up again in the loop, so it counts them.
+    let queuesLeft = this.#ready.size;
+    for (const queue of this.#ready) {
+      if (queuesLeft-- === 0 || bytes >= REQUEST_BYTES) break;
       this.#ready.delete(queue);
       const batch = this.#options.nextBatch(queue);
       if (batch?.encoded == null) continue;
