@@ -152,6 +152,10 @@ export class Attachment implements FollowerStream {
     this.isReadingDisk = false;
   }
 
+  get hasUnsentLogStart(): boolean {
+    return this.leader.deletions.followerLogStartOffset !== this.#sentStart;
+  }
+
   /** Returns the high watermark and log start to send, and marks them as sent; null when the follower knows them already. */
   takeUnsentWatermark(): pb.Watermark | null {
     const { replica, deletions } = this.leader;

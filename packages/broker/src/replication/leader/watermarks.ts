@@ -22,7 +22,11 @@ export class WatermarkSender {
   /** Called when the partition's high watermark or log start has moved. Schedules a frame. */
   onMoved(attachment: Attachment): void {
     this.#moved.add(attachment);
-    this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());
+    if (attachment.hasUnsentLogStart) {
+      // A deletion of records waits for the follower.
+      this.#timer?.cancel();
+      this.#timer = this.#clock.soon(() => this.#send());
+    } else this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());
   }
 
   /** Called when the partition is no longer sent to this follower. */
