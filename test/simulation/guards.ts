@@ -1,6 +1,14 @@
 import type { runSeed } from "../../packages/quorum/src/raft/simulation/index.ts";
 import { withoutGuard } from "../../scripts/raft-guards.ts";
-import { sabotageFaults, sabotageMembers, sabotageProcessors, sabotageSharers, sabotageStreams, type SabotageName } from "./sabotages.ts";
+import {
+  sabotageFaults,
+  sabotageJournalBytes,
+  sabotageMembers,
+  sabotageProcessors,
+  sabotageSharers,
+  sabotageStreams,
+  type SabotageName,
+} from "./sabotages.ts";
 import { bundleSimulator } from "./simulator-bundle.ts";
 import type { Job } from "./simulator-worker.ts";
 import { Workers } from "./simulator-workers.ts";
@@ -31,6 +39,13 @@ const CLUSTER_GUARDS = [
   "J8",
   "wait-for-compacted-records",
   "S1",
+  "acknowledge-before-the-journal-is-synced",
+  "trim-before-segments-are-synced",
+  "ignore-a-failed-journal-sync",
+  "keep-the-journal-id",
+  "replay-what-was-synced",
+  "acknowledge-across-a-gap",
+  "acknowledge-before-the-state-is-saved",
   "T1",
   "forget-aborted",
   "restore-without-the-last-change",
@@ -105,14 +120,16 @@ async function withoutClusterGuard(name: SabotageName, first: number, count: num
 }
 
 /** The faults and programs with which the missing safety check is noticed soon. */
-function loadFor(name: SabotageName): Pick<Job, "only" | "workers" | "processors" | "streams" | "sharers"> {
+function loadFor(name: SabotageName): Pick<Job, "only" | "journalBytes" | "workers" | "processors" | "streams" | "sharers"> {
   const only = sabotageFaults[name];
+  const journalBytes = sabotageJournalBytes[name];
   return {
     workers: sabotageMembers[name] ?? 0,
     processors: sabotageProcessors[name] ?? 0,
     sharers: sabotageSharers[name] ?? 0,
     streams: sabotageStreams[name] ?? 0,
     ...(only === undefined ? {} : { only }),
+    ...(journalBytes === undefined ? {} : { journalBytes }),
   };
 }
 

@@ -59,6 +59,62 @@ export const sabotages = {
       broken: "if (failures.length > 1_000_000) return",
     },
   ],
+  /** A write counts as durable once it is written to the journal. */
+  "acknowledge-before-the-journal-is-synced": [
+    {
+      file: "packages/log/src/journal/write-journal.ts",
+      intact: "await file.sync().catch(",
+      broken: "void file.sync().catch(",
+    },
+  ],
+  /** A file of the journal is emptied although its segments are not synced. */
+  "trim-before-segments-are-synced": [
+    {
+      file: "packages/log/src/journal/write-journal.ts",
+      intact: "log.syncJournaled().then(",
+      broken: "Promise.resolve().then(",
+    },
+  ],
+  /** A failed sync of the journal counts as one that succeeded. */
+  "ignore-a-failed-journal-sync": [
+    {
+      file: "packages/log/src/journal/write-journal.ts",
+      intact: "await file.sync().catch((error: unknown) => this.#fail(error));",
+      broken: "await file.sync().catch(() => undefined);",
+    },
+  ],
+  /** A truncation leaves the log's entries in the journal valid. */
+  "keep-the-journal-id": [
+    {
+      file: "packages/log/src/log/maintenance.ts",
+      intact: "core.journalId = 0;",
+      broken: "",
+    },
+  ],
+  /** Replay also writes entries that were synced, and may have been compacted since. */
+  "replay-what-was-synced": [
+    {
+      file: "packages/log/src/journal/replay.ts",
+      intact: "entry.endOffset <= owner.syncedOffset || ",
+      broken: "",
+    },
+  ],
+  /** A journaled write counts as durable while an earlier one still waits for the sync of its segment. */
+  "acknowledge-across-a-gap": [
+    {
+      file: "packages/log/src/log/journaled-writes.ts",
+      intact: "if (from > core.durableOffset) return",
+      broken: "if (from < 0) return",
+    },
+  ],
+  /** A journaled write counts as durable before the log's journal id and leader epoch are saved. */
+  "acknowledge-before-the-state-is-saved": [
+    {
+      file: "packages/log/src/log/journaled-writes.ts",
+      intact: "pendingStateSave === null ? stored :",
+      broken: "true ? stored :",
+    },
+  ],
   /** Compaction removes the latest value of some keys. */
   C1: [
     {
@@ -246,6 +302,17 @@ export const sabotages = {
 export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<SimulationOptions["only"]>>> = {
   P9: ["kill", "emptied disk"],
   S1: ["failing disk"],
+  "ignore-a-failed-journal-sync": ["failing journal"],
+  "keep-the-journal-id": ["isolate", "cut from", "power loss", "kill"],
+  "acknowledge-before-the-state-is-saved": ["power loss at the journal"],
+};
+
+/** The size of the write journal, where the drawn sizes would need too many seeds. A large journal keeps old entries, a tiny one leaves gaps. */
+export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number>> = {
+  "keep-the-journal-id": 64 << 20,
+  "replay-what-was-synced": 64 << 20,
+  "acknowledge-before-the-state-is-saved": 64 << 20,
+  "acknowledge-across-a-gap": 1024,
 };
 
 /** How many members of a group are needed to notice. */

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { Job } from "./simulator-worker.ts";
 
 /** The programs that use the cluster, in addition to those that every run has. */
-export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows">;
+export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows" | "journalBytes">;
 
 /** The loads of `--mixed`. Seeds use them in turn, so that a few minutes cover all. */
 const loads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }, { sharers: 3 }];
@@ -23,7 +23,7 @@ export function regressionSeeds(): ReadonlyMap<number, Load> {
       Number(seed),
       Object.fromEntries(
         Array.from(options.matchAll(/--(\w+)(?: (\d+))?/g), ([, name = "", count]) => [
-          name === "members" ? "workers" : name,
+          { members: "workers", journal: "journalBytes" }[name] ?? name,
           count === undefined ? true : Number(count),
         ]),
       ),
@@ -39,7 +39,7 @@ export function* seedsFrom(first: number, end: { readonly count: number } | { re
 /** The command that repeats a run and writes a trace of it.
  * @param sabotage the safety check that the build lacks; null for an intact build */
 export function commandFor(job: Job, sabotage: string | null): string {
-  const { seed, nodes = 3, workers, processors, streams, sharers, windows, faultsMs = 60_000, only, without } = job;
+  const { seed, nodes = 3, workers, processors, streams, sharers, windows, journalBytes, faultsMs = 60_000, only, without } = job;
   const options = [
     `--seed ${seed} --seeds 1`,
     nodes === 3 ? "" : `--nodes ${nodes}`,
@@ -48,6 +48,7 @@ export function commandFor(job: Job, sabotage: string | null): string {
     streams === undefined ? "" : `--streams ${streams}`,
     windows === true ? "--windows" : "",
     sharers === undefined ? "" : `--sharers ${sharers}`,
+    journalBytes === undefined ? "" : `--journal ${journalBytes}`,
     faultsMs === 60_000 ? "" : `--seconds ${faultsMs / 1000}`,
     only === undefined ? "" : `--only "${only.join(",")}"`,
     without.length === 0 ? "" : `--without ${without.join(",")}`,

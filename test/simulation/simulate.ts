@@ -4,7 +4,7 @@ import type { SimulationReport } from "@ottla/simulator";
 import { wholeNumber } from "../../scripts/support/whole-number.ts";
 import { checkGuards, GUARDS, isSafetyViolation } from "./guards.ts";
 import { commandFor, type Load, mixedLoad, regressionSeeds, seedsFrom } from "./seeds.ts";
-import { SABOTAGE_NAMES, sabotageFaults, type SabotageName } from "./sabotages.ts";
+import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes, type SabotageName } from "./sabotages.ts";
 import { bundleSimulator } from "./simulator-bundle.ts";
 import type { Job } from "./simulator-worker.ts";
 import { Workers } from "./simulator-workers.ts";
@@ -21,6 +21,7 @@ const usage = `npm run simulate -- [options]
   --windows         nodes that run on Windows, whose disks treat names and open files in another way
   --sharers N       members of a share group, each of which gets single records (0)
   --mixed           gives the seeds in turn 2 members, 2 processors, 2 streams or 3 sharers, and every fifth one Windows
+  --journal BYTES   the size of the write journal, 0 for none (drawn for each seed)
   --seconds N       virtual time with faults (60)
   --workers N       processes that run seeds in parallel (2)
   --only KIND,…     injects only these kinds of faults
@@ -47,6 +48,7 @@ const { values } = parseArgs({
     streams: { type: "string", default: "0" },
     windows: { type: "boolean", default: false },
     sharers: { type: "string", default: "0" },
+    journal: { type: "string" },
     mixed: { type: "boolean", default: false },
     workers: { type: "string", default: "2" },
     only: { type: "string" },
@@ -86,6 +88,12 @@ const regressions = values.regressions ? regressionSeeds() : null;
 const isSingleSeed = regressions === null && values.minutes === undefined && values.seeds === "1";
 const without = (values.without ?? "").split(",").filter(Boolean).map(Number);
 const only = values.only?.split(",") ?? (sabotage === null ? undefined : sabotageFaults[sabotage]);
+const journalBytes = chosenJournalBytes(values.journal);
+
+function chosenJournalBytes(text: string | undefined): number | undefined {
+  if (text === undefined) return sabotage === null ? undefined : sabotageJournalBytes[sabotage];
+  return text === "0" ? 0 : countOption("journal", text);
+}
 
 /** The seeds to run. With `--minutes` there are more until the time is over. */
 function seeds(): IterableIterator<number> {
@@ -111,6 +119,7 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
     seed,
     nodes: countOption("nodes", values.nodes),
     ...loadOf(seed),
+    ...(journalBytes === undefined ? {} : { journalBytes }),
     faultsMs: 1000 * countOption("seconds", values.seconds),
     without: leftOut,
     listen: values.trace !== undefined,

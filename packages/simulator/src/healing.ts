@@ -91,8 +91,10 @@ export class Healing {
     const committed = invariants.committedLogs.get(log);
     const replicas = invariants.metadata.partitions.get(log)?.record.replicas ?? [];
     if (!health.healthy || committed === undefined) return;
-    // Each replica's batches of this partition.
-    const copies = replicas.map((nodeId) => cluster.machine(nodeId).logs.logs.get(log)?.batches ?? []);
+    // Each replica's batches of this partition, without those that a replay of the journal would repair.
+    const copies = replicas.map((nodeId) =>
+      (cluster.machine(nodeId).logs.logs.get(log)?.batches ?? []).filter(({ isOnlyInJournal }) => isOnlyInJournal !== true),
+    );
     const drawn = drawDamagedRange(log, committed, copies, random);
     if (drawn === null) return;
     trace.note(`${name} loses offsets ${drawn.fromOffset} to ${drawn.untilOffset - 1} in every copy`);

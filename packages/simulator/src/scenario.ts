@@ -1,5 +1,5 @@
 import { SeededRandom } from "@ottla/host";
-import type { Fault, FaultKind } from "./faults/fault.ts";
+import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
 
@@ -31,6 +31,10 @@ export interface Scenario {
   readonly acknowledgesUnsynced: boolean;
   /** The mean time between changes of the topic's flush policy, from `commit` to `flushPolicy` or back; null for no changes. */
   readonly flushChangesMs: number | null;
+  /** The setting log.journal.bytes of the brokers. */
+  readonly journalBytes: number;
+  /** The setting log.open.files.max of the brokers. */
+  readonly maxOpenFiles: number;
   /** How long faults are injected. */
   readonly faultsMs: number;
   readonly faults: readonly Fault[];
@@ -48,6 +52,8 @@ export interface ScenarioOptions {
   readonly streams?: number;
   readonly windows?: boolean;
   readonly sharers?: number;
+  /** The size of the write journal, 0 for none; drawn when absent. */
+  readonly journalBytes?: number;
   readonly faultsMs?: number;
   /** The kinds of faults to draw from; all when absent. */
   readonly only?: readonly FaultKind[];
@@ -58,6 +64,8 @@ export interface ScenarioOptions {
 const pacesMs = [50, 100, 200, 400, 400, 800, 800, 800];
 /** Values of `flushPolicy`, drawn with equal probability. */
 const flushPolicies = ["commit", "commit", "commit", "commit", "commit", "commit", "os", "interval:200"];
+/** Values of `journalBytes`, drawn with equal probability. The small ones rotate and trim all the time, and the smallest is often full. */
+const journalSizes = [0, 1024, 4096, 4096, 16_384, 16_384, 65_536, 262_144, 64 << 20, 64 << 20];
 
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */
 export function drawScenario({
@@ -68,6 +76,7 @@ export function drawScenario({
   streams = 0,
   windows = false,
   sharers = 0,
+  journalBytes: chosenJournalBytes,
   faultsMs = 60_000,
   only,
 }: ScenarioOptions): Scenario {
@@ -108,5 +117,12 @@ export function drawScenario({
   // Only runs with a consumer group and without transactional programs (processors, streams) get racks, two in three of them.
   const racks = workers > 0 && processors === 0 && streams === 0 && new SeededRandom(seed ^ 0x7ac4).below(3) > 0;
   const sharersKeepOrder = sharers > 0 && new SeededRandom(seed ^ 0x0de2).below(2) === 0;
-  return { ...scenario, acknowledgesUnsynced, loss, flushChangesMs, damage, racks, sharersKeepOrder };
+  // The journal has a stream of its own too, so that a seed without a journal keeps its faults.
+  const ofJournal = new SeededRandom(seed ^ 0x10c5).fork();
+  const drawnJournalBytes = journalSizes[ofJournal.below(journalSizes.length)] ?? 0;
+  const journalBytes = chosenJournalBytes ?? drawnJournalBytes;
+  const maxOpenFiles = ofJournal.below(2) === 0 && journalBytes > 0 ? 16 : 1000;
+  const journalPlan = { seed: ofJournal.below(2 ** 32), nodes, durationMs: faultsMs - 2_000, everyMs: 10_000, only: journalKinds };
+  const faults = [...scenario.faults, ...(journalBytes > 0 && only === undefined ? planFaults(journalPlan) : [])];
+  return { ...scenario, faults, journalBytes, maxOpenFiles, acknowledgesUnsynced, loss, flushChangesMs, damage, racks, sharersKeepOrder };
 }

@@ -126,6 +126,8 @@ class Simulation {
       onReplayed: (nodeId, index, term, records) => invariants.onReplayed(nodeId, index, term, records),
       onEnded: (nodeId, error) => supervisor.nodeEnded(nodeId, error),
     }));
+    for (const machine of cluster.allMachines)
+      machine.ownSettings = { "log.journal.bytes": scenario.journalBytes, "log.open.files.max": scenario.maxOpenFiles };
     const health = (this.#health = new Health(cluster, clock, invariants));
     const liveness = (this.#liveness = new Liveness(cluster, clock, invariants.metadata));
     this.#metadataLag = new MetadataLag(cluster, clock, invariants.metadata, () => liveness.hasFault);

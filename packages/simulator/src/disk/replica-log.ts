@@ -21,8 +21,14 @@ export interface WrittenBatch {
   readonly transaction: "part" | "commit" | "abort" | null;
   /** The records, for checking compaction. Empty for a control batch, a compressed batch, or a batch in which a record has no key. */
   readonly records: readonly KeyedRecord[];
-  /** Whether it was synced. */
+  /** Whether it was synced, in its segment or as a copy in the write journal. */
   durable: boolean;
+  /** Whether it is durable only through that copy. */
+  isOnlyInJournal?: boolean;
+}
+
+function isSyncedInSegment({ durable, isOnlyInJournal }: WrittenBatch): boolean {
+  return durable && isOnlyInJournal !== true;
 }
 
 /** The index of the first batch that ends at or after the offset; the number of batches if there is none. */
@@ -69,15 +75,7 @@ export class ReplicaLog {
   /** Applies a write to a segment.
    * @returns the new batches, and those that they have replaced */
   write(path: string, position: number, parts: readonly Uint8Array[]): { added: WrittenBatch[]; replaced: WrittenBatch[] } {
-    const added: WrittenBatch[] = [];
-    let at = position;
-    for (const part of parts)
-      for (let from = 0; from < part.byteLength;) {
-        const header = readBatchHeader(part, from);
-        added.push(toWrittenBatch(path, at, header, part, from));
-        from += header.sizeBytes;
-        at += header.sizeBytes;
-      }
+    const added = batchesOfWrite(path, position, parts);
     // A broker's recovery writes existing batches again, so that the next sync includes them. Skip those, so that they do not count as
     // added.
     while (added[0] !== undefined && this.#has(added[0])) added.shift();
@@ -98,10 +96,25 @@ export class ReplicaLog {
     return this.batches.splice(at, count);
   }
 
+  /** Called when the journal was emptied before the segment of this batch was synced. */
+  onJournalCopyLost(batch: WrittenBatch): void {
+    batch.durable = batch.isOnlyInJournal = false;
+    this.#durableCount = Math.min(this.#durableCount, this.indexOf(batch.baseOffset));
+  }
+
+  /** A different batch whose bytes a write of this one would overwrite. */
+  overwrittenBy(batch: WrittenBatch): WrittenBatch | undefined {
+    if (this.#has(batch)) return undefined;
+    return this.batches.find(
+      ({ path, position, sizeBytes }) =>
+        path === batch.path && position < batch.position + batch.sizeBytes && batch.position < position + sizeBytes,
+    );
+  }
+
   /** A copy for a snapshot of the disk, in which all batches are durable. */
   copy(): ReplicaLog {
     const copy = new ReplicaLog();
-    for (const batch of this.batches) copy.batches.push({ ...batch, durable: true });
+    for (const batch of this.batches) copy.batches.push({ ...batch, durable: true, isOnlyInJournal: false });
     return copy;
   }
 
@@ -130,20 +143,21 @@ export class ReplicaLog {
 
   /**
    * Adds the batches of a segment that was found on a disk after a restart, up to the first invalid one. A batch is valid in two cases:
-   * - It was durable before the restart, and the file still holds its full length. A wrong checksum is ignored: the simulator has flipped
+   * - It was synced in its segment before the restart, and the file still holds its full length. A wrong checksum is ignored: the simulator has flipped
    *   those bits.
    * - Its checksum is right, and it is the first batch of the log or begins at `endOffset`.
    * @param former the log before the restart
+   * @param durable whether batches of the second case are durable
    */
-  loadSegment(path: string, bytes: Uint8Array, former: ReplicaLog | undefined): void {
+  loadSegment(path: string, bytes: Uint8Array, former: ReplicaLog | undefined, durable: boolean): void {
     for (let at = 0; at < bytes.byteLength;) {
       const durableBefore = former?.batches.find(
-        (batch) => batch.durable && batch.path === path && batch.position === at && !isReplaced(batch, bytes),
+        (batch) => batch.position === at && batch.path === path && isSyncedInSegment(batch) && !isReplaced(batch, bytes),
       );
       const header = durableBefore === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
       if (durableBefore !== undefined && at + durableBefore.sizeBytes <= bytes.byteLength) this.batches.push(durableBefore);
       else if (header !== null && (this.batches.length === 0 || header.baseOffset === this.endOffset))
-        this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable: true });
+        this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable });
       else return;
       at += this.batches.at(-1)?.sizeBytes ?? 0;
     }
@@ -159,7 +173,7 @@ export class ReplicaLog {
         if (found.length > 0) break;
         continue;
       }
-      if (batch.durable) break;
+      if (isSyncedInSegment(batch)) break;
       found.push(batch);
     }
     return found;
@@ -170,6 +184,19 @@ export class ReplicaLog {
     if (held?.path !== path || held.position !== position || held.baseOffset !== baseOffset) return false;
     return held.leaderEpoch === leaderEpoch && held.crc === crc;
   }
+}
+
+export function batchesOfWrite(path: string, position: number, parts: readonly Uint8Array[]): WrittenBatch[] {
+  const batches: WrittenBatch[] = [];
+  let at = position;
+  for (const part of parts)
+    for (let from = 0; from < part.byteLength;) {
+      const header = readBatchHeader(part, from);
+      batches.push(toWrittenBatch(path, at, header, part, from));
+      from += header.sizeBytes;
+      at += header.sizeBytes;
+    }
+  return batches;
 }
 
 /** The batches with a valid checksum in a compacted segment that was synced. */

@@ -1,7 +1,8 @@
 import type { Disk } from "@ottla/host";
 import type { DiskObserver } from "../machine/machine-disk.ts";
 import { CompactedFiles } from "./compacted-files.ts";
-import { ReplicaLog, type WrittenBatch } from "./replica-log.ts";
+import { isJournalFile, JournalCopies } from "./journal-copies.ts";
+import { batchesOfWrite, ReplicaLog, type WrittenBatch } from "./replica-log.ts";
 
 /** These match the path of a segment file and of a log's directory. The group is the name of the log: topic id, dash and partition. */
 const SEGMENT = /\/log\/([0-9a-f]{32}-\d+)\/\d{20}\.log$/;
@@ -22,21 +23,30 @@ export interface LogObserver {
    * from.
    */
   onCompacted(log: string, fromOffset: number, untilOffset: number): void;
-  /** Batches were synced. */
+  /** Batches became durable, or are no longer durable. */
   onSynced(log: string): void;
   /** A sync of a file succeeded after an earlier one had failed (S1 of docs/internals/invariants.md). */
   syncedAfterFailure(log: string, path: string): void;
+  /** The replay of the write journal has written a batch that must not come back (S5 of docs/internals/invariants.md). */
+  onWrongReplay?(log: string, batch: WrittenBatch, why: string): void;
 }
 
 /** The content of all replicas on one machine, as observed at its disk and not as the node reports it. */
 export class ReplicaLogs implements DiskObserver {
   readonly logs = new Map<string, ReplicaLog>();
+  readonly journal = new JournalCopies(this.logs);
   readonly #observer: LogObserver;
   /** The `.cleaned` files that compaction writes, until each is renamed to replace the segments that it was made from. */
   readonly #compacted = new CompactedFiles();
   /** For each file, its syncs in progress, the oldest first. Each is the list of batches that it will make durable. */
   readonly #syncing = new Map<string, WrittenBatch[][]>();
   readonly #failedSyncs = new Set<string>();
+  /** The files of the journal that a starting node has not emptied yet. While there are any, writes to segments are its replay. */
+  readonly #unreplayed = new Set<string>();
+  /** From a power failure until the end of the replay: the bytes of each log's segments, by path. Replay fills their holes in any order. */
+  #segmentBytes: Map<string, Map<string, Uint8Array>> | null = null;
+  /** The batches that were removed from a log and not appended again, by {@link keyOf}. */
+  readonly #removedBatches = new Set<string>();
 
   constructor(observer: LogObserver) {
     this.#observer = observer;
@@ -44,22 +54,31 @@ export class ReplicaLogs implements DiskObserver {
 
   wrote(path: string, position: number, parts: readonly Uint8Array[]): void {
     this.#compacted.onWrite(path, position, parts);
+    if (isJournalFile(path)) return this.journal.onWrite(path, position, parts);
     const name = logOf(path);
     if (name === null) return;
+    if (this.#unreplayed.size > 0) return this.#onReplayed(name, path, position, parts);
     const { added, replaced } = this.#log(name).write(path, position, parts);
+    if (this.#removedBatches.size > 0) for (const batch of added) this.#removedBatches.delete(keyOf(batch));
     if (replaced.length > 0) this.#observer.onBatchesRemoved(name, replaced, "tail");
     if (added.length > 0) this.#observer.appended(name, added);
   }
 
   writeFailed(path: string, position: number): void {
-    this.#truncate(path, position, "failed write");
+    if (isJournalFile(path)) this.journal.onWriteFailed(path, position);
+    // A failed replay removes nothing: the node does not start, and the next one repeats it.
+    else if (this.#unreplayed.size === 0) this.#truncate(path, position, "failed write");
   }
 
   truncated(path: string, size: number): void {
-    this.#truncate(path, size);
+    if (!isJournalFile(path)) return this.#truncate(path, size);
+    for (const name of this.journal.onEmptied(path)) this.#observer.onSynced(name);
+    this.#unreplayed.delete(path);
+    if (this.#unreplayed.size === 0) this.#segmentBytes = null;
   }
 
   syncBegun(path: string): void {
+    if (isJournalFile(path)) return this.journal.onSyncBegun(path);
     const name = logOf(path);
     if (name === null) return;
     const syncing = this.#syncing.get(path) ?? [];
@@ -68,13 +87,18 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   synced(path: string): void {
+    if (isJournalFile(path)) {
+      if (this.#failedSyncs.has(path)) this.#observer.syncedAfterFailure("the journal", path);
+      for (const name of this.journal.onSynced(path)) this.#observer.onSynced(name);
+      return;
+    }
     const compacted = this.#compacted.onSync(path);
     if (compacted !== null) return this.#reportCompacted(compacted);
     const name = logOf(path);
     const batches = this.#syncing.get(path)?.shift();
     if (name !== null && this.#failedSyncs.has(path)) this.#observer.syncedAfterFailure(name, path);
     if (name === null || batches === undefined || batches.length === 0) return;
-    for (const batch of batches) batch.durable = true;
+    for (const batch of batches) [batch.durable, batch.isOnlyInJournal] = [true, false];
     this.#observer.onSynced(name);
   }
 
@@ -105,17 +129,28 @@ export class ReplicaLogs implements DiskObserver {
     this.#failedSyncs.clear();
   }
 
+  /** Called just before a process starts, to find out whether it will replay the journal. */
+  async beforeStart(disk: Disk, directory: string): Promise<void> {
+    this.journal.forgetIds();
+    this.#unreplayed.clear();
+    for (const name of (await disk.exists(directory)) ? await disk.list(directory) : []) {
+      const path = `${directory}/${name}`;
+      if (isJournalFile(path) && (await contentOf(disk, path)).length > 0) this.#unreplayed.add(path);
+    }
+    if (this.#unreplayed.size === 0) this.#segmentBytes = null;
+  }
+
   /**
-   * Reads the logs on a disk after a power failure. Everything that survived is durable. A batch that was durable before the failure counts
+   * Reads the logs on a disk after a power failure. Everything that survived is durable. A batch that was synced in its segment counts
    * as present even if the simulator has corrupted it since.
    * @param former the logs before the power failure
    */
   async loadFromDisk(disk: Disk, directory: string, former: ReadonlyMap<string, ReplicaLog> = new Map(this.logs)): Promise<void> {
-    this.clear();
+    this.#forgetFiles();
+    const segmentBytes = (this.#segmentBytes = new Map<string, Map<string, Uint8Array>>());
     if (!(await disk.exists(directory))) return;
     for (const name of await disk.list(directory)) {
       if (!/^[0-9a-f]{32}-\d+$/.test(name)) continue;
-      const log = this.#log(name);
       const files = await disk.list(`${directory}/${name}`);
       // First, tracks each `.cleaned` file as if it had just been written and synced. `onSync` ignores all other files.
       for (const file of files) {
@@ -123,20 +158,47 @@ export class ReplicaLogs implements DiskObserver {
         if (file.endsWith(".cleaned")) this.#compacted.onWrite(path, 0, [await contentOf(disk, path)]);
         this.#compacted.onSync(path);
       }
-      // Then reads the segments in order, up to the first gap in the offsets.
-      for (const file of files) {
-        if (!file.endsWith(".log")) continue;
-        const path = `${directory}/${name}/${file}`;
-        const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
-        // Compaction leaves a gap if the power fails after it has removed old segments but before it has renamed the `.cleaned` file. That
-        // file fills the gap.
-        if (!continuesLog()) for (const batches of this.#compacted.batchesIn(`${directory}/${name}`)) log.replace(batches);
-        if (!continuesLog()) break;
-        // `loadSegment` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still
-        // continue the log.
-        log.loadSegment(path, await contentOf(disk, path), former.get(name));
-      }
+      const segments = new Map<string, Uint8Array>();
+      for (const path of files.map((file) => `${directory}/${name}/${file}`))
+        if (path.endsWith(".log")) segments.set(path, await contentOf(disk, path));
+      segmentBytes.set(name, segments);
+      this.#loadLog(name, segments, former.get(name), true);
     }
+  }
+
+  /** Reads the segments in order, up to the first gap in the offsets. */
+  #loadLog(name: string, segments: ReadonlyMap<string, Uint8Array>, former: ReplicaLog | undefined, durable: boolean): void {
+    const log = new ReplicaLog();
+    this.logs.set(name, log);
+    for (const [path, bytes] of [...segments].sort(([a], [b]) => baseOf(a) - baseOf(b))) {
+      const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
+      // Compaction leaves a gap if the power fails after it has removed old segments but before it has renamed the `.cleaned` file. That
+      // file fills the gap.
+      if (!continuesLog()) for (const batches of this.#compacted.batchesIn(path.slice(0, path.lastIndexOf("/")))) log.replace(batches);
+      if (!continuesLog()) break;
+      // `loadSegment` stops at invalid bytes, which a failed write may have left at the end of a segment. The next segment can still
+      // continue the log.
+      log.loadSegment(path, bytes, former, durable);
+    }
+  }
+
+  #onReplayed(name: string, path: string, position: number, parts: readonly Uint8Array[]): void {
+    const log = this.#log(name);
+    for (const batch of batchesOfWrite(path, position, parts)) {
+      const other = log.overwrittenBy(batch);
+      if (other !== undefined) this.#observer.onWrongReplay?.(name, batch, `over offset ${other.baseOffset} of epoch ${other.leaderEpoch}`);
+      else if (this.#removedBatches.has(keyOf(batch))) this.#observer.onWrongReplay?.(name, batch, "after it was removed");
+    }
+    // Without a power failure, the segments have all these batches already.
+    if (this.#segmentBytes === null) return;
+    const segments = this.#segmentBytes.get(name) ?? new Map<string, Uint8Array>();
+    const former = segments.get(path) ?? new Uint8Array(0);
+    const written = Buffer.concat(parts);
+    const bytes = new Uint8Array(Math.max(former.length, position + written.length));
+    bytes.set(former);
+    bytes.set(written, position);
+    this.#segmentBytes.set(name, segments.set(path, bytes));
+    this.#loadLog(name, segments, log, false);
   }
 
   /** Returns the logs as a disk snapshot taken now would contain them. Pass it to {@link loadFromDisk} when the snapshot is restored. */
@@ -146,7 +208,14 @@ export class ReplicaLogs implements DiskObserver {
 
   /** Forgets everything, after the disk was replaced by an empty one. */
   clear(): void {
+    this.#forgetFiles();
+    this.#removedBatches.clear();
+  }
+
+  #forgetFiles(): void {
     this.logs.clear();
+    this.journal.clear();
+    this.#segmentBytes = null;
     this.#compacted.clear();
     this.#syncing.clear();
     this.#failedSyncs.clear();
@@ -178,6 +247,7 @@ export class ReplicaLogs implements DiskObserver {
   #truncate(path: string, size: number, how: Removal = "tail"): void {
     const name = logOf(path);
     const removed = name === null ? [] : this.#log(name).truncate(path, size);
+    for (const batch of removed) this.#removedBatches.add(keyOf(batch));
     // A failed write explains only the loss of unsynced batches. If a durable one is removed too, the removal is reported as "tail".
     if (name !== null && removed.length > 0)
       this.#observer.onBatchesRemoved(name, removed, removed.some(({ durable }) => durable) ? "tail" : how);
@@ -203,6 +273,10 @@ export class ReplicaLogs implements DiskObserver {
 /** The log that a segment file belongs to; null for any other file. */
 function logOf(path: string): string | null {
   return SEGMENT.exec(path)?.[1] ?? null;
+}
+
+function keyOf({ path, position, leaderEpoch, crc }: WrittenBatch): string {
+  return `${path} ${position} ${leaderEpoch} ${crc}`;
 }
 
 /** The base offset in the name of a segment. */

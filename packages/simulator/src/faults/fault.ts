@@ -31,8 +31,14 @@ export interface FaultContext {
 
 export type FaultKind = keyof typeof faultWeights;
 
+export type JournalFaultKind = keyof typeof journalFaultWeights;
+
+/** These faults come on top of the others, in runs with a write journal. */
+const journalFaultWeights = { "power loss at the journal": 6, "failing journal": 2, "damaged journal": 1 };
+
 /** How often each kind of fault is drawn, relative to the others. */
 export const faultWeights = {
+  ...journalFaultWeights,
   kill: 14,
   "power loss": 8,
   "kill all": 2,
@@ -61,7 +67,8 @@ export const faultWeights = {
   "stale disk": 3, // the disk is restored from an old copy
 };
 
-export const kinds = Object.keys(faultWeights) as FaultKind[];
+export const journalKinds = Object.keys(journalFaultWeights) as FaultKind[];
+export const kinds = (Object.keys(faultWeights) as FaultKind[]).filter((kind) => !journalKinds.includes(kind));
 
 /** Draws how much of its unsynced data a disk keeps after a power failure. */
 export function drawKeepUnsynced(random: Random): KeepUnsynced {

@@ -2,6 +2,7 @@ import { delay, DiskError, type MemoryHost, type SeededRandom } from "@ottla/hos
 import { normalLatency } from "../cluster/cluster.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 import { flipBits } from "./flip-bits.ts";
+import { journalFaults } from "./journal.ts";
 import { restoreStaleDisk } from "./stale-disk.ts";
 import { networkFaults } from "./network.ts";
 import { type Fault, type FaultKind, type FaultContext, drawKeepUnsynced } from "./fault.ts";
@@ -48,6 +49,7 @@ const injections: Record<FaultKind, Injection> = {
     cluster.links.apply();
   },
   ...networkFaults,
+  ...journalFaults,
   async "slow disk"({ node, forMs }, { cluster, clock, random }) {
     const machine = cluster.machine(node);
     const factor = [10, 50, 300, 1500][random.below(4)] ?? 10;

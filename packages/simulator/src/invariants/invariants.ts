@@ -106,6 +106,8 @@ export class Invariants {
         ledger.report(
           new Violation("S1", `node ${nodeId} synced ${path} of ${ledger.nameOf(log)} once more after a sync of it had failed`),
         ),
+      onWrongReplay: (log, { baseOffset, leaderEpoch }, why) =>
+        ledger.report(new Violation("S5", `node ${nodeId} replayed ${ledger.nameOf(log)}@${baseOffset} of epoch ${leaderEpoch} ${why}`)),
     };
   }
 

@@ -49,6 +49,10 @@ export class Machine {
   normalLatencyMs: (operation: string) => number = () => 0;
   /** The latency of the disk during a fault; null without a fault. */
   slowLatencyMs: ((operation: string) => number) | null = null;
+  /** Is asked at the beginning of each disk operation whether a fault will interrupt it. The operation then takes some time. */
+  interrupts: ((operation: string, path: string) => boolean) | null = null;
+  /** Settings that take precedence over those of the cluster, from the next start on. */
+  ownSettings: Settings = {};
   /** Whether the process is suspended, as by SIGSTOP. */
   frozen = false;
   /** How many processes of the node have started on this machine. */
@@ -126,11 +130,15 @@ export class Machine {
       this.damaged = false;
       this.restoredFromCopy = false;
     }
+    await this.logs.beforeStart(host.disk, `${DATA_DIRECTORY}/log`).catch((error: unknown) => {
+      if (!host.crashed) throw error;
+    });
     // The process may have been killed during the awaits above.
     if (this.#process !== nodeProcess) return;
     this.startCount += 1;
     this.#options.trace.note(`node ${this.nodeId} starts (start number ${this.startCount})`);
-    host.disk.latencyMs = (operation) => (this.slowLatencyMs ?? this.normalLatencyMs)(operation);
+    host.disk.latencyMs = (operation, path) =>
+      this.interrupts?.(operation, path) === true ? 1 : (this.slowLatencyMs ?? this.normalLatencyMs)(operation);
     void this.#run(nodeProcess);
   }
 
@@ -199,7 +207,7 @@ export class Machine {
   async #run(nodeProcess: NodeProcess): Promise<void> {
     const { settings, trace, onEnded, onReplayed, onBroker } = this.#options;
     try {
-      const node = await nodeProcess.start(settings, trace, onBroker, (index, term, records) => {
+      const node = await nodeProcess.start({ ...settings, ...this.ownSettings }, trace, onBroker, (index, term, records) => {
         if (this.#process === nodeProcess) onReplayed(index, term, records);
       });
       this.#failedStarts = 0;
