@@ -1,5 +1,7 @@
 """librdkafka's producer at a pace, through confluent-kafka.
   latency BOOTSTRAP TOPIC RATE WARMUP RECORDS LINGER_MS   records of 1 KiB; prints the percentiles of what came behind the warm-up as JSON
+  spread BOOTSTRAP TOPIC RATE WARMUP RECORDS PARTITIONS LINGER_MS
+                                                          the same with 200 bytes to each partition in turn; prints a line after the warm-up
   gaps BOOTSTRAP TOPIC RATE LINGER_MS                     to partition 0 until standard input ends; prints a line for each acknowledgement
 """
 
@@ -25,7 +27,7 @@ producer = Producer(
         "log_level": 0,
     }
 )
-value = os.urandom(1024)
+value = os.urandom(200 if mode == "spread" else 1024)
 failed = []
 
 
@@ -46,9 +48,14 @@ def paced(count, send):
 
 
 stopped = threading.Event()
-if mode == "latency":
+if mode in ("latency", "spread"):
     warmup, records = int(sys.argv[5]), int(sys.argv[6])
+    partitions = int(sys.argv[7]) if mode == "spread" else 0
     latencies = []
+    # Every partition gets its leader and its files first.
+    for partition in range(partitions):
+        producer.produce(topic, value, partition=partition)
+    producer.flush(120)
 
     def send(at):
         begun = time.monotonic()
@@ -59,7 +66,9 @@ if mode == "latency":
             elif at >= warmup:
                 latencies.append((time.monotonic() - begun) * 1000)
 
-        producer.produce(topic, value, on_delivery=delivered)
+        if partitions and at == warmup:
+            print("warm", flush=True)
+        producer.produce(topic, value, partition=at % partitions if partitions else -1, on_delivery=delivered)
 
     began = time.monotonic()
     paced(warmup + records, send)

@@ -68,6 +68,22 @@ export async function pacedLatency(
   return JSON.parse(await capture(pythonProgram(), [script, "latency", bootstrap, topic, ...numbers]));
 }
 
+/** Like {@link pacedLatency}, with small records to each partition in turn and a linger of 5 ms. */
+export function spreadLatency(
+  bootstrap: string,
+  load: { readonly topic: string; readonly partitions: number; readonly rate: number; readonly warmup: number; readonly records: number },
+): { warmedUp: Promise<unknown>; latencyMs: Promise<{ p50: number; p99: number }> } {
+  const numbers = [load.rate, load.warmup, load.records, load.partitions, 5].map(String);
+  const child = spawn(pythonProgram(), [script, "spread", bootstrap, load.topic, ...numbers], { stdio: ["ignore", "pipe", "inherit"] });
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const warmedUp = lines.next();
+  const latencyMs = lines.next().then(({ done, value }) => {
+    if (done === true) throw new Error("The producer ended without a result");
+    return (JSON.parse(value) as { latencyMs: { p50: number; p99: number } }).latencyMs;
+  });
+  return { warmedUp, latencyMs };
+}
+
 /** Writes to partition 0 with an idempotent librdkafka producer, and measures the gaps. */
 export class LibrdkafkaGapMeter extends AcknowledgementGaps {
   readonly #child: ChildProcess;
