@@ -59,19 +59,25 @@ test("a fetch that waits does not block other connections", async () => {
   expect(waiting.answered).toEqual([]);
 });
 
-test("five requests of a connection are carried out at a time, the sixth when one is answered", async () => {
-  const rig = await kafkaRig();
-  const wire = await Wire.open(rig);
-  const partition = [...rig.broker.inspect().replicas][0];
-  // One after the other they end after 5, 10, … seconds.
-  for (let i = 1; i <= 4; i++) await wire.ask(fetch, 11, { ...parked(5000 * i), minBytes: 1 << 20 }, i);
-  await wire.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "fifth" }) }], { acks: 1 }), 5);
-  await wire.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "sixth" }) }], { acks: 1 }), 6);
-  await wire.settled();
-  expect(partition?.log.endOffset).toBe(1);
-  await rig.host.clock.advance(5200);
-  expect(wire.answered).toEqual([1]);
-  expect(partition?.log.endOffset).toBe(2);
+test("a connection has five requests carried out at a time, or 256 if they produce, and the next when one is answered", async () => {
+  for (const [fetches, produces, appended] of [
+    [5, 1, 1],
+    [6, 1, 0],
+    [1, 256, 255],
+  ] as const) {
+    const rig = await kafkaRig();
+    const wire = await Wire.open(rig);
+    const partition = [...rig.broker.inspect().replicas][0];
+    // One after the other they end after 5, 10, … seconds.
+    for (let i = 1; i <= fetches; i++) await wire.ask(fetch, 11, { ...parked(5000 * i), minBytes: 1 << 20 }, i);
+    for (let i = 1; i <= produces; i++)
+      await wire.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "record" }) }], { acks: 1 }), fetches + i);
+    await wire.settled();
+    expect(partition?.log.endOffset).toBe(appended);
+    await rig.host.clock.advance(5200);
+    expect(wire.answered[0]).toBe(1);
+    expect(partition?.log.endOffset).toBe(produces);
+  }
 });
 
 test("requests that came before their client went are carried out", async () => {
@@ -211,8 +217,8 @@ test("a connection is closed when its request has stopped arriving for half a mi
 test("a connection is not closed for an unfinished request that the broker does not read because five requests are in flight", async () => {
   const rig = await kafkaRig();
   const wire = await Wire.open(rig);
-  for (let i = 1; i <= 5; i++) await wire.ask(fetch, 11, { ...parked(100_000), minBytes: 1 << 20 }, i);
-  const large = requestFrame(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x".repeat(200_000) }) }]), 6);
+  for (let i = 1; i <= 6; i++) await wire.ask(fetch, 11, { ...parked(100_000), minBytes: 1 << 20 }, i);
+  const large = requestFrame(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x".repeat(200_000) }) }]), 7);
   void wire.send(Buffer.concat([withSize(large), withSize(large), withSize(large).subarray(0, 100_000)]));
   await rig.host.clock.advance(90_000);
   expect(wire.ended).toBe(false);

@@ -141,7 +141,7 @@ export class ClientConnection {
         this.#watch.requestArrived(arrivedMs);
         const request = new PendingRequest(this, frame.length, arrivedMs);
         if (this.#context.quota.pauseMs > 0) await this.#pause();
-        if (this.#isFull(frame.length) || !request.tryAdmit()) await this.#waitForAdmission(request);
+        if (this.#isFull(frame) || !request.tryAdmit()) await this.#waitForAdmission(frame, request);
         if (frame.length > LARGE_FRAME_BYTES) {
           // To receive a large frame, the transport reserved the frame's size from `largeFrameBudget`, or the whole budget if that is less.
           // Give it back, because an admitted request counts against `shared.requestBytes` instead.
@@ -172,8 +172,8 @@ export class ClientConnection {
   }
 
   /** Waits until the limits of the client and of the broker allow the request, or until the connection ends. */
-  async #waitForAdmission(request: PendingRequest): Promise<void> {
-    while (!this.#closing && this.#isFull(request.bytes)) {
+  async #waitForAdmission(frame: Uint8Array, request: PendingRequest): Promise<void> {
+    while (!this.#closing && this.#isFull(frame)) {
       this.#waitingSinceMs ??= this.shared.clock.monotonicMs();
       await this.#nextChange();
     }
@@ -206,12 +206,12 @@ export class ClientConnection {
   }
 
   /**
-   * Whether this client has too much in flight for another request of this size: too many requests, too many bytes of requests, or more
+   * Whether this client has too much in flight for this request: too many requests, too many bytes of requests, or more
    * unread answers than its share of memory.
    */
-  #isFull(bytes: number): boolean {
+  #isFull(frame: Uint8Array): boolean {
     if (this.#inFlight === 0) return false;
-    if (this.#inFlight >= this.protocol.requestsMax || this.#inFlightBytes + bytes > REQUEST_BYTES_MAX) return true;
+    if (this.#inFlight >= this.protocol.requestsMax(frame) || this.#inFlightBytes + frame.length > REQUEST_BYTES_MAX) return true;
     const { answerBytes } = this.#context.quota;
     return answerBytes.used > answerBytes.limit;
   }

@@ -43,8 +43,9 @@ export interface ClientProtocol {
   /**
    * Limit on the requests of one connection that are in flight or whose answers are unread. At the limit the broker reads no more from the
    * connection.
+   * @param next the request that would start next
    */
-  readonly requestsMax: number;
+  requestsMax(next: Uint8Array): number;
   /** Whether answers are sent in the order of the requests. Otherwise each is sent as soon as it is ready. */
   readonly inOrder: boolean;
   /**

@@ -35,7 +35,7 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
   const reauthMs = connectionsMaxReauthMs === 0 ? Infinity : connectionsMaxReauthMs;
   /** @param requestsMax the limit on the requests of one session that are in flight */
   const protocolWith = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
-    requestsMax,
+    requestsMax: () => requestsMax,
     inOrder: false,
     largeFrameBudget: null, // no memory budget for requests that are being received: the gRPC transport limits that memory itself
     answer(frame, request) {

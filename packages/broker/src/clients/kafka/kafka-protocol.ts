@@ -4,8 +4,9 @@ import type { ClientProtocol } from "../client-protocol.ts";
 import { type Api, CloseConnection, type KafkaComponents } from "./api.ts";
 import { unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
 
-/** Kafka's own producer has at most five requests in flight. */
 const IN_FLIGHT_MAX = 5;
+/** librdkafka sends a request for each partition. With five at a time, a connection could write to only five partitions per sync. */
+const PRODUCES_IN_FLIGHT_MAX = 256;
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 /** The APIs with which a client re-authenticates. Only these are allowed once its SASL session has expired. */
@@ -15,7 +16,8 @@ const reauthentication: ReadonlySet<number> = new Set([apiVersions, saslHandshak
  * @param arrivingBytes the memory budget, shared by all connections, for large requests that are still being received */
 export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): ClientProtocol {
   return {
-    requestsMax: IN_FLIGHT_MAX,
+    // A request begins with its API key, in two bytes.
+    requestsMax: (next) => (next[0] === 0 && next[1] === kafka.apis.produce.key ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX),
     inOrder: true,
     largeFrameBudget: arrivingBytes,
     answer(frame, request) {
