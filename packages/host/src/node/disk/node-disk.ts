@@ -6,7 +6,7 @@ import { BlockSizes } from "./block-sizes.ts";
 import { diskError, hasCode } from "./errors.ts";
 import { lockDirectory } from "./lock.ts";
 import { makeDirectories } from "./make-directories.ts";
-import { NodeFile, type LatencyTrackers } from "./node-file.ts";
+import { type LatencyTrackers, NodeFile, timed } from "./node-file.ts";
 import { LatencyTracker } from "./latency-tracker.ts";
 
 const open = promisify(fs.open);
@@ -36,7 +36,12 @@ export class NodeDisk implements Disk {
   readonly #latencies: LatencyTrackers = { read: new LatencyTracker(), write: new LatencyTracker() };
 
   open(file: string, mode: OpenMode, { background = false }: OpenOptions = {}): Promise<DiskFile> {
-    return withDiskError("open", file, async () => new NodeFile(file, await open(file, flags[mode], 0o644), this.#latencies, background));
+    // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
+    const isQuick = mode === "write" && !background && this.#latencies.read.isFast;
+    return withDiskError("open", file, async () => {
+      const fd = isQuick ? timed(this.#latencies.read, 0, () => fs.openSync(file, flags[mode])) : await open(file, flags[mode], 0o644);
+      return new NodeFile(file, fd, this.#latencies, { background, closesQuickly: isQuick });
+    });
   }
 
   async exists(file: string): Promise<boolean> {

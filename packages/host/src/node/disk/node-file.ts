@@ -34,6 +34,7 @@ export class NodeFile implements DiskFile {
   readonly #fd: number;
   readonly #latencies: LatencyTrackers;
   readonly #background: boolean;
+  readonly #closesQuickly: boolean;
   #inFlight = 0;
   #closing = false;
   /**
@@ -42,8 +43,17 @@ export class NodeFile implements DiskFile {
    */
   #onIdle: (() => void) | null = null;
 
-  /** @param background true to run reads and writes always on the thread pool, so that they never block the event loop */
-  constructor(path: string, fd: number, latencies: LatencyTrackers, background: boolean) {
+  /**
+   * @param background true to run reads and writes always on the thread pool, so that they never block the event loop
+   * @param closesQuickly true to close the file synchronously while the disk is fast
+   */
+  constructor(
+    path: string,
+    fd: number,
+    latencies: LatencyTrackers,
+    { background, closesQuickly }: { background: boolean; closesQuickly: boolean },
+  ) {
+    this.#closesQuickly = closesQuickly;
     this.path = path;
     this.#fd = fd;
     this.#latencies = latencies;
@@ -123,7 +133,10 @@ export class NodeFile implements DiskFile {
       });
     }
     try {
-      await pool.close(this.#fd);
+      const latency = this.#latencies.write;
+      // Closing a deleted file frees its blocks, which takes long for a large one.
+      if (this.#closesQuickly && latency.isFast && fs.fstatSync(this.#fd).nlink > 0) timed(latency, 0, () => fs.closeSync(this.#fd));
+      else await pool.close(this.#fd);
     } catch (error) {
       throw diskError("close", this.path, error);
     }
@@ -152,7 +165,7 @@ export class NodeFile implements DiskFile {
   }
 }
 
-function timed<T>(latency: LatencyTracker, bytes: number, run: () => T): T {
+export function timed<T>(latency: LatencyTracker, bytes: number, run: () => T): T {
   const startedMs = performance.now();
   try {
     return run();
