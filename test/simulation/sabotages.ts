@@ -63,8 +63,8 @@ export const sabotages = {
   "acknowledge-before-the-journal-is-synced": [
     {
       file: "packages/log/src/journal/write-journal.ts",
-      intact: "await file.sync().catch(",
-      broken: "void file.sync().catch(",
+      intact: "this.#syncs.add(sync);",
+      broken: "this.#syncs.add(sync); frame.resolve(true);",
     },
   ],
   /** A file of the journal is emptied although its segments are not synced. */
@@ -78,9 +78,9 @@ export const sabotages = {
   /** A failed sync of the journal counts as one that succeeded. */
   "ignore-a-failed-journal-sync": [
     {
-      file: "packages/log/src/journal/write-journal.ts",
-      intact: "await file.sync().catch((error: unknown) => this.#fail(error));",
-      broken: "await file.sync().catch(() => undefined);",
+      file: "packages/log/src/journal/journal-file.ts",
+      intact: "[this.#lastSync, file.sync()]",
+      broken: "[this.#lastSync, file.sync().catch(() => undefined)]",
     },
   ],
   /** A truncation leaves the log's entries in the journal valid. */

@@ -8,6 +8,11 @@ const format: FileFormat = { magic: "OTTLAJRN", version: 1 };
 export const JOURNAL_HEADER_BYTES = FILE_HEADER_BYTES + 8;
 export const FRAME_HEADER_BYTES = 12;
 export const ENTRY_HEADER_BYTES = 32;
+/**
+ * How many frames may wait for their syncs at a time. With one, a producer with five requests in flight would wait two syncs for each. It
+ * is part of the format: a reader tells damage from a torn end by it.
+ */
+export const MAX_UNSYNCED_FRAMES = 2;
 
 /** The copy of one write to a segment. */
 export interface JournalEntry {
@@ -44,28 +49,38 @@ function checksum(payload: Uint8Array, salt: number): number {
 
 /**
  * Reads a file of the journal. Invalid bytes are damage if they were synced, and otherwise a torn end. They were synced if they lie below
- * `syncedBytes` or before a valid frame, because a frame is written only once the previous one is synced.
+ * `syncedBytes`, or before more valid frames than can have waited for a sync together with them.
  * @throws NewerFormatError
  */
 export function parseJournalFile(file: Uint8Array, path: string, syncedBytes: number): { entries: JournalEntry[]; isDamaged: boolean } {
   const entries: JournalEntry[] = [];
   const header = decodeFile(file.subarray(0, JOURNAL_HEADER_BYTES), format, path);
-  if (header?.length !== 4) return { entries, isDamaged: syncedBytes > 0 };
-  const salt = new FieldReader(header).u32();
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
-  let isDamaged = false;
-  let end = JOURNAL_HEADER_BYTES;
-  for (let at = end; at + FRAME_HEADER_BYTES < file.length;) {
+  if (header?.length !== 4) return { entries, isDamaged: syncedBytes > 0 || placedFrames(view) > MAX_UNSYNCED_FRAMES };
+  const salt = new FieldReader(header).u32();
+  /** The end of the valid frames before the first invalid byte. */
+  let intactEnd = JOURNAL_HEADER_BYTES;
+  let laterFrames = 0;
+  for (let at = intactEnd; at + FRAME_HEADER_BYTES < file.length;) {
     const from = at + FRAME_HEADER_BYTES;
     const payload = view.getUint32(at) === at ? file.subarray(from, from + view.getUint32(at + 4)) : null;
     if (payload === null || payload.length === 0 || checksum(payload, salt) !== view.getUint32(at + 8)) at++;
     else {
-      isDamaged ||= at > end;
+      if (at === intactEnd) intactEnd = from + payload.length;
+      else laterFrames++;
       decodeEntries(payload, entries);
-      at = end = from + payload.length;
+      at = from + payload.length;
     }
   }
-  return { entries, isDamaged: isDamaged || end < syncedBytes };
+  return { entries, isDamaged: laterFrames >= MAX_UNSYNCED_FRAMES || intactEnd < syncedBytes };
+}
+
+/** Counts the frames that state their own position, which is all that can be checked without the salt. */
+function placedFrames(file: DataView): number {
+  let count = 0;
+  for (let at = JOURNAL_HEADER_BYTES; at + FRAME_HEADER_BYTES < file.byteLength && file.getUint32(at) === at; count++)
+    at += FRAME_HEADER_BYTES + file.getUint32(at + 4);
+  return count;
 }
 
 function decodeEntries(payload: Uint8Array, into: JournalEntry[]): void {

@@ -29,6 +29,9 @@ export class JournalFile {
   isSealed = false;
   readonly #name: string;
   readonly #file: DiskFile;
+  /** Linux reports a failed write once to each descriptor. Two syncs through one descriptor could leave the error to the wrong one. */
+  readonly #descriptors: DiskFile[];
+  #lastSync: Promise<void> = Promise.resolve();
   readonly #marks: MarkFile;
   readonly #random: Random;
   readonly #maxBytes: number;
@@ -38,10 +41,11 @@ export class JournalFile {
   /** The size of the file, with its padding. */
   #size = 0;
 
-  /** @param file an empty file */
-  constructor(name: string, file: DiskFile, { marks, random }: { marks: MarkFile; random: Random }, maxBytes: number) {
+  /** @param descriptors of an empty file, one for each frame that may wait for its sync */
+  constructor(name: string, descriptors: [DiskFile, DiskFile], { marks, random }: { marks: MarkFile; random: Random }, maxBytes: number) {
     this.#name = name;
-    this.#file = file;
+    this.#file = descriptors[0];
+    this.#descriptors = descriptors;
     this.#marks = marks;
     this.#random = random;
     this.#maxBytes = maxBytes;
@@ -82,19 +86,24 @@ export class JournalFile {
     this.#end = end;
   }
 
-  async sync(): Promise<void> {
-    await this.#file.sync();
-    await this.#marks.set(this.#name, journalMark(this.#end));
+  /** Syncs the frames written so far. Calls end in order, and fail if an earlier one has. */
+  sync(): Promise<void> {
+    const mark = journalMark(this.#end);
+    const [file = this.#file] = this.#descriptors.reverse();
+    this.#lastSync = Promise.all([this.#lastSync, file.sync()]).then(() => this.#marks.set(this.#name, mark));
+    return this.#lastSync;
   }
 
   async empty(): Promise<void> {
+    await this.#lastSync;
     if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks);
     this.#end = this.#size = 0;
     this.isSealed = false;
   }
 
-  close(): Promise<void> {
-    return this.#file.close();
+  /** A failed close loses nothing: what matters is synced. */
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#descriptors.map((file) => file.close()));
   }
 }
 

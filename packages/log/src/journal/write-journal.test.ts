@@ -39,6 +39,19 @@ test("writes to a hundred logs share one sync, and survive a power failure", asy
   for (const [at, log] of (await start(rig, 100)).logs.entries()) expect(await contentOf(rig, log)).toEqual(contents[at]);
 });
 
+test("a write that arrives during a sync of the journal waits for its own sync only", async () => {
+  const rig = new Rig();
+  const { logs } = await start(rig, 3);
+  await write(rig, logs);
+  rig.disk.latencyMs = (operation) => (operation === "sync" ? 10 : 0);
+  for (const log of logs) {
+    log.append(batchOf("record"), 0);
+    await rig.host.clock.advance(1);
+  }
+  await rig.host.clock.advance(9);
+  expect(logs.map((log) => log.durableOffset)).toEqual([2, 2, 1]);
+});
+
 test("no segment is synced to make room for another open file", async () => {
   const rig = new Rig(1, { maxOpenFiles: 2 });
   const { logs } = await start(rig, 20);
@@ -196,6 +209,15 @@ test("a full disk recovers; if the space that the power failure freed is taken t
   }
 });
 
+test("a damaged header flags the logs too, even if the power failure has lost the mark", async () => {
+  const rig = new Rig();
+  const { logs } = await start(rig);
+  for (let frame = 0; frame < 3; frame++) await write(rig, logs);
+  rig.disk.flipBit(FIRST_FILE, 17);
+  rig.restart("none");
+  expect((await start(rig)).log.relaxedDurability).toBe(true);
+});
+
 test("a damaged last frame is told from a torn one by the mark", async () => {
   const rig = new Rig();
   await write(rig, (await start(rig)).logs);
@@ -208,14 +230,14 @@ test("damage in the journal flags the logs as incomplete, across another crash, 
   const rig = new Rig();
   const { logs } = await start(rig, 2);
   await write(rig, logs.slice(0, 1));
-  await write(rig, logs.slice(1));
+  for (let frame = 0; frame < 2; frame++) await write(rig, logs.slice(1));
   rig.disk.flipBit(FIRST_FILE, 70);
   for (let crash = 0; crash < 2; crash++) {
     rig.restart("none");
     const recovered = (await start(rig, 2)).logs;
     expect(recovered.map(({ endOffset, relaxedDurability }) => [endOffset, relaxedDurability])).toEqual([
       [0, true],
-      [1, true],
+      [2, true],
     ]);
   }
   expect(await rig.disk.exists(`${FIRST_FILE}.damaged`)).toBe(true);

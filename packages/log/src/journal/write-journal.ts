@@ -1,8 +1,8 @@
-import type { Timer } from "@ottla/host";
+import type { DiskFile, Timer } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { isOutOfFiles } from "../errors.ts";
 import { FieldWriter } from "../format/fields.ts";
-import { encodeEntry, ENTRY_HEADER_BYTES, type JournalEntry } from "./frames.ts";
+import { encodeEntry, ENTRY_HEADER_BYTES, type JournalEntry, MAX_UNSYNCED_FRAMES } from "./frames.ts";
 import { JOURNAL_FILE_NAMES, type JournaledLog, JournalFile, journalMark } from "./journal-file.ts";
 
 /** A larger write has a sync of its own, which costs less than writing it twice. */
@@ -43,6 +43,7 @@ export class WriteJournal {
   #payload = new FieldWriter();
   #writtenPayload = new FieldWriter();
   #writing: Promise<void> | null = null;
+  readonly #syncs = new Set<Promise<void>>();
   #trimming: Promise<void> | null = null;
   #ageTimer: Timer | null = null;
   #retryTimer: Timer | null = null;
@@ -50,10 +51,11 @@ export class WriteJournal {
   #hasFailed = false;
   #isClosed = false;
   readonly #wake = (): void => {
-    if (this.#files === null || this.#writing !== null || this.#isClosed) return;
+    if (this.#files === null || this.#writing !== null || this.#syncs.size >= MAX_UNSYNCED_FRAMES || this.#isClosed) return;
+    if (this.#frame === null && !this.#isRotationDue) return;
     this.#writing = this.#writeFrame(this.#files).finally(() => {
       this.#writing = null;
-      if (this.#frame !== null || this.#isRotationDue) this.#wake();
+      this.#wake();
     });
   };
 
@@ -66,13 +68,16 @@ export class WriteJournal {
   /** Opens the files, which must be empty or missing. Writes are taken once this has resolved. */
   async start(maxBytes: number): Promise<void> {
     const { disk, path, marks } = this.#resources;
-    const opened: JournalFile[] = [];
+    const opened: DiskFile[] = [];
+    const descriptor = async (name: string): Promise<DiskFile> => {
+      const file = await disk.open(`${path}/${name}`, "create");
+      opened.push(file);
+      return file;
+    };
     const open = async (name: string): Promise<JournalFile> => {
       // Allocates the slot now, while a full disk only delays the start of the journal.
       await marks.set(name, journalMark(0));
-      const file = new JournalFile(name, await disk.open(`${path}/${name}`, "create"), this.#resources, Math.floor(maxBytes / 2));
-      opened.push(file);
-      return file;
+      return new JournalFile(name, [await descriptor(name), await descriptor(name)], this.#resources, Math.floor(maxBytes / 2));
     };
     try {
       const files = { active: await open(JOURNAL_FILE_NAMES[0]), retired: await open(JOURNAL_FILE_NAMES[1]) };
@@ -131,14 +136,14 @@ export class WriteJournal {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#writing;
+    await Promise.all(this.#syncs);
     await this.#trimming;
     this.#ageTimer?.cancel();
     this.#retryTimer?.cancel();
     if (this.#files === null) return;
     for (const file of [this.#files.retired, this.#files.active]) {
       await this.#trim(file, () => MAX_TRIM_SYNCS);
-      // A failed close loses nothing: what matters is synced.
-      await file.close().catch(() => undefined);
+      await file.close();
     }
   }
 
@@ -159,7 +164,22 @@ export class WriteJournal {
       this.#ageTimer = null;
       this.#startTrim(files);
     }
-    frame?.resolve(!this.#hasFailed && files.active.hasRoomFor(payload.length) && (await this.#store(files.active, frame, payload)));
+    if (frame === null) return;
+    const file = files.active;
+    if (!this.#hasFailed && file.hasRoomFor(payload.length) && (await this.#store(file, frame, payload))) this.#sync(file, frame);
+    else frame.resolve(false);
+  }
+
+  #sync(file: JournalFile, frame: Frame): void {
+    const sync = file
+      .sync()
+      .catch((error: unknown) => this.#fail(error))
+      .then(() => {
+        this.#syncs.delete(sync);
+        frame.resolve(!this.#hasFailed);
+        this.#wake();
+      });
+    this.#syncs.add(sync);
   }
 
   async #store(file: JournalFile, { logs }: Frame, payload: Uint8Array): Promise<boolean> {
@@ -179,8 +199,7 @@ export class WriteJournal {
     this.#hasWarned = false;
     space.onBytesWritten(payload.length);
     if (space.space.low) file.isSealed = true;
-    await file.sync().catch((error: unknown) => this.#fail(error));
-    return !this.#hasFailed;
+    return true;
   }
 
   #startTrim(files: { active: JournalFile; retired: JournalFile }): void {
