@@ -157,7 +157,10 @@ export class LogDirectory implements AsyncDisposable {
   }
 
   async #open(name: string, settings: LogSettings, onProgress: (log: Log) => void): Promise<Log> {
-    const { content, onDisk } = await openContent(this.#resources, name, settings, this.cleanShutdown !== null);
+    const { content, onDisk } = await openContent(this.#resources, name, settings, {
+      wasClean: this.cleanShutdown !== null,
+      exists: this.#logNames.has(name),
+    });
     const core = new LogCore(name, this.#resources, settings, content, onDisk, () => onProgress(log));
     // After a crash the directory entries of existing files may not be synced yet.
     core.needsDirectorySync = onDisk && this.cleanShutdown === null;

@@ -6,7 +6,10 @@ import type { TurnScheduler } from "./turn-scheduler.ts";
 
 const format: FileFormat = { magic: "OTTLAMRK", version: 1 };
 const SLOT_BYTES = MARK_BYTES * 2;
-const GROW_SLOTS = 64;
+/** The file doubles when it is full, up to a limit, because each growth costs a sync and a copy. */
+const FIRST_SLOTS = 64;
+/** A nearly full disk should still have room for a growth. */
+const MAX_GROWTH_BYTES = 256 << 10;
 /** Changed slots with at most this many bytes between them are written with one write. */
 const JOIN_BYTES = 2048;
 
@@ -151,7 +154,7 @@ export class MarkFile {
 
   async #growNow(): Promise<void> {
     const from = this.#image.length;
-    const added = new Uint8Array(GROW_SLOTS * SLOT_BYTES);
+    const added = new Uint8Array(Math.max(FIRST_SLOTS * SLOT_BYTES, Math.min(from, MAX_GROWTH_BYTES)));
     if (from === 0) added.set(fileHeader(format));
     await this.#file.write([added], from);
     await this.#sync();

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, OpenMode } from "@ottla/host";
+import { type Disk, type DiskFile, Fifo, type OpenMode } from "@ottla/host";
 import { isOutOfFiles } from "../errors.ts";
 
 /** An open file. It stays open after its last use until it is evicted to make room for another. */
@@ -30,7 +30,7 @@ export class OpenFiles {
   readonly #closing = new Set<Promise<void>>();
   #opensInFlight = 0;
   /** Wakes the opens that wait for a free slot. Files that are open, being opened or being closed each take one of the `limit` slots. */
-  #waiting: (() => void)[] = [];
+  readonly #waiting = new Fifo<() => void>();
 
   constructor(disk: Disk, limit: number, onSyncFailed: (error: unknown) => void) {
     this.#disk = disk;

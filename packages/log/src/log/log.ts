@@ -13,6 +13,8 @@ import { firstAtOrAfter, type FoundBatch, withMaxTimestamp } from "./times.ts";
 import type { Writer } from "./writer.ts";
 
 const BYTES_PER_READ = 1 << 20;
+/** Less is scanned faster after a crash than thousands of quiet logs rewrite their indexes at each checkpoint. */
+const MIN_INDEXED_GROWTH = 1 << 20;
 
 /**
  * An append-only log of record batches. Offsets are contiguous; batches are immutable once appended.
@@ -278,10 +280,12 @@ export class Log extends LogStatus {
   async checkpoint(): Promise<void> {
     const core = this.#core;
     if (core.failure !== null) return;
+    const { active } = core;
     // A failure is only logged: a missing index is rebuilt from its segment.
-    await storeIndex(core, core.active).catch((error: unknown) =>
-      core.resources.logger.warn({ err: error, log: core.name }, "Cannot write the index of a segment; it is rebuilt when it is needed"),
-    );
+    if (core.closed || active.writtenBytes - active.bytesCoveredByIndexFiles >= MIN_INDEXED_GROWTH)
+      await storeIndex(core, active).catch((error: unknown) =>
+        core.resources.logger.warn({ err: error, log: core.name }, "Cannot write the index of a segment; it is rebuilt when it is needed"),
+      );
     if (core.recoveryPointIsStale) await core.saveState();
   }
 
