@@ -26,13 +26,11 @@ if (Number.parseInt(process.versions.node, 10) < 24) {
   process.exit(status ?? 1);
 }
 
-const defaults = { seconds: "3", partitions: "6", clients: allClients.join(","), build: repository };
-const options = { ...defaults };
-for (const name of Object.keys(defaults) as (keyof typeof defaults)[]) {
-  const at = process.argv.indexOf(`--${name}`);
-  if (at > 0) options[name] = process.argv.splice(at, 2)[1] ?? defaults[name];
-}
-const { rounds, directory } = await benchOptions();
+const {
+  rounds,
+  directory,
+  own: options,
+} = await benchOptions({ seconds: "3", partitions: "6", clients: allClients.join(","), build: repository });
 const build = resolve(options.build);
 const clients = options.clients.split(",");
 const unknown = clients.find((client) => !allClients.includes(client));
