@@ -24,6 +24,8 @@ export class TestChanges {
   readonly #cluster: BrokerCluster;
   #atStart: Snapshot | null = null;
   #atEnd: Snapshot | null = null;
+  /** Reading these takes much of a reset, so they are kept until a client administers something. */
+  #clusterItems: Items | null = null;
 
   constructor(cluster: BrokerCluster) {
     this.#cluster = cluster;
@@ -31,7 +33,7 @@ export class TestChanges {
 
   /** Without this call, a test lasts until the next one starts. */
   async endTest(): Promise<void> {
-    if (![...this.#cluster.requestNames].some((name) => ADMINISTERING.test(name))) {
+    if (!this.#wasAdministered) {
       // Brokers that are down stay down: a service that is stopped after the last test should not meet one that restarts.
       this.#atStart = null;
       return;
@@ -43,7 +45,7 @@ export class TestChanges {
   /** Undoes the changes of the previous test. */
   async undo(): Promise<void> {
     const before = this.#atStart;
-    if (before === null) return;
+    if (before === null || !this.#wasAdministered) return;
     const now = await snapshot(this.#cluster);
     const after = this.#atEnd ?? now;
     for (const key of new Set([...before.keys(), ...after.keys()])) {
@@ -56,18 +58,29 @@ export class TestChanges {
   }
 
   async startTest(): Promise<void> {
-    this.#atStart = await snapshot(this.#cluster);
-    this.#atEnd = null;
+    if (this.#wasAdministered) this.#clusterItems = null;
     this.#cluster.requestNames.clear();
+    this.#clusterItems ??= await clusterItems(this.#cluster);
+    this.#atStart = await snapshot(this.#cluster, this.#clusterItems);
+    this.#atEnd = null;
+  }
+
+  get #wasAdministered(): boolean {
+    return [...this.#cluster.requestNames].some((name) => ADMINISTERING.test(name));
   }
 }
 
 /** Topics come first, so that a deleted one exists again when its settings are restored. */
-async function snapshot({ ottla, brokers }: BrokerCluster): Promise<Snapshot> {
+async function snapshot(cluster: BrokerCluster, known?: Items): Promise<Snapshot> {
+  const parts = await Promise.all([topicItems(cluster.ottla.admin()), known ? Promise.resolve(known) : clusterItems(cluster)]);
+  return new Map(parts.flat());
+}
+
+/** The items that belong to no topic. */
+async function clusterItems({ ottla, brokers }: BrokerCluster): Promise<Items> {
   const admin = ottla.admin();
   const nodes: ConfigResource[] = [{ broker: "default" }, ...brokers.map(({ nodeId }) => ({ broker: nodeId }))];
-  const parts = await Promise.all([topicItems(admin), settingItems(admin, nodes), quotaItems(admin), aclItems(admin), userItems(admin)]);
-  return new Map(parts.flat());
+  return (await Promise.all([settingItems(admin, nodes), quotaItems(admin), aclItems(admin), userItems(admin)])).flat();
 }
 
 type Items = (readonly [key: string, item: Item])[];
