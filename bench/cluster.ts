@@ -3,6 +3,7 @@
 // With `--kafka-libs` the same with three Kafka nodes in turn: a topic with flush.messages=1 is compared with `commit`, Kafka's default
 // with `os`. Each cluster is written to by its own client. Before each run that counts, the same cluster takes a whole one that does not,
 // so that neither a JVM nor V8 is measured cold.
+// In the environment: RECORDS=N, POLICIES=commit,os, PARTS=idle,produce,latency
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -35,11 +36,13 @@ interface Subject {
 const rate = 5_000;
 const idleSeconds = 10;
 const MB = 1e6;
-const records = 1_000_000;
+const records = Number(process.env["RECORDS"] ?? 1_000_000);
+const policies = (process.env["POLICIES"] ?? "commit,os").split(",");
+const parts = (process.env["PARTS"] ?? "idle,produce,latency").split(",");
 const { rounds, kafkaLibs, directory } = await benchOptions();
 console.log(machine());
 console.log(`${records} records a run; before each run a whole one is discarded as warm-up`);
-for (const policy of ["commit", "os"]) {
+for (const policy of policies) {
   const [ours, kafkas] = [figures(), figures()];
   for (let round = 0; round < rounds; round += 1) {
     await measureOurs(policy, ours);
@@ -48,9 +51,11 @@ for (const policy of ["commit", "os"]) {
   report(`Ottla, flush policy ${policy}`, ours);
   if (!kafkaLibs) continue;
   report(`Kafka, ${policy === "commit" ? "flush.messages=1" : "no sync before the acknowledgement"}`, kafkas);
-  console.log(ratio(`produced, ${policy}, Ottla over Kafka`, ours.produce, kafkas.produce));
-  console.log(ratio(`processor time, ${policy}, Kafka over Ottla`, kafkas.cpu, ours.cpu));
-  console.log(ratio(`p99, ${policy}, Kafka over Ottla`, kafkas.p99, ours.p99));
+  if (parts.includes("produce")) {
+    console.log(ratio(`produced, ${policy}, Ottla over Kafka`, ours.produce, kafkas.produce));
+    console.log(ratio(`processor time, ${policy}, Kafka over Ottla`, kafkas.cpu, ours.cpu));
+  }
+  if (parts.includes("latency")) console.log(ratio(`p99, ${policy}, Kafka over Ottla`, kafkas.p99, ours.p99));
 }
 
 async function measureOurs(policy: string, into: Figures): Promise<void> {
@@ -84,13 +89,22 @@ async function measureKafka(libs: string, policy: string, into: Figures): Promis
   await cluster.stop();
 }
 
-async function measure(into: Figures, { pids, produce, paced }: Subject): Promise<void> {
+async function measure(into: Figures, subject: Subject): Promise<void> {
+  if (parts.includes("idle")) await measureIdle(into, subject);
+  if (parts.includes("produce")) await measureProduce(into, subject);
+  if (parts.includes("latency")) into.p99.push((await subject.paced()).latencyMs?.p99 ?? Number.NaN);
+}
+
+async function measureIdle(into: Figures, { pids }: Subject): Promise<void> {
   await delay(3_000);
   const idleBefore = await usages(pids);
   await delay(idleSeconds * 1_000);
   const idleAfter = await usages(pids);
   into.idleMemory.push(...idleAfter.map(({ rssBytes }) => rssBytes / MB));
   into.idleCpu.push(...idleAfter.map(({ cpuSeconds }, at) => ((cpuSeconds - (idleBefore[at]?.cpuSeconds ?? 0)) * 100) / idleSeconds));
+}
+
+async function measureProduce(into: Figures, { pids, produce }: Subject): Promise<void> {
   await warmMemory(directory);
   const warmup = await produce();
   console.log(`  discarded: ${Math.round(warmup.recordsPerSecond)} records/s`);
@@ -98,7 +112,6 @@ async function measure(into: Figures, { pids, produce, paced }: Subject): Promis
   into.produce.push((await produce()).recordsPerSecond);
   // Followers have synced every record before its acknowledgement, so that hardly any of their work falls behind the last one.
   into.cpu.push(((total(await usages(pids)) - before) / records) * 1e6);
-  into.p99.push((await paced()).latencyMs?.p99 ?? Number.NaN);
 }
 
 function figures(): Figures {
@@ -106,11 +119,15 @@ function figures(): Figures {
 }
 
 function report(who: string, { produce, cpu, p99, idleMemory, idleCpu }: Figures): void {
-  console.log(line(`${who}: produced, RF 3`, produce, "records/s"));
-  console.log(line(`${who}: processor time of the three nodes`, cpu, "s per million records", 2));
-  console.log(line(`${who}: p99 at ${rate} records/s, linger 5 ms, RF 3`, p99, "ms", 1));
-  console.log(line(`${who}: idle memory of a node`, idleMemory, "MB"));
-  console.log(line(`${who}: idle CPU of a node over ${idleSeconds} s`, idleCpu, "% of a core", 2));
+  if (parts.includes("produce")) {
+    console.log(line(`${who}: produced, RF 3`, produce, "records/s"));
+    console.log(line(`${who}: processor time of the three nodes`, cpu, "s per million records", 2));
+  }
+  if (parts.includes("latency")) console.log(line(`${who}: p99 at ${rate} records/s, linger 5 ms, RF 3`, p99, "ms", 1));
+  if (parts.includes("idle")) {
+    console.log(line(`${who}: idle memory of a node`, idleMemory, "MB"));
+    console.log(line(`${who}: idle CPU of a node over ${idleSeconds} s`, idleCpu, "% of a core", 2));
+  }
 }
 
 function usages(pids: readonly number[]): Promise<{ rssBytes: number; cpuSeconds: number }[]> {

@@ -1,7 +1,8 @@
 // Throughput of unmodified Kafka clients with Ottla and with Kafka in turn: kcat (librdkafka) and Kafka's own load generator with large and
-// with default batches, 1 KiB records, six partitions, acks=all; one node and, with --nodes 3, replication factor 3. Kafka syncs as Ottla
+// with default batches, 1 KiB records, six partitions, acks=all; one node and, with NODES=3, replication factor 3. Kafka syncs as Ottla
 // does: flush.messages=1 beside `commit`, its default beside `os`. Each cluster is fresh and takes one run that does not count.
-// --rounds N  --kafka-libs DIR  --directory DIR; in the environment: NODES=1|3, RECORDS=N, POLICIES=commit,os, CLIENTS=kcat,java,java16
+// --rounds N  --kafka VERSION  --directory DIR
+// In the environment: NODES=1|3, RECORDS=N, POLICIES=commit,os, CLIENTS=kcat,java,java16, CONSUME=no
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { cpuSeconds, kafka, ottla, type Policy, type Subject } from "./support/kafka-subject.ts";
@@ -17,6 +18,7 @@ const nodes = process.env["NODES"] === "3" ? 3 : 1;
 const records = Number(process.env["RECORDS"] ?? 1_000_000);
 const policies = (process.env["POLICIES"] ?? "os,commit").split(",") as Policy[];
 const chosen = (process.env["CLIENTS"] ?? "kcat,java,java16").split(",");
+const consumes = process.env["CONSUME"] !== "no";
 
 type Figures = Record<string, { produced: number[]; consumed: number[]; cpu: number[] }>;
 const lines = await linesOf1KiB(join(directory, "lines"), records);
@@ -65,7 +67,7 @@ async function measure(subject: Subject, into: Figures): Promise<void> {
     figures.produced.push(produced);
     figures.cpu.push(cpu);
     // Twice as many are there by now: the run that was discarded, and the one that counts.
-    if (client === "kcat") figures.consumed.push(await kcatConsume(bootstrap, topic, 2 * records));
+    if (client === "kcat" && consumes) figures.consumed.push(await kcatConsume(bootstrap, topic, 2 * records));
   }
 }
 
