@@ -9,10 +9,10 @@ export const IDLE_CONNECTION_MS = 60_000;
 /** How many sessions one connection may carry at a time. A program that needs more opens further connections. */
 export const STREAMS_PER_CONNECTION = 128;
 /**
- * The receive window of a server, per stream and per connection. A server has many clients, so it is small; four times HTTP/2's default of
- * 64 KiB is enough for a client that sends without pause.
+ * The receive window of a server, per stream and per connection. A server has many clients, so it is no larger than it takes for a full
+ * produce request to be sent without a pause.
  */
-export const SERVER_WINDOW_BYTES = 256 << 10;
+export const SERVER_WINDOW_BYTES = 1 << 20;
 /** The receive window of a client, per stream and per connection. HTTP/2's default of 64 KiB would limit the throughput. */
 export const RECEIVE_WINDOW_BYTES = 4 << 20;
 
