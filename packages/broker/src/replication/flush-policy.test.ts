@@ -81,3 +81,21 @@ test("batches appended under commit are acknowledged although the flush policy i
   cluster.commit({ case: "config", value: { resourceType: 2, resource: topicId, name: "flush.policy", value: "os" } });
   await cluster.until(() => sent.outcome === "acknowledged");
 });
+
+test("a follower reports a small batch only after its sync, and receives further ones meanwhile", async () => {
+  const cluster = await ReplicationCluster.start(2);
+  await cluster.createTopic([{ replicas: [1, 2] }]);
+  const first = produce(cluster.partition(1), "a");
+  await cluster.until(() => first.outcome === "acknowledged");
+  cluster.node(2).host.disk.latencyMs = (operation) => (operation === "sync" ? 1000 : 0);
+  const { log } = cluster.partition(2);
+  const sent = [produce(cluster.partition(1), "b")];
+  await cluster.clock.advance(50);
+  expect([log.endOffset, cluster.partition(1).leader?.inSync.leastAttachedEnd]).toEqual([2, 1]);
+  for (let count = 0; count < 5; count++) {
+    sent.push(produce(cluster.partition(1), "c"));
+    await cluster.clock.advance(50);
+  }
+  expect([log.endOffset, log.durableOffset]).toEqual([7, 1]);
+  await cluster.until(() => sent.every(({ outcome }) => outcome === "acknowledged"));
+});

@@ -22,6 +22,8 @@ export class LeaderLink {
   readonly #toAttach = new Set<Follower>();
   /** The followers whose progress is yet to be reported to the leader. */
   readonly #toReport = new Set<Follower>();
+  /** The `heldOffset` of each follower when its last report was queued. */
+  readonly #heldOffsets = new Map<Follower, number>();
   /** Flow control: data frames are acknowledged only while this broker's disk keeps up. */
   readonly #window = new ReceiveWindow();
   readonly #connector: LeaderConnector;
@@ -51,7 +53,7 @@ export class LeaderLink {
     const key = keyOf(follower.topicId, follower.replica.index);
     if (this.#followers.get(key) !== follower) return;
     this.#followers.delete(key);
-    for (const each of [this.#toAttach, this.#toReport, this.#window]) each.delete(follower);
+    for (const each of [this.#toAttach, this.#toReport, this.#heldOffsets, this.#window]) each.delete(follower);
     this.#sendDetach(follower);
     // This follower's unwritten data no longer counts in the receive window, so frames may now be acknowledged that the leader is waiting
     // on.
@@ -64,10 +66,17 @@ export class LeaderLink {
     this.#sendSoon();
   }
 
-  /** Queues a report to the leader of how far the follower has stored the log. */
+  /**
+   * Queues a report to the leader of how far the follower has stored the log. Records that are written but not yet synced complete no
+   * producer's request, so their report waits for the one after the sync.
+   */
   reportProgress(follower: Follower): void {
+    const { heldOffset, log, settings, refusesWrites } = follower.replica;
+    const isSyncDue = settings.flushPolicy.kind === "commit" && heldOffset < log.writtenOffset && !refusesWrites;
+    const mayWait = isSyncDue && heldOffset === this.#heldOffsets.get(follower);
+    this.#heldOffsets.set(follower, heldOffset);
     this.#toReport.add(follower);
-    this.#sendSoon();
+    if (!mayWait || this.#window.leaderMayBeBlocked) this.#sendSoon();
   }
 
   /** Ends the backoff and dials again at once, because the leader may be reachable now. */
@@ -150,8 +159,8 @@ export class LeaderLink {
       });
       at = end;
     }
-    this.#window.frameReceived();
-    this.#sendSoon();
+    this.#window.frameReceived(body.length);
+    if (this.#window.leaderMayBeBlocked) this.#sendSoon();
   }
 
   /** Answers a leader that wants to repair its damaged log from this follower's. */

@@ -2,6 +2,8 @@ import type { Follower } from "../../partition/follower/follower.ts";
 
 /** Limit on the bytes that were received and not yet written. Above it no data frame is acknowledged. */
 const UNWRITTEN_MAX_BYTES = 8 << 20;
+/** From this size on, a frame suggests that the leader has more to send. */
+const BULK_FRAME_BYTES = 64 << 10;
 
 /**
  * Flow control for the data from one leader. The follower acknowledges data frames only while its disk keeps up, and the leader sends only
@@ -12,13 +14,20 @@ export class ReceiveWindow {
   readonly #writing = new Set<Follower>();
   #framesReceived = 0;
   #framesAcknowledged = 0;
+  #lastFrameBytes = 0;
+
+  /** Whether the leader may be waiting for a report before it sends more. After a single small frame it still has room for another. */
+  get leaderMayBeBlocked(): boolean {
+    return this.#framesReceived - this.#framesAcknowledged > 1 || this.#lastFrameBytes >= BULK_FRAME_BYTES;
+  }
 
   /** Call this when a replication session with the leader begins: frames are counted per session. */
   beginSession(): void {
-    this.#framesReceived = this.#framesAcknowledged = 0;
+    this.#framesReceived = this.#framesAcknowledged = this.#lastFrameBytes = 0;
   }
 
-  frameReceived(): void {
+  frameReceived(bytes: number): void {
+    this.#lastFrameBytes = bytes;
     this.#framesReceived++;
   }
 
