@@ -37,7 +37,6 @@ for (let round = 0; round < rounds; round += 1) {
 }
 console.log(line("one node of three killed, until a record is acknowledged in each partition it led", failoverMs, "ms"));
 console.log(line("from its start until all replicas are in sync", rejoinMs, "ms"));
-await cluster.stop();
 
 async function describe(): Promise<{ topic: string; partition: number; leader: number; inSyncReplicas: readonly number[] }[]> {
   const topics = await admin.describeTopics([...new Set(all.map(({ topic }) => topic))]);

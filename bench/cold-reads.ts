@@ -8,7 +8,7 @@ import { line, machine } from "./support/report.ts";
 import { throughput } from "./support/run-ottla.ts";
 
 const RATE = 2_000;
-const OLD_RECORDS = String(1_000_000);
+const OLD_RECORDS = String(500_000);
 const { rounds, directory } = await benchOptions();
 const dataDir = join(directory, "ottla");
 const alone: number[] = [];
