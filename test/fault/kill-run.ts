@@ -27,7 +27,12 @@ const partitions = 4;
 export async function runKills({ kills, seed, dataDir, env, print }: KillRun): Promise<KillOutcome> {
   const random = seeded(seed);
   await rm(dataDir, { recursive: true, force: true });
-  const settings = { "grpc.listeners": `127.0.0.1:${await freePort()}`, "log.segment.bytes": String(256 * 1024) };
+  const settings = {
+    "grpc.listeners": `127.0.0.1:${await freePort()}`,
+    "log.segment.bytes": String(256 * 1024),
+    // Small, so that the journal is trimmed many times.
+    "log.journal.bytes": String(512 * 1024),
+  };
   const options = { dataDir, settings, ...(env ? { env } : {}) };
   let node = await NodeProcess.start(options);
   try {

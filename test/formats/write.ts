@@ -1,4 +1,4 @@
-import { mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Ottla } from "@ottla/client";
 import {
@@ -16,13 +16,14 @@ import { hasLevel, recordsOf, served } from "./served.ts";
 const { apis } = kafka;
 /** What a consumer of this topic gives as its metadata: version 0, one topic, no data of its own. */
 const readsFlights = Buffer.concat([Buffer.from([0, 0, 0, 0, 0, 1, 0, 7]), Buffer.from("flights"), Buffer.from([255, 255, 255, 255])]);
-const [launcher, folder] = process.argv.slice(2);
-if (launcher === undefined || folder === undefined) throw new Error("Usage: write.ts LAUNCHER FOLDER");
+const [launcher, folder, ending] = process.argv.slice(2);
+if (launcher === undefined || folder === undefined || (ending !== undefined && ending !== "--crash"))
+  throw new Error("Usage: write.ts LAUNCHER FOLDER [--crash]");
 
 const dataDir = join(resolve(folder), "data");
 // Fails if there is one: a directory that several builds wrote would show the format of none.
 await mkdir(folder);
-await using node = await NodeProcess.start({
+const options = {
   launcher: resolve(launcher),
   dataDir,
   settings: {
@@ -31,8 +32,11 @@ await using node = await NodeProcess.start({
     "node.listeners": "127.0.0.1:0",
     // Some of the controllers' state is then in a checkpoint and some in their log.
     "controller.log.checkpoint.records": "12",
+    // Small, so that a crashed directory is small too.
+    "log.journal.bytes": "16384",
   },
-});
+};
+await using node = await NodeProcess.start(options);
 await fill(node.bootstrap);
 await joinGroups(node);
 if (await hasLevel(node, METADATA_VERSION_WITH_TRANSACTIONS)) await transact(node);
@@ -42,8 +46,32 @@ if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS)) await addSh
 await writeFile(join(folder, "served.json"), `${JSON.stringify(await served(node), null, 2)}\n`);
 const { code } = await node.stop();
 if (code !== 0) throw new Error(`The node ended with ${code}: ${node.errors}`);
+if (ending === "--crash") await crash(folder);
 // 4 MiB of zeros each, which a node makes anew.
 for (const place of ["log", "controller/raft"]) await rm(join(dataDir, place, "reserve.space"), { force: true });
+
+/**
+ * Starts the node again, has records acknowledged, and leaves what a power failure can leave: the segments and the directories of logs are
+ * as they were before, and those records are only in the write journal.
+ */
+async function crash(formatFolder: string): Promise<void> {
+  const logs = join(dataDir, "log");
+  await using again = await NodeProcess.start(options);
+  await using ottla = new Ottla({ bootstrap: again.bootstrap });
+  const before = await readdir(logs, { recursive: true });
+  const segments = before.filter((name) => name.endsWith(".log")).map((name) => join(logs, name));
+  const sizes = await Promise.all(segments.map(async (path) => ({ path, size: (await stat(path)).size })));
+  await ottla.admin().createTopics([{ name: "unsynced", partitions: 2, configs: { "retention.ms": "-1" } }]);
+  const record = { key: null, value: "only in the journal", timestamp: Date.UTC(2020, 4, 1) };
+  await using producer = ottla.producer();
+  for (const partition of [0, 1, 0]) await producer.send("unsynced", { ...record, partition });
+  await producer.send("orders", record);
+  await writeFile(join(formatFolder, "served.json"), `${JSON.stringify(await served(again), null, 2)}\n`);
+  await again.kill();
+  for (const { path, size } of sizes) await truncate(path, size);
+  for (const entry of await readdir(logs, { withFileTypes: true }))
+    if (entry.isDirectory() && !before.includes(entry.name)) await rm(join(logs, entry.name), { recursive: true });
+}
 
 /** Leaves a member in a group of each type that the build knows. */
 async function joinGroups({ kafkaBootstrap }: NodeProcess): Promise<void> {

@@ -37,7 +37,12 @@ async function cutRepeatedly(image: Ext4Image): Promise<{ load: Load; anomalies:
     sabotage === undefined
       ? {}
       : { NODE_OPTIONS: `--require ${fileURLToPath(new URL("broken-sync.cjs", import.meta.url))}`, BROKEN_SYNC: sabotage };
-  const settings = { "grpc.listeners": `127.0.0.1:${await freePort()}`, "log.segment.bytes": String(256 * 1024) };
+  const settings = {
+    "grpc.listeners": `127.0.0.1:${await freePort()}`,
+    "log.segment.bytes": String(256 * 1024),
+    // Small, so that the journal is trimmed many times.
+    "log.journal.bytes": String(512 * 1024),
+  };
   const options = { dataDir: join(image.mountPoint, "data"), settings, env };
   node = await NodeProcess.start(options);
   const load = new Load(node.bootstrap, topic, partitions);

@@ -51,5 +51,7 @@ export async function recordLoad(seed: number, sabotage: BrokenBuild | null): Pr
       `The load of seed ${seed} lost a send, although nothing failed: ${unanswered.value} to ${journal.partitionName(unanswered.partition)}`,
     );
   if (undone) throw new Error(`The load of seed ${seed} was refused "${undone.kind}" of ${undone.topic}, although nothing failed`);
+  const trimsJournal = cutPoints.some(({ operation, path }) => operation === "truncate" && /writes-\d\.journal$/.test(path));
+  if (world.journalBytes > 0 && !trimsJournal) throw new Error(`The load of seed ${seed} has not used the write journal`);
   return { journal, written, cutPoints };
 }

@@ -23,6 +23,12 @@ const settings: Settings = {
 /** So small that the log directory does not reserve space for a full disk. Otherwise each start would write 8 MiB. */
 const capacityBytes = 14 << 20;
 
+/**
+ * The sizes of the write journal. Each is used by two seeds in a row, one for each system. The first is trimmed all the time and is often
+ * full, so that segments are synced too.
+ */
+const journalSizes = [6144, 0, 65_536] as const;
+
 /** The limit in virtual time for a start, a call or a whole load. */
 const limitMs = 120_000;
 
@@ -31,22 +37,27 @@ export class World {
   static readonly listener = listener;
   readonly machine: MemoryHost;
   readonly client: MemoryHost;
+  readonly journalBytes: number;
 
-  constructor(machine: MemoryHost) {
+  constructor(machine: MemoryHost, journalBytes: number = journalSizes[0]) {
+    this.journalBytes = journalBytes;
     this.machine = machine;
     this.client = memoryHost({ seed: 7, beside: machine, hostName: "client" });
   }
 
   /** Creates new machines with empty disks. With an even seed the node runs on Windows, where names become durable in another way. */
   static create(seed: number): World {
-    return new World(memoryHost({ seed, hostName: "node", capacityBytes, durableNames: seed % 2 === 0 ? "files" : "directories" }));
+    return new World(
+      memoryHost({ seed, hostName: "node", capacityBytes, durableNames: seed % 2 === 0 ? "files" : "directories" }),
+      journalSizes[Math.floor((seed - 1) / 2) % journalSizes.length],
+    );
   }
 
   /** Starts the node, on another disk if `disk` is given. */
   startNode(disk: Disk = this.machine.disk): Promise<Node> {
     const { clock, random, stores, network, codecs, deriveKey } = this.machine;
     const host: Host = { clock, random, disk: diskForPrograms(this.machine, disk), stores, network, codecs, deriveKey };
-    return Node.start({ config: settings, host, logger: silentLogger });
+    return Node.start({ config: { ...settings, "log.journal.bytes": this.journalBytes }, host, logger: silentLogger });
   }
 
   connect(): Ottla {

@@ -45,7 +45,6 @@ const CLUSTER_GUARDS = [
   "keep-the-journal-id",
   "replay-what-was-synced",
   "acknowledge-across-a-gap",
-  "acknowledge-before-the-state-is-saved",
   "T1",
   "forget-aborted",
   "restore-without-the-last-change",
@@ -79,7 +78,7 @@ export async function checkGuards({ first, workers, names }: GuardOptions): Prom
   const row = (guard: string, where: string, { seeds, seconds, finding }: Detection): void => {
     const noticed = finding === null ? "NOT NOTICED" : finding.replaceAll("\n", " ").slice(0, 120);
     all &&= finding !== null;
-    console.log(`${guard.padEnd(6)}${where.padEnd(9)}${`${seeds}`.padStart(6)}${seconds.toFixed(1).padStart(9)}  ${noticed}`);
+    console.log(`${`${guard} `.padEnd(6)}${where.padEnd(9)}${`${seeds}`.padStart(6)}${seconds.toFixed(1).padStart(9)}  ${noticed}`);
   };
   console.log("guard by        seeds  seconds  noticed as");
   for (const name of RAFT_GUARDS) if (chosen(name)) row(name, "raft", await withoutRaftGuard(name, first));

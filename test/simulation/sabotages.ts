@@ -107,14 +107,6 @@ export const sabotages = {
       broken: "if (from < 0) return",
     },
   ],
-  /** A journaled write counts as durable before the log's journal id and leader epoch are saved. */
-  "acknowledge-before-the-state-is-saved": [
-    {
-      file: "packages/log/src/log/journaled-writes.ts",
-      intact: "pendingStateSave === null ? stored :",
-      broken: "true ? stored :",
-    },
-  ],
   /** Compaction removes the latest value of some keys. */
   C1: [
     {
@@ -304,14 +296,12 @@ export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<
   S1: ["failing disk"],
   "ignore-a-failed-journal-sync": ["failing journal"],
   "keep-the-journal-id": ["isolate", "cut from", "power loss", "kill"],
-  "acknowledge-before-the-state-is-saved": ["power loss at the journal"],
 };
 
 /** The size of the write journal, where the drawn sizes would need too many seeds. A large journal keeps old entries, a tiny one leaves gaps. */
 export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number>> = {
   "keep-the-journal-id": 64 << 20,
   "replay-what-was-synced": 64 << 20,
-  "acknowledge-before-the-state-is-saved": 64 << 20,
   "acknowledge-across-a-gap": 1024,
 };
 

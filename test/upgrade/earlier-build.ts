@@ -11,9 +11,17 @@ import { bundled } from "../../scripts/support/bundle-command.ts";
 
 const run = promisify(execFile);
 const repository = join(dirname(fileURLToPath(import.meta.url)), "../..");
+
+interface Revision {
+  readonly commit: string;
+  /** A checkout of the commit that has been built already. */
+  readonly given: string | undefined;
+}
+
 /** The build whose nodes are upgraded. */
-const commit = "fdf1866";
-const given = process.env["EARLIER_BUILD"];
+const FIRST: Revision = { commit: "fdf1866", given: process.env["EARLIER_BUILD"] };
+/** A build of metadata.version 9, which does not know the write journal. */
+export const BEFORE_JOURNAL: Revision = { commit: "839a8edb", given: process.env["BUILD_BEFORE_JOURNAL"] };
 
 export interface EarlierBuild {
   /** Starts its `ottla` command. */
@@ -22,7 +30,7 @@ export interface EarlierBuild {
 }
 
 /** Says why the earlier build cannot be made, or returns null. */
-export async function whyNoEarlierBuild(): Promise<string | null> {
+export async function whyNoEarlierBuild({ commit, given }: Revision = FIRST): Promise<string | null> {
   if (given !== undefined) return null;
   return run("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: repository }).then(
     () => null,
@@ -34,14 +42,24 @@ export async function whyNoEarlierBuild(): Promise<string | null> {
  * checkout of it that has been built already.
  * @param directory gets the client as one file: the tests' processes resolve packages to TypeScript sources, which Node cannot load */
 export async function earlierBuild(directory: string): Promise<EarlierBuild> {
-  const folder = given ?? join(tmpdir(), `ottla-build-${commit}`);
-  if (!existsSync(folder)) await build(folder);
+  const folder = await builtCheckout(FIRST);
   const client = join(directory, "client.cjs");
   await bundle({ ...bundled, entryPoints: [join(folder, "packages/client/src/index.ts")], outfile: client });
-  return { launcher: join(folder, "packages/cli/bin/ottla.cjs"), client: createRequire(client)(client) as EarlierBuild["client"] };
+  return { launcher: await earlierLauncher(FIRST), client: createRequire(client)(client) as EarlierBuild["client"] };
 }
 
-async function build(folder: string): Promise<void> {
+/** The launcher of an earlier build's `ottla` command. */
+export async function earlierLauncher(revision: Revision): Promise<string> {
+  return join(await builtCheckout(revision), "packages/cli/bin/ottla.cjs");
+}
+
+async function builtCheckout({ commit, given }: Revision): Promise<string> {
+  const folder = given ?? join(tmpdir(), `ottla-build-${commit}`);
+  if (!existsSync(folder)) await build(commit, folder);
+  return folder;
+}
+
+async function build(commit: string, folder: string): Promise<void> {
   const unfinished = await mkdtemp(`${folder}-`);
   const options = { cwd: unfinished, timeout: 240_000, maxBuffer: 64 << 20 };
   try {
