@@ -20,8 +20,8 @@ interface Frame {
 interface JournalFile {
   readonly frames: Frame[];
   syncedCount: number;
-  /** The number of frames when the latest sync began. */
-  syncingCount: number;
+  /** The number of frames when each sync began. */
+  readonly countAtSync: WeakMap<object, number>;
 }
 
 /** Tracks which batches have a synced copy in the write journal of one disk, and so are durable before their segment is synced. */
@@ -58,21 +58,22 @@ export class JournalCopies {
     if (frames.at(-1)?.position === position) frames.pop();
   }
 
-  onSyncBegun(path: string): void {
+  onSyncBegun(path: string, sync: object): void {
     const file = this.#file(path);
-    file.syncingCount = file.frames.length;
+    file.countAtSync.set(sync, file.frames.length);
   }
 
   /** @returns the logs that have more durable batches now */
-  onSynced(path: string): Set<string> {
+  onSynced(path: string, sync: object): Set<string> {
     const file = this.#file(path);
+    const count = Math.max(file.syncedCount, file.countAtSync.get(sync) ?? 0);
     const changed = new Set<string>();
-    for (const { log, batch } of file.frames.slice(file.syncedCount, file.syncingCount).flatMap(({ copies }) => copies)) {
+    for (const { log, batch } of file.frames.slice(file.syncedCount, count).flatMap(({ copies }) => copies)) {
       if (batch.durable) continue;
       batch.durable = batch.isOnlyInJournal = true;
       changed.add(log);
     }
-    file.syncedCount = file.syncingCount;
+    file.syncedCount = count;
     return changed;
   }
 
@@ -88,10 +89,10 @@ export class JournalCopies {
     return changed;
   }
 
-  /** For each file with several synced frames, the bytes of all but the last of them. */
-  framesBeforeLast(): { path: string; from: number; until: number }[] {
+  /** For each file with several synced frames, the bytes of all but the last two of them. */
+  earlierFrames(): { path: string; from: number; until: number }[] {
     return [...this.#files].flatMap(([path, { frames, syncedCount }]) => {
-      const until = frames[syncedCount - 2]?.end;
+      const until = frames[syncedCount - 3]?.end;
       return until === undefined ? [] : { path, from: JOURNAL_HEADER_BYTES, until };
     });
   }
@@ -121,7 +122,7 @@ export class JournalCopies {
 
   #file(path: string): JournalFile {
     let file = this.#files.get(path);
-    if (file === undefined) this.#files.set(path, (file = { frames: [], syncedCount: 0, syncingCount: 0 }));
+    if (file === undefined) this.#files.set(path, (file = { frames: [], syncedCount: 0, countAtSync: new WeakMap() }));
     return file;
   }
 }

@@ -77,8 +77,8 @@ export class ReplicaLogs implements DiskObserver {
     if (this.#unreplayed.size === 0) this.#segmentBytes = null;
   }
 
-  syncBegun(path: string): void {
-    if (isJournalFile(path)) return this.journal.onSyncBegun(path);
+  syncBegun(path: string, sync: object = this): void {
+    if (isJournalFile(path)) return this.journal.onSyncBegun(path, sync);
     const name = logOf(path);
     if (name === null) return;
     const syncing = this.#syncing.get(path) ?? [];
@@ -86,10 +86,11 @@ export class ReplicaLogs implements DiskObserver {
     this.#syncing.set(path, syncing);
   }
 
-  synced(path: string): void {
+  synced(path: string, sync: object = this): void {
     if (isJournalFile(path)) {
-      if (this.#failedSyncs.has(path)) this.#observer.syncedAfterFailure("the journal", path);
-      for (const name of this.journal.onSynced(path)) this.#observer.onSynced(name);
+      // A sync may overlap one that fails, but then makes nothing durable.
+      if (this.#failedSyncs.has(path)) return;
+      for (const name of this.journal.onSynced(path, sync)) this.#observer.onSynced(name);
       return;
     }
     const compacted = this.#compacted.onSync(path);

@@ -68,8 +68,8 @@ export const journalFaults: Record<JournalFaultKind, (fault: Fault, context: Fau
   },
   async "damaged journal"({ node, forMs }, { cluster, clock, random, mayLoseData }) {
     const machine = cluster.machine(node);
-    // After a power failure, damage in the last frame cannot be told from a torn end, because the mark is not synced.
-    const range = drawOne(machine.logs.journal.framesBeforeLast(), random);
+    // After a power failure, damage in the last two frames cannot be told from a torn end, because the mark is not synced.
+    const range = drawOne(machine.logs.journal.earlierFrames(), random);
     if (range === undefined || !mayLoseData(node)) return;
     machine.losePower(drawKeepUnsynced(random));
     machine.damaged = true;

@@ -7,8 +7,9 @@ export interface DiskObserver {
   /** A write failed. Any part of it may be on disk. */
   writeFailed(path: string, position: number): void;
   truncated(path: string, size: number): void;
-  syncBegun(path: string): void;
-  synced(path: string): void;
+  /** @param sync identifies this sync, because those of one file may overlap and end in any order */
+  syncBegun(path: string, sync?: object): void;
+  synced(path: string, sync?: object): void;
   syncFailed(path: string): void;
   /** A file was removed, or a directory with everything in it. */
   removed(path: string): void;
@@ -84,14 +85,15 @@ export class MachineDisk implements Disk {
       }
     };
     const sync = async (): Promise<void> => {
-      observer.syncBegun(path);
+      const id = {};
+      observer.syncBegun(path, id);
       try {
         await file.sync();
       } catch (error) {
         observer.syncFailed(path);
         throw error;
       }
-      observer.synced(path);
+      observer.synced(path, id);
     };
     return {
       path,
