@@ -3,7 +3,7 @@ import * as module from "node:module";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
-import { Script } from "node:vm";
+import { compileFunction } from "node:vm";
 import { bundleCommand } from "./bundle-command.ts";
 
 const bundle = fileURLToPath(new URL("../../packages/cli/dist/bundle/ottla.cjs", import.meta.url));
@@ -29,12 +29,12 @@ export async function buildCommand(): Promise<void> {
   if ("enableCompileCache" in module) return;
   // The launcher sets the same flag: V8 takes compiled code only under the flags it was compiled with.
   setFlagsFromString("--no-incremental-marking");
-  // The launcher wraps the bundle in the same text: V8 accepts the cache only for the same source.
-  const source = `(function (exports, require, module, __filename, __dirname) {${await readFile(bundle, "utf8")}\n})`;
-  const script = new Script(source, { filename: bundle });
-  script.runInThisContext();
+  // The launcher compiles the bundle with the same parameters.
+  const parameters = ["exports", "require", "module", "__filename", "__dirname"];
+  const { cachedData } = compileFunction(await readFile(bundle, "utf8"), parameters, { filename: bundle, produceCachedData: true });
+  if (cachedData === undefined) throw new Error(`V8 has produced no compiled code for ${bundle}`);
   // The launcher looks for the cache under this name.
   const cache = `${bundle}.cache-${process.version}-${process.arch}`;
-  await writeFile(`${cache}-${process.pid}`, script.createCachedData());
+  await writeFile(`${cache}-${process.pid}`, cachedData);
   await rename(`${cache}-${process.pid}`, cache);
 }

@@ -1,3 +1,4 @@
+import { readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type BuildOptions, type Plugin } from "esbuild";
@@ -34,9 +35,20 @@ export const readingWorker = "packages/gateway/src/reading-worker.ts";
 /** The `ottla` command as one file, as its launcher runs it, and beside it the file of that thread.
  * @param plugins may change sources of the command on the way */
 export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Promise<void> {
-  const shared = { ...bundled, minifySyntax: true, sourcemap: "linked", legalComments: "linked" } satisfies BuildOptions;
+  // A process keeps the whole source in memory, so comments and indentation are left out. Names stay, for stack traces.
+  const compact = { minifySyntax: true, minifyWhitespace: true, lineLimit: 200 };
+  const shared = { ...bundled, ...compact, sourcemap: "linked", legalComments: "linked" } satisfies BuildOptions;
   await Promise.all([
     build({ ...shared, entryPoints: [join(root, "packages/cli/src/main.ts")], outfile, plugins: [...plugins, ...bundled.plugins] }),
     build({ ...shared, entryPoints: [join(root, readingWorker)], outfile: join(dirname(outfile), "reading-worker.cjs") }),
   ]);
+  await writeFile(outfile, toAscii(await readFile(outfile, "utf8")));
+}
+
+/**
+ * One character beyond Latin-1 makes V8 store the whole source with two bytes per character. esbuild escapes such characters, except in
+ * tagged templates and regular expressions.
+ */
+function toAscii(source: string): string {
+  return source.replaceAll(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -12,24 +12,36 @@ const { existsSync, readFileSync } = require("node:fs");
 const { createRequire, enableCompileCache } = require("node:module");
 const { dirname, join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");
-const { Script } = require("node:vm");
+const { compileFunction } = require("node:vm");
 
 // Records pass as buffers outside of V8's heap, and those set off its collections: some ten a second under load, of a heap of a few megabytes.
 // Marking it in one go takes a few milliseconds; marking it concurrently took a third of all CPU time.
 setFlagsFromString("--no-incremental-marking");
 
+// Most of what a node allocates while it starts stays alive. V8 would take that as a reason to enlarge its young generation, which an idle
+// node does not need.
+function delayHeapGrowth() {
+  if (process.argv[2] !== "start") return;
+  setFlagsFromString("--semi-space-growth-factor=1");
+  setTimeout(() => setFlagsFromString("--semi-space-growth-factor=2"), 1000).unref();
+}
+
 const bundle = join(__dirname, "../dist/bundle/ottla.cjs");
 // From Node 22.1 on the runtime keeps compiled code by itself; before that the build leaves it beside the bundle.
 if (enableCompileCache) {
+  delayHeapGrowth();
   enableCompileCache();
   require(bundle);
 } else {
   // V8 does not notice code that another build of the same version has compiled, and crashes.
   const cache = `${bundle}.cache-${process.version}-${process.arch}`;
-  const script = new Script(`(function (exports, require, module, __filename, __dirname) {${readFileSync(bundle, "utf8")}\n})`, {
+  // V8 keeps the source for as long as the process runs. Wrapping it in the text of a function would make a second copy.
+  const run = compileFunction(readFileSync(bundle, "utf8"), ["exports", "require", "module", "__filename", "__dirname"], {
     filename: bundle,
     ...(existsSync(cache) ? { cachedData: readFileSync(cache) } : {}),
   });
+  // Only now, because V8 accepts the cache only under the flags that it was made with.
+  delayHeapGrowth();
   const module = { exports: {} };
-  script.runInThisContext()(module.exports, createRequire(bundle), module, bundle, dirname(bundle));
+  run(module.exports, createRequire(bundle), module, bundle, dirname(bundle));
 }

@@ -1,4 +1,4 @@
-import { type Admin, AdminError } from "@ottla/client";
+import type { Admin } from "@ottla/client";
 import { Command } from "commander";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
@@ -66,6 +66,7 @@ async function deleteGroups(admin: Admin, groups: readonly string[], { terminal,
   try {
     await admin.deleteGroups(groups, { signal });
   } catch (error) {
+    const { AdminError } = await import("@ottla/client");
     if (error instanceof AdminError) {
       const gone = groups.filter((group) => !error.failures.some(({ resource }) => resource === group));
       if (gone.length > 0) terminal.error(`Deleted: ${gone.join(", ")}\n`);

@@ -1,4 +1,4 @@
-import { type Consumer, GroupError, type Ottla, type ReceivedRecord } from "@ottla/client";
+import type { Consumer, Ottla, ReceivedRecord } from "@ottla/client";
 import type { Isolation } from "@ottla/records";
 
 /** The errors of a cluster that cannot assign partitions to members: it was not upgraded, or has brokers of an older version. */
@@ -24,6 +24,7 @@ export async function joinGroup(ottla: Ottla, options: MemberOptions): Promise<C
     return consumer;
   } catch (error) {
     await consumer.close();
+    const { GroupError } = await import("@ottla/client");
     if (error instanceof GroupError && unsupported.includes(error.error)) return null;
     throw error;
   }

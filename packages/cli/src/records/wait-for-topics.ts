@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { AdminError, type Ottla } from "@ottla/client";
+import type { Ottla } from "@ottla/client";
 import { ottlaCommand } from "@ottla/protocol";
 import type { CommandContext } from "../invocation.ts";
 
@@ -22,6 +22,7 @@ export async function waitForTopics(
       if (reportedMs !== null) terminal.error("Reading begins\n");
       return missing ?? [];
     } catch (error) {
+      const { AdminError } = await import("@ottla/client");
       if (signal.aborted || !(error instanceof AdminError) || error.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw error;
       const { failures } = error;
       const namedByError = topics.filter((topic) => failures.some(({ resource }) => resource === topic));
