@@ -1,3 +1,6 @@
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { CodecUnavailableError, type Codecs, memoryHost } from "@ottla/host";
 import { BATCH_HEADER_BYTES, batches, DELIVER_AT, encodeBatch, errorName, kafka, limits, MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
@@ -166,4 +169,30 @@ test("batches are not appended if the leadership has ended during their check, e
   resume();
   expect([await nextResult(rig), await nextResult(rig)]).toEqual(["NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"]);
   expect(await sendAll(rig, gzipped(1))).toEqual([0]);
+});
+
+test("the records of a rejected batch are freed while other batches of its request are still being checked", async () => {
+  const expanded: WeakRef<Uint8Array>[] = [];
+  let resume = (): void => {};
+  const codecs: Codecs = {
+    ...real,
+    async decompress(codec, data, maxOutputBytes) {
+      if (data.length !== invalid.length - BATCH_HEADER_BYTES) await new Promise<void>((resolve) => (resume = resolve));
+      const bytes = await real.decompress(codec, data, maxOutputBytes);
+      expanded.push(new WeakRef(bytes));
+      return bytes;
+    },
+  };
+  const invalid = rawBatch(gzipSync(Buffer.alloc(1 << 20)), { timestamp, count: 1 });
+  const host = { ...memoryHost(), codecs };
+  const rig = await kafkaRig({ host, partitions: 2 });
+  await rig.kafkaClient.send(produce, 9, produceOf([invalid, gzipped(MANY)].map((records, index) => ({ index, records }))));
+  await host.clock.advance(10);
+  // The target of a WeakRef lives until the end of the turn in which it was created.
+  await setImmediate();
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc()");
+  expect(expanded.map((each) => each.deref() === undefined)).toEqual([true]);
+  resume();
+  expect(await nextResult(rig)).toBe("INVALID_RECORD");
 });

@@ -100,7 +100,7 @@ export class BatchPreparation {
       const prepared = withKeysChecked(partition, batch, header, records);
       return prepared.refusal === null ? prepared : rejected(batch, frameError(batch, settings) ?? prepared.refusal);
     } catch (error) {
-      return rejected(batch, frameError(batch, settings) ?? producedBatchError(error));
+      return rejected(batch, frameError(batch, settings) ?? withoutStack(producedBatchError(error)));
     }
   }
 
@@ -114,7 +114,7 @@ export class BatchPreparation {
     try {
       records = await this.#checker.check(batch, header);
     } catch (error) {
-      const refusal = producedBatchError(error);
+      const refusal = withoutStack(producedBatchError(error));
       if (provesCorruption(error)) return rejected(batch, refusal);
       // The batch may be valid. But a compacted topic needs its keys checked, and a batch that is too large to recompress cannot get the
       // topic's codec.
@@ -143,6 +143,14 @@ export class BatchPreparation {
 
 function rejected(batch: Uint8Array, refusal: ProtocolError): PreparedBatch {
   return { records: batch, refusal, checked: null };
+}
+
+/**
+ * Copies an error without its stack and cause. V8's stack frames keep their `this` alive, here the decompressed records or the memory of a
+ * codec, and the error lives until all batches of the request are done.
+ */
+function withoutStack({ error, message, notAppended, records, details }: ProtocolError): ProtocolError {
+  return new ProtocolError(error, message, { notAppended, records, ...(details && { details }) });
 }
 
 function withKeysChecked(partition: Partition, batch: Uint8Array, header: BatchHeader, { bytes, times }: CheckedRecords): PreparedBatch {
