@@ -1,6 +1,6 @@
 // Latency as partitions multiply: librdkafka spreads 5,000 records of 200 bytes a second evenly over a topic, with a linger of 5 ms, on a
 // disk that syncs like a cloud volume; with Ottla and Kafka in turn. --rounds N  --kafka VERSION; in the environment: NODES=1|3,
-// PARTITIONS=6,100,1000,3000, POLICIES=commit,os, SECONDS=30, and DISK=local for the machine's disk as it is
+// PARTITIONS=6,100,1000,3000, POLICIES=commit,os, DURATION=30 (seconds), IDEMPOTENCE=true, and DISK=local for the machine's disk as it is
 import { setTimeout as delay } from "node:timers/promises";
 import { CloudVolume } from "./support/cloud-volume.ts";
 import { cpuSeconds, kafka, ottla, type Policy, type Subject } from "./support/kafka-subject.ts";
@@ -13,7 +13,7 @@ const RATE = 5_000;
 const WARMUP_SECONDS = 4;
 const { rounds, kafkaLibs, directory } = await benchOptions();
 const nodes = process.env["NODES"] === "3" ? 3 : 1;
-const seconds = Number(process.env["SECONDS"] ?? 30);
+const seconds = Number(process.env["DURATION"] ?? 30);
 const policies = (process.env["POLICIES"] ?? "commit,os").split(",") as Policy[];
 const partitionCounts = (process.env["PARTITIONS"] ?? "6,100,1000,3000").split(",").map(Number);
 const volume = process.env["DISK"] === "local" ? null : new CloudVolume(directory);

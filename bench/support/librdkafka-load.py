@@ -19,7 +19,7 @@ producer = Producer(
     {
         "bootstrap.servers": bootstrap,
         "acks": "all",
-        "enable.idempotence": True,
+        "enable.idempotence": mode != "spread" or os.environ.get("IDEMPOTENCE") == "true",
         "linger.ms": linger_ms,
         "message.timeout.ms": 120000,
         "queue.buffering.max.messages": 500000,
