@@ -71,6 +71,8 @@ export class ControllerLink {
   #sendTimer: Timer | null = null;
   #heartbeat: Timer | null = null;
   #reportedApplied = 0;
+  /** The applied index that must be reported without waiting for the next command or heartbeat. */
+  #appliedToReport = 0;
   /** The highest Raft term of a controller leader that was seen in the metadata. */
   #term = 0;
 
@@ -137,6 +139,7 @@ export class ControllerLink {
 
   /** Reports the applied index to the controllers, which answer some commands only when brokers have applied them. */
   reportApplied(): void {
+    this.#appliedToReport = this.#options.applied.value;
     if (this.brokerEpoch !== null) this.#sendSoon();
   }
 
@@ -253,7 +256,7 @@ export class ControllerLink {
     this.#sendTimer = this.#options.clock.soon(() => {
       this.#sendTimer = null;
       const commands = this.#takeQueued();
-      if (commands.length > 0 || this.#options.applied.value > this.#reportedApplied) this.#send(commands);
+      if (commands.length > 0 || this.#appliedToReport > this.#reportedApplied) this.#send(commands);
     });
   }
 

@@ -1,4 +1,4 @@
-import type { Address, Attributes, Host, Logger, NetworkError, Session } from "@ottla/host";
+import type { Address, Attributes, Host, Logger, NetworkError, Session, Timer } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type ClusterImage, type ImageChange, METADATA_VERSION_WITH_JOURNAL } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
@@ -21,6 +21,8 @@ const FIND_OUTCOMES_TIMEOUT_MS = 10_000;
 /** How long a broker that shuts down waits for the controllers to move its partition leaderships away. The wait is short because an answer
  * may never come: this node may itself be a controller that the quorum needs. */
 const ANNOUNCE_MAX_MS = 3000;
+/** Every transaction changes the metadata twice, and no decision waits for brokers to apply that. So it is reported only this often. */
+const REPORT_MARKERS_MS = 100;
 /** Limit on the stray logs (logs that belong to no topic) that are named in the warning. */
 const STRAY_LOGS_LISTED_MAX = 20;
 
@@ -66,6 +68,11 @@ export class Membership {
   readonly #identity: Identity;
   readonly #metadataFollower: MetadataFollower;
   readonly #deletions: TopicDeletions;
+  readonly #applied: AppliedIndex;
+  /** The index of the last change that the controllers may be waiting for this broker to apply. */
+  #urgentIndex = 0;
+  #reportedIndex = 0;
+  #reportTimer: Timer | null = null;
   #isReady = false;
   #becomeReady: () => void = () => {};
   #reportedStrays = false;
@@ -92,6 +99,7 @@ export class Membership {
       onFatal,
     };
     this.#identity = identity;
+    this.#applied = applied;
     this.controllerLink = new ControllerLink({
       ...commonOptions,
       nodeId,
@@ -207,6 +215,7 @@ export class Membership {
   /** Stops following the metadata. The link to the controllers stays open, to announce the shutdown. */
   async stopFollowing(): Promise<void> {
     this.#stop.abort(new Error("the broker is shutting down"));
+    this.#reportTimer?.cancel();
     this.markers.close();
     this.lostMarkers.close();
     await Promise.all([this.#metadataFollower.close(), this.#deletions.close(), this.#reachabilityCheck]);
@@ -216,6 +225,7 @@ export class Membership {
     const { image, config, directory, partitions } = this.#options;
     if (image.metadataVersion >= METADATA_VERSION_WITH_JOURNAL && config.logJournalBytes > 0)
       void directory.useJournal(config.logJournalBytes);
+    if (!hasOnlyMarkers(change)) this.#urgentIndex = image.index;
     const partitionsOpen = partitions.applyChange(change);
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
@@ -229,6 +239,7 @@ export class Membership {
     logger.info({ brokerEpoch: epoch }, `Broker ${nodeId} is registered with the controllers, in broker epoch ${epoch}`);
     this.#identity.onRegistered();
     this.#options.partitions.brokerEpoch = epoch;
+    this.#reportApplied();
     this.#onApplied();
   }
 
@@ -237,10 +248,9 @@ export class Membership {
    * makes the broker ready once the metadata shows it as unfenced.
    */
   #onApplied(): void {
-    // The index goes out on both connections: to the active controller, and to the controller that sends the metadata, which may be another
-    // one.
-    this.controllerLink.reportApplied();
-    this.#metadataFollower.reportApplied();
+    if (this.#reportedIndex < this.#urgentIndex) this.#reportApplied();
+    else if (this.#reportedIndex < this.#applied.value && !this.#stop.signal.aborted)
+      this.#reportTimer ??= this.#options.host.clock.after(REPORT_MARKERS_MS, () => this.#reportApplied());
     const { nodeId, image, onFatal } = this.#options;
     const self = image.brokers.get(nodeId);
     const { brokerEpoch } = this.controllerLink;
@@ -256,6 +266,16 @@ export class Membership {
     this.#reachabilityCheck = checkReachability(this.#options, this.#stop.signal);
   }
 
+  #reportApplied(): void {
+    this.#reportTimer?.cancel();
+    this.#reportTimer = null;
+    this.#reportedIndex = this.#applied.value;
+    // The index goes out on both connections: to the active controller, and to the controller that sends the metadata, which may be another
+    // one.
+    this.controllerLink.reportApplied();
+    this.#metadataFollower.reportApplied();
+  }
+
   #reportStrays(): void {
     if (this.#reportedStrays) return;
     this.#reportedStrays = true;
@@ -267,4 +287,8 @@ export class Membership {
       `${strays.length} logs on the disk belong to no topic of this cluster; they are kept, but not served`,
     );
   }
+}
+
+function hasOnlyMarkers({ markers, topics, deleted, brokers, configs, access }: ImageChange): boolean {
+  return markers.size > 0 && topics.size + deleted.size + brokers.size === 0 && !configs && !access;
 }

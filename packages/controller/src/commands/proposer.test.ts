@@ -109,12 +109,49 @@ test("a read waits until a majority has confirmed the leadership, even when no e
   expect(b.answers).toEqual(["a was null"]);
 });
 
+test("a read that shares its turn with a write needs no confirmation besides the commit", async () => {
+  const b = bench();
+  b.proposer.submit(read(b, "a"));
+  b.proposer.submit(write(b, "b"));
+  await b.host.clock.advance(1);
+  expect(b.answers).toEqual([]);
+  b.commit(1);
+  expect(b.answers).toEqual(["b", "a was null"]);
+});
+
+test("the commit of an entry that was proposed before a read does not confirm that read", async () => {
+  const b = bench();
+  b.proposer.submit(write(b, "a"));
+  await b.host.clock.advance(1);
+  b.proposer.submit(read(b, "a"));
+  await b.host.clock.advance(100);
+  b.commit(1);
+  expect(b.answers).toEqual(["a"]);
+  b.quorum.confirmReads();
+  await b.host.clock.advance(1);
+  expect(b.answers).toEqual(["a", "a was 1"]);
+});
+
+test("commands that arrive while an entry is in flight share the next one, which does not wait for ever", async () => {
+  const b = bench();
+  for (const name of ["a", "b", "c"]) {
+    b.proposer.submit(write(b, name));
+    await b.host.clock.advance(1);
+  }
+  b.commit(1);
+  await b.host.clock.advance(1);
+  expect(b.quorum.proposed.map(({ records }) => records.length)).toEqual([1, 2]);
+  b.proposer.submit(write(b, "d"));
+  await b.host.clock.advance(100);
+  expect(b.quorum.proposed.map(({ records }) => records.length)).toEqual([1, 2, 1]);
+});
+
 test("each entry carries the digest of the state it was decided on", async () => {
   const b = bench();
   const digests = [digestText(b.state.digest)];
   for (const name of ["a", "b"]) {
     b.proposer.submit(write(b, name, { startsEntry: true }));
-    await b.host.clock.advance(1);
+    await b.host.clock.advance(100);
     digests.push(digestText(b.state.digest));
   }
   expect(b.quorum.proposed.map(({ digest }) => digestText(digest))).toEqual(digests.slice(0, 2));
@@ -135,12 +172,12 @@ test("when leadership is lost, uncommitted entries are undone and their commands
   const committed = digestText(b.state.digest);
   for (const name of ["b", "c"]) {
     b.proposer.submit(write(b, name));
-    await b.host.clock.advance(1);
+    await b.host.clock.advance(100);
   }
   b.proposer.submit(read(b, "b"));
   b.quorum.leads = false;
   b.proposer.submit(write(b, "d"));
-  await b.host.clock.advance(1);
+  await b.host.clock.advance(100);
   b.proposer.stop();
   expect(digestText(b.state.digest)).toBe(committed);
   expect([...b.state.features.keys()]).toEqual(["a"]);
@@ -169,7 +206,7 @@ test("bytes in flight are limited: further commands wait for a commit, and expir
   b.proposer.expire(b.host.clock.monotonicMs());
   expect(b.answers).toEqual(["20 expired"]);
   b.commit(1);
-  await b.host.clock.advance(1);
+  await b.host.clock.advance(100);
   expect(b.quorum.proposed.length).toBe(17);
 });
 

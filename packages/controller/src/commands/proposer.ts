@@ -14,6 +14,11 @@ type ProposerQuorum = Pick<Quorum, "propose" | "transferring" | "readIndex">;
 const ENTRY_BYTES = 512 * 1024;
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024;
 const MAX_IN_FLIGHT_ENTRIES = 1024;
+/**
+ * Commands wait for the entries in flight to be committed, so that they share the next entry with its messages and syncs. They wait at most
+ * this long, because a commit may need a later entry, such as one that removes a voter that is down.
+ */
+const GATHER_MS = 20;
 
 interface DecidedTask {
   readonly task: Task;
@@ -41,6 +46,8 @@ export class Proposer {
   /** Confirms with a majority that this node still leads (Raft's ReadIndex), before tasks that only read are answered. */
   readonly #confirmations: LeadershipConfirmer;
   #scheduled: Timer | null = null;
+  /** Runs while tasks wait for the entries in flight. */
+  #gathering: Timer | null = null;
   #leadership: AbortController | null = null;
   #committedIndex = 0;
   /** The last entry that was committed or appended. */
@@ -88,7 +95,8 @@ export class Proposer {
    * @param o.refused called when the records could not be appended */
   decide(run: (entry: PendingEntry) => void, o: { place?: "first"; refused?: (error: ProtocolError) => void } = {}): void {
     this.#queue.add(internalTask(run, o.refused), o.place ?? "last");
-    this.#schedule();
+    // These do not wait for the entries in flight: some are urgent, and large ones are spread over several turns on purpose.
+    if (this.#maySchedule()) this.#runSoon();
   }
 
   /** Begins to decide tasks. Everything in the log must be committed and replayed. */
@@ -108,6 +116,8 @@ export class Proposer {
     this.#leadership = null;
     this.#scheduled?.cancel();
     this.#scheduled = null;
+    this.#gathering?.cancel();
+    this.#gathering = null;
     this.#inFlight.undo();
     this.#queue.clear();
     this.#confirmations.discardRetries();
@@ -133,7 +143,18 @@ export class Proposer {
   }
 
   #schedule(): void {
-    if (this.#scheduled || !this.#leadership || this.#queue.length === 0 || this.#isBlocked()) return;
+    if (!this.#maySchedule()) return;
+    if (this.#inFlight.count === 0) this.#runSoon();
+    else this.#gathering ??= this.#clock.after(GATHER_MS, () => this.#runSoon());
+  }
+
+  #maySchedule(): boolean {
+    return this.#scheduled === null && this.#leadership !== null && this.#queue.length > 0 && !this.#isBlocked();
+  }
+
+  #runSoon(): void {
+    this.#gathering?.cancel();
+    this.#gathering = null;
     this.#scheduled = this.#clock.soon(() => {
       this.#scheduled = null;
       try {
@@ -152,14 +173,18 @@ export class Proposer {
   #run(): void {
     const leadership = this.#leadership;
     const reads: (() => void)[] = [];
+    const indexBefore = this.#lastIndex;
     while (this.#queue.length > 0 && !this.#isBlocked() && this.#leadership) this.#decideEntry(reads);
     if (reads.length > 0 && leadership) {
       // Reads are answered once every entry that they may have seen is committed, and a majority has confirmed that this node still leads.
       const waiting = this.#answers.holdReads(this.#lastIndex, reads);
-      this.#confirmations.confirm(leadership.signal, () => {
-        waiting.confirmed = true;
-        this.#answers.deliver(this.#committedIndex);
-      });
+      // The commit of an entry that was proposed after the reads arrived is such a confirmation.
+      if (this.#lastIndex > indexBefore) waiting.confirmed = true;
+      else
+        this.#confirmations.confirm(leadership.signal, () => {
+          waiting.confirmed = true;
+          this.#answers.deliver(this.#committedIndex);
+        });
     }
     this.#schedule();
   }
