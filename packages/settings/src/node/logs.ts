@@ -166,7 +166,7 @@ export const logSettings = {
     doc: "Memory for the most recent batches of all partitions, in bytes; 0 for none.",
   }),
   logJournalBytes: int({
-    default: 0,
+    default: 64 * MiB,
     max: 1024 * MiB,
     doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and takes longer to replay after a crash.",
   }),
