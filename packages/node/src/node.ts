@@ -153,8 +153,8 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Shuts the node down gracefully: it accepts no new requests, answers those in flight and closes the logs cleanly, all within
-   * `shutdown.timeout.ms`. Idempotent.
+   * Shuts the node down gracefully: it accepts no new requests, answers those in flight within `shutdown.timeout.ms`, and closes
+   * the logs cleanly. Idempotent.
    */
   close(): Promise<void> {
     return this.#stop(null);

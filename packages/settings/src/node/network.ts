@@ -160,7 +160,7 @@ export const networkSettings = {
     default: 30_000,
     min: 100,
     max: 2_147_483_647,
-    doc: "The maximum time that a clean shutdown of the node may take, in milliseconds.",
+    doc: "How long a clean shutdown waits for requests in flight and for other nodes, in milliseconds. Closing the logs can take longer.",
   }),
   logLevel: oneOf(["debug", "info", "warn", "error", "silent"], { default: "info", doc: "The least severe message that is logged." }),
 } as const;
