@@ -152,6 +152,12 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - \`kafka-cluster.sh unregister\` removes only a stopped broker without replicas. Run \`ottla broker drain\` first.
 - Cancelling or replacing a reassignment fails with \`NOT_ENOUGH_REPLICAS\` if fewer than \`min.insync.replicas\` would stay in sync, or if a removed replica may be the last with acknowledged records. Wait until more replicas are in sync, or let the reassignment finish. Kafka rejects it only if no replica would stay in sync.
 
+## Slow librdkafka producers with many partitions
+
+With \`enable.idempotence=true\`, librdkafka keeps five requests in flight per broker, each for one partition. A single producer therefore reaches at most five of a broker's partitions per sync. If it spreads single records over hundreds of partitions, they queue in the client while the broker is mostly idle.
+
+Raise \`linger.ms\` so that each request carries more records, or run more producers. Turning idempotence off also avoids it, but retries can then duplicate or reorder records.
+
 ## Debug a client
 
 \`ottla debug wire\` is a proxy that prints each request and response with its name, version, client, size and duration. It also works in front of Kafka.

@@ -618,9 +618,9 @@ export const RegisterCommand: MessageType<RegisterCommand> = messageType<Registe
 
 export type DamagedReplica_Kind = number;
 export const DamagedReplica_Kind = {
-  /** A torn tail above the durable mark. */
+  /** A torn tail above the synced mark. */
   TORN: 0,
-  /** Bytes below the durable mark that do not verify. */
+  /** Bytes below the synced mark that do not verify. */
   DAMAGED: 1,
   /** No damage was found, but acknowledged records may be missing: the node did not stop cleanly, under a flush policy other than commit. */
   UNCLEAN: 2,
