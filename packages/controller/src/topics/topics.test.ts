@@ -361,7 +361,7 @@ test("a broker whose versions do not reach the cluster's is refused and told bot
     };
     const reply = decisions.decide(entry, 5, { case: "register", value: command }, { sequence: 1, lowestUnanswered: 0, brokerEpoch: 0 });
     expect(errorOf(reply)).toBe("UNSUPPORTED_VERSION");
-    expect(reply.errorMessage).toMatch(/the cluster runs metadata.version \d, the broker \(version 9\) supports 108 to 109/);
+    expect(reply.errorMessage).toMatch(/the cluster runs metadata.version \d+, the broker \(version 9\) supports 108 to 109/);
   });
   expect(refused.records).toEqual([]);
 });
