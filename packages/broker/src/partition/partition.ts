@@ -55,7 +55,11 @@ export class Partition {
       options.snapshotSlots,
       environment.logger,
       environment.clock.wallMs(),
-    );
+    ).catch(async (error: unknown) => {
+      // The next attempt opens the log again.
+      await environment.directory.closeLog(log.name);
+      throw error;
+    });
     partition = new Partition(new Replica(options, environment, log, producers), () => options.onFailed());
     return partition;
   }

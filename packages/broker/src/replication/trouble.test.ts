@@ -98,11 +98,16 @@ test("a leader whose disk refuses writes hands the partition over, as long as en
 });
 
 test("a log that cannot be opened once is opened a second later: its partition is led, and a reassignment to it ends", async () => {
-  for (const nodeId of [1, 3]) {
+  // The first operation is the log's own, the second reads the state of its producers.
+  for (const [nodeId, failingOperation] of [
+    [1, 0],
+    [3, 0],
+    [1, 1],
+  ] as const) {
     const cluster = await ReplicationCluster.start(3);
-    let failures = 0;
+    let operations = 0;
     cluster.node(nodeId).host.disk.fault = (operation, path) =>
-      path.includes(topicId) && failures++ === 0 ? new DiskError(operation, path, "EMFILE") : undefined;
+      path.includes(topicId) && operations++ === failingOperation ? new DiskError(operation, path, "EMFILE") : undefined;
     await cluster.createTopic([{ replicas: [1, 2] }]);
     cluster.change({ replicas: [1, 2, 3], adding: [3] });
     await withRecords(cluster, 1);

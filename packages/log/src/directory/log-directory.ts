@@ -157,10 +157,7 @@ export class LogDirectory implements AsyncDisposable {
   }
 
   async #open(name: string, settings: LogSettings, onProgress: (log: Log) => void): Promise<Log> {
-    const { content, onDisk } = await openContent(this.#resources, name, settings, {
-      wasClean: this.cleanShutdown !== null,
-      exists: this.#logNames.has(name),
-    });
+    const { content, onDisk } = await openContent(this.#resources, name, settings, this.cleanShutdown !== null);
     const core = new LogCore(name, this.#resources, settings, content, onDisk, () => onProgress(log));
     // After a crash the directory entries of existing files may not be synced yet.
     core.needsDirectorySync = onDisk && this.cleanShutdown === null;
@@ -169,13 +166,17 @@ export class LogDirectory implements AsyncDisposable {
     return log;
   }
 
+  /** Closes a log, if it is open, so that it can be opened again. */
+  async closeLog(name: string): Promise<void> {
+    const open = this.#logs.get(name);
+    if (open === undefined) return;
+    await (await open).close();
+    this.#logs.delete(name);
+  }
+
   /** Closes and deletes a log. It is deleted durably once the promise resolves; its disk space is freed in the background. */
   async removeLog(name: string): Promise<void> {
-    const open = this.#logs.get(name);
-    if (open !== undefined) {
-      await (await open).close();
-      this.#logs.delete(name);
-    }
+    await this.closeLog(name);
     const { disk, marks, states, journal } = this.#resources;
     const trashPath = `${this.path}/${removedName(name)}`;
     try {

@@ -10,19 +10,18 @@ import { recover } from "./recover.ts";
 /**
  * Loads the content of a log. After a clean shutdown the saved state is enough and no file is read. Otherwise, or if files may be missing,
  * the log is recovered.
- * @param wasClean whether the last shutdown was clean
- * @param exists whether the log has a directory or a saved state
+ * @param clean whether the last shutdown was clean
  * @returns the content, and whether the log has a directory on disk yet
  */
 export async function openContent(
   resources: DirectoryResources,
   name: string,
   settings: LogSettings,
-  { wasClean, exists }: { wasClean: boolean; exists: boolean },
+  clean: boolean,
 ): Promise<{ content: LogContent; onDisk: boolean }> {
   const state = resources.states.get(name);
   const canUseSavedState =
-    wasClean &&
+    clean &&
     !resources.states.damaged &&
     state !== null &&
     !isDamaged(state) &&
@@ -34,7 +33,7 @@ export async function openContent(
     (resources.marks.get(name)?.offset ?? 0) <= state.recoveryPoint.offset;
   if (canUseSavedState)
     return { content: contentFromSavedState(state, settings), onDisk: state.segments.some((segment) => segment.sizeBytes > 0) };
-  return recover({ resources, name, exists, indexIntervalBytes: settings.indexIntervalBytes, statesDamaged: resources.states.damaged });
+  return recover({ resources, name, indexIntervalBytes: settings.indexIntervalBytes, statesDamaged: resources.states.damaged });
 }
 
 function isDamaged({ damage }: LogState): boolean {

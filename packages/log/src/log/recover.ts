@@ -17,8 +17,6 @@ export interface RecoverOptions {
   /** What all logs of the directory share: the disk, the saved state of each log (`states`) and the synced mark of each log (`marks`). */
   readonly resources: DirectoryResources;
   readonly name: string;
-  /** False for a new log, which has no directory to list. */
-  readonly exists: boolean;
   readonly indexIntervalBytes: number;
   /** Whether the journal that stores the states of all logs was damaged. Then the saved state of this log may be outdated. */
   readonly statesDamaged: boolean;
@@ -77,7 +75,7 @@ class Recovery {
     const swap = this.#state?.compaction.swap ?? null;
     if (statesDamaged) await recoverSwapsWithoutState(resources, this.#path);
     else if (swap !== null) await recoverSwap(resources, this.#path, swap);
-    const found = this.#options.exists ? await listSegmentBases(resources, this.#path) : null;
+    const found = await listSegmentBases(resources, this.#path);
     this.onDisk = found !== null;
     const bases = found ?? [];
     const firstFileStart = markAtSegmentStart(bases[0] ?? 0);
