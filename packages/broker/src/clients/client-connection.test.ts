@@ -80,6 +80,31 @@ test("a connection has five requests carried out at a time, or 256 if they produ
   }
 });
 
+test("producers whose answers are delayed leave memory for the requests of other clients", async () => {
+  const rig = await kafkaRig({ partitions: 2, config: { queuedMaxRequestBytes: 1 << 20 } });
+  const request = produceOf([{ index: 1, records: batchOf(rig.host, { value: "x".repeat(20_000) }) }], { acks: 1 });
+  const frames = Array.from({ length: 100 }, (_, i) => withSize(requestFrame(produce, 7, request, i + 2)));
+  const [producer, other] = [await Wire.open(rig), await Wire.open(rig)];
+  await producer.ask(fetch, 11, { ...parked(30_000), minBytes: 1 << 30 }, 1);
+  void producer.send(Buffer.concat(frames));
+  await rig.host.clock.advance(1000);
+  await other.ask(apiVersions, 3, who, 1);
+  await other.settled();
+  expect(other.answered).toEqual([1]);
+  await rig.host.clock.advance(30_000);
+  expect(producer.answered).toHaveLength(101);
+});
+
+test("large produce requests of a connection are carried out five at a time", async () => {
+  const rig = await kafkaRig({ partitions: 2 });
+  const wire = await Wire.open(rig);
+  const request = produceOf([{ index: 1, records: batchOf(rig.host, { value: "x".repeat(900_000) }) }], { acks: 1 });
+  await wire.ask(fetch, 11, { ...parked(30_000), minBytes: 1 << 30 }, 1);
+  void wire.send(Buffer.concat(Array.from({ length: 6 }, (_, i) => withSize(requestFrame(produce, 7, request, i + 2)))));
+  await rig.host.clock.advance(1000);
+  expect([...rig.broker.inspect().replicas].find(({ index }) => index === 1)?.log.endOffset).toBe(4);
+});
+
 test("requests that came before their client went are carried out", async () => {
   const rig = await kafkaRig();
   const wire = await Wire.open(rig);

@@ -211,7 +211,8 @@ export class ClientConnection {
    */
   #isFull(frame: Uint8Array): boolean {
     if (this.#inFlight === 0) return false;
-    if (this.#inFlight >= this.protocol.requestsMax(frame) || this.#inFlightBytes + frame.length > REQUEST_BYTES_MAX) return true;
+    const bytes = this.#inFlightBytes + frame.length;
+    if (bytes > REQUEST_BYTES_MAX || this.#inFlight >= this.protocol.requestsMax(frame, bytes, this.shared.requestBytes)) return true;
     const { answerBytes } = this.#context.quota;
     return answerBytes.used > answerBytes.limit;
   }

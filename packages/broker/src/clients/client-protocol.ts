@@ -44,8 +44,10 @@ export interface ClientProtocol {
    * Limit on the requests of one connection that are in flight or whose answers are unread. At the limit the broker reads no more from the
    * connection.
    * @param next the request that would start next
+   * @param bytes the size of the connection's requests in flight, with `next`
+   * @param memory the broker's budget for the requests of all clients
    */
-  requestsMax(next: Uint8Array): number;
+  requestsMax(next: Uint8Array, bytes: number, memory: Budget): number;
   /** Whether answers are sent in the order of the requests. Otherwise each is sent as soon as it is ready. */
   readonly inOrder: boolean;
   /**

@@ -7,6 +7,7 @@ import { unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/clu
 const IN_FLIGHT_MAX = 5;
 /** librdkafka sends a request for each partition. With five at a time, a connection could write to only five partitions per sync. */
 const PRODUCES_IN_FLIGHT_MAX = 256;
+const PRODUCES_IN_FLIGHT_BYTES = 4 << 20;
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 /** The APIs with which a client re-authenticates. Only these are allowed once its SASL session has expired. */
@@ -16,8 +17,7 @@ const reauthentication: ReadonlySet<number> = new Set([apiVersions, saslHandshak
  * @param arrivingBytes the memory budget, shared by all connections, for large requests that are still being received */
 export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): ClientProtocol {
   return {
-    // A request begins with its API key, in two bytes.
-    requestsMax: (next) => (next[0] === 0 && next[1] === kafka.apis.produce.key ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX),
+    requestsMax,
     inOrder: true,
     largeFrameBudget: arrivingBytes,
     answer(frame, request) {
@@ -44,6 +44,16 @@ export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): C
       return undefined;
     },
   };
+}
+
+/**
+ * The higher limit holds only for small requests, and while half of the memory is free. Otherwise a few producers that wait for a slow
+ * replica would take it all, and the broker would read no request of any client.
+ */
+function requestsMax(next: Uint8Array, bytes: number, memory: Budget): number {
+  // A request begins with its API key, in two bytes.
+  const isProduce = next[0] === 0 && next[1] === kafka.apis.produce.key;
+  return isProduce && bytes <= PRODUCES_IN_FLIGHT_BYTES && memory.used < memory.limit / 2 ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
 }
 
 /** Finds the API that a request asks for.
