@@ -146,6 +146,84 @@ test("replay does not bring back a segment that retention has deleted", async ()
   expect(await rig.disk.exists("/data/log/t-0/00000000000000000000.log")).toBe(false);
 });
 
+test("retention may delete a segment while its sync waits for a free file", async () => {
+  const rig = new Rig(1, { maxOpenFiles: 2 });
+  const { log, logs } = await start(rig, 3);
+  await write(rig, [log]);
+  rig.disk.latencyMs = (operation, path) => (operation === "sync" && path.endsWith(".log") ? 1000 : 0);
+  for (const other of logs.slice(1)) other.append(batchOf("large", 1, { valueBytes: 300_000 }), 0);
+  await rig.host.clock.advance(10);
+  log.configure({ ...settings, retentionMs: 1 });
+  await rig.run(log.applyRetention(1_000_000, 1));
+  await rig.host.clock.advance(5_000);
+  expect(rig.fatal).toEqual([]);
+  await write(rig, [log]);
+  rig.restart("none");
+  const recovered = (await start(rig)).log;
+  expect([recovered.startOffset, recovered.endOffset, recovered.isDamaged]).toEqual([1, 2, false]);
+});
+
+test("a log closes while an earlier write waits for one file of the journal and a later one is synced in the other", async () => {
+  const rig = new Rig();
+  const { log, logs } = await start(rig);
+  await write(rig, logs);
+  await rig.host.clock.advance(59_990);
+  rig.disk.latencyMs = (operation, path) => (operation === "sync" && path === FIRST_FILE ? 1000 : 0);
+  for (const label of ["before the files change places", "after"]) {
+    log.append(batchOf(label), 0);
+    await rig.host.clock.advance(20);
+  }
+  await rig.run(log.close());
+  expect(log.closedClean).toBe(true);
+});
+
+test("a log closes while the write of an earlier mark outlasts that of a later one", async () => {
+  const rig = new Rig();
+  const { log, logs } = await start(rig);
+  await write(rig, logs, "large", 300_000);
+  for (const markMs of [1000, 0]) {
+    rig.disk.latencyMs = (operation, path) => (operation === "write" && path.endsWith("marks.slots") ? markMs : 0);
+    log.append(batchOf("large", 1, { valueBytes: 300_000 }), 0);
+    await rig.host.clock.advance(20);
+  }
+  await rig.run(log.close());
+  expect([log.closedClean, log.durableOffset]).toEqual([true, 3]);
+});
+
+test("records written after a reset to below the old start survive a power failure", async () => {
+  const rig = new Rig();
+  const { log, logs } = await start(rig);
+  for (const offset of [26, 11]) {
+    await rig.run(log.resetTo(offset));
+    await write(rig, logs);
+  }
+  const written = await contentOf(rig, log);
+  rig.restart("none");
+  const recovered = (await start(rig)).log;
+  expect([recovered.startOffset, recovered.endOffset, recovered.isDamaged]).toEqual([11, 12, false]);
+  expect(await contentOf(rig, recovered)).toEqual(written);
+});
+
+test("retention keeps the file of an empty last segment, to which a record is appended meanwhile", async () => {
+  const rig = new Rig();
+  const { log, logs } = await start(rig);
+  await write(rig, logs);
+  await rig.run(log.roll());
+  await write(rig, logs);
+  await rig.run(log.truncateTo(1));
+  log.configure({ ...settings, retentionMs: 1 });
+  rig.disk.latencyMs = (operation, path) => (operation === "sync" && path.endsWith("states.journal") ? 100 : 0);
+  const retention = log.applyRetention(1_000_000, 1);
+  await rig.host.clock.advance(10);
+  await write(rig, logs);
+  const written = await contentOf(rig, log);
+  await rig.run(retention);
+  await rig.host.clock.advance(62_000);
+  expect(rig.fatal).toEqual([]);
+  rig.restart("none");
+  expect(await contentOf(rig, (await start(rig)).log)).toEqual(written);
+});
+
 test("with damaged states, replay does not bring back truncated records", async () => {
   const rig = new Rig();
   const { log, logs } = await start(rig);

@@ -19,7 +19,8 @@ export class JournaledWrites {
   /** The end offsets of the durable writes behind a gap, by their first offsets. */
   readonly #behindGap = new Map<number, number>();
   #inFlight = 0;
-  #last: Promise<void> = Promise.resolve();
+  /** Resolves once no write so far is in flight. A write may end before an earlier one: in the other file, or refused by the journal. */
+  #allSettled: Promise<void> = Promise.resolve();
   /** The end of the last write that was given to the journal; 0 once the segments are synced that far. */
   endOffset = 0;
 
@@ -33,7 +34,7 @@ export class JournaledWrites {
   }
 
   idle(): Promise<void> {
-    return this.#last;
+    return this.#allSettled;
   }
 
   /** Gives the journal a copy of the write that took the log from the offset `from` to `end`. */
@@ -55,7 +56,7 @@ export class JournaledWrites {
     });
     // Replay needs the log's id in its saved state, and recovery the leader epoch. If that save fails, so does the log.
     const settled = pendingStateSave === null ? stored : pendingStateSave.catch(() => {}).then(() => stored);
-    this.#last = settled.then((isDurable) => {
+    const handled = settled.then((isDurable) => {
       this.#inFlight--;
       if (core.failure !== null || endOffset <= core.durableOffset) return;
       if (!isDurable) return this.#owner.onNotJournaled(endOffset);
@@ -64,6 +65,7 @@ export class JournaledWrites {
       this.#closeGaps();
       this.#owner.onDurable();
     });
+    this.#allSettled = this.#inFlight === 1 ? handled : this.#allSettled.then(() => handled);
   }
 
   /** Call when the synced mark has advanced. */

@@ -102,8 +102,9 @@ export class LogMaintenance {
       const core = this.#core;
       const start = startAfterRetention(core, nowMs, Math.min(upTo, core.writtenOffset));
       if (start <= core.startOffset) return { deletedSegments: 0 };
-      // `raiseStart` never deletes the active segment, so a new one is started when all records have expired.
-      if (start === core.endOffset && core.failure === null) this.#appender.roll();
+      // `raiseStart` never deletes the active segment, so a new one is started when all records have expired. An empty one stays:
+      // its successor would have the same file name, and lose its file with it.
+      if (start === core.endOffset && core.active.sizeBytes > 0 && core.failure === null) this.#appender.roll();
       const deleted = await raiseStart(core, start);
       return { deletedSegments: deleted.length };
     });

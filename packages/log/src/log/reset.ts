@@ -18,7 +18,8 @@ export async function reset(core: LogCore, offset: number, tombstonesRemovedTo: 
   const removed = core.segments;
   const first = removed[0]?.base ?? offset;
   // The synced mark is lowered to the start of the old log, because until the new state is saved, recovery would still find the old log.
-  if (offset < core.syncedMark.offset) await marks.lower(core.name, markAtSegmentStart(first));
+  // It must not lie above the new log either: replay would take that log's entries in the journal for synced, and skip them.
+  if (offset < core.syncedMark.offset) await marks.lower(core.name, markAtSegmentStart(Math.min(first, offset)));
   const segment = Segment.empty(offset, core.settings.indexIntervalBytes);
 
   core.version++; // makes reads that are in progress retry

@@ -1,4 +1,4 @@
-import type { Timer } from "@ottla/host";
+import { isMissing, type Timer } from "@ottla/host";
 import { isOutOfFiles, LogFailedError } from "../errors.ts";
 import type { Mark } from "../directory/mark.ts";
 import type { OpenFile } from "../directory/open-files.ts";
@@ -188,7 +188,12 @@ export class Syncer {
 
   async #syncFile(segment: Segment, unguardedFile: OpenFile | null): Promise<void> {
     const { files } = this.#core.resources;
-    const open = await openSegment(this.#core, segment);
+    const open = await openSegment(this.#core, segment).catch((error: unknown) => {
+      // Retention may have deleted the segment while the open waited.
+      if (isMissing(error) && this.#core.segmentAt(segment.base) !== segment) return null;
+      throw error;
+    });
+    if (open === null) return;
     try {
       open.unsynced = false;
       await open.file.sync();
@@ -202,7 +207,8 @@ export class Syncer {
   #writeMark(end: Mark): void {
     const core = this.#core;
     this.#markWritesInFlight++;
-    this.#lastMarkWrite = core.resources.marks.set(core.name, end).then(
+    // Writes of the mark file may end out of order, and the mark must only rise.
+    this.#lastMarkWrite = Promise.all([this.#lastMarkWrite, core.resources.marks.set(core.name, end)]).then(
       () => {
         this.#markWritesInFlight--;
         if (core.failure === null) this.#advance(end);
