@@ -68,7 +68,7 @@ test("a failed sync ends the broker: nothing is acknowledged after it", async ()
   const client = rig.client();
   await client.produce([{ topicId, partition: 0, records: batchOf(rig.host) }]);
   rig.host.disk.fault = (operation, path) =>
-    operation === "sync" && path.endsWith(".log") ? new DiskError("sync", path, "EIO") : undefined;
+    operation === "sync" && /\.log$|writes-/.test(path) ? new DiskError("sync", path, "EIO") : undefined;
   const [failed] = await client.produce([{ topicId, partition: 0, records: batchOf(rig.host) }]);
   expect(failed).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, notAppended: false });
   expect(rig.fatal.length).toBe(1);
@@ -90,6 +90,8 @@ test("damage is reported at registration, shown, and refused to readers by file 
   for (let i = 0; i < 3; i++)
     await client.produce([{ topicId, partition: 0, records: batchOf(rig.host, { value: `${i}-`.padEnd(400, "x") }) }]);
   const size = batchOf(rig.host, { value: "0-".padEnd(400, "x") }).length;
+  // Until the journal is trimmed, its replay would repair the damage.
+  await rig.host.clock.advance(61_000);
   rig.host.crash({ keep: "all" });
   const host = rig.host.restart();
   const path = `/data/log/${topicId}-0/00000000000000000000.log`;

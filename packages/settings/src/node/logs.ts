@@ -167,8 +167,8 @@ export const logSettings = {
   }),
   logJournalBytes: int({
     default: 64 * MiB,
-    max: 1024 * MiB,
-    doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and takes longer to replay after a crash.",
+    max: 256 * MiB,
+    doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and its replay after a crash takes longer and needs up to three times its size in memory.",
   }),
   logOpenFilesMax: int({
     default: 1000,

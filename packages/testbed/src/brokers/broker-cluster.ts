@@ -20,6 +20,8 @@ function testSettings(brokers: number): Settings {
     "num.partitions": brokers,
     // Allows timestamps in the future, for tests that fake the date.
     "log.message.timestamp.after.max.ms": "9223372036854775807",
+    // The disks are in memory, where a sync costs nothing and a journal would hold every record twice.
+    "log.journal.bytes": 0,
   };
 }
 

@@ -1,3 +1,4 @@
+import { LARGE_FRAME_BYTES } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { Budget } from "../budget.ts";
 import type { ClientProtocol } from "../client-protocol.ts";
@@ -52,8 +53,8 @@ export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): C
  */
 function requestsMax(next: Uint8Array, bytes: number, memory: Budget): number {
   // A request begins with its API key, in two bytes.
-  const isProduce = next[0] === 0 && next[1] === kafka.apis.produce.key;
-  return isProduce && bytes <= PRODUCES_IN_FLIGHT_BYTES && memory.used < memory.limit / 2 ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
+  const isSmallProduce = next[0] === 0 && next[1] === kafka.apis.produce.key && next.length <= LARGE_FRAME_BYTES;
+  return isSmallProduce && bytes <= PRODUCES_IN_FLIGHT_BYTES && memory.used < memory.limit / 2 ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
 }
 
 /** Finds the API that a request asks for.
