@@ -1,7 +1,7 @@
 // Transactions of 100 records in three partitions, three nodes: transactions a second from 32 and from 1 000 producers, the 99th percentile
 // of a commit at 20 transactions a second, and the brokers' CPU for each record of a transactional and of an idempotent producer. With
 // --kafka-libs the same against Kafka.
-// --rounds N  --kafka-libs DIR
+// --rounds N  --kafka-libs DIR; in the environment: ONLY=throughput for the first figure alone
 import { cpuSeconds, kafka, ottla, type Subject } from "./support/kafka-subject.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { benchOptions } from "./support/options.ts";
@@ -26,8 +26,10 @@ async function measure(who: string, subject: Subject): Promise<void> {
   await createKafkaTopic(bootstrap, topic, partitions, running.topicConfigs, 3);
 
   const some = await start(bootstrap, 32);
-  await load(some, 0, 3);
+  // A shorter warm-up would measure the compilers of V8 and of the JVM.
+  await load(some, 0, secondsEach);
   note(`${who}: transactions`, (await load(some, 0, secondsEach)).length / secondsEach);
+  if (process.env["ONLY"] === "throughput") return close(some);
   const commits = (await load(some, (1_000 * some.length) / pacedPerSecond, pacedSeconds)).sort((a, b) => a - b);
   note(`${who}: p99 of a commit`, commits[Math.floor(commits.length * 0.99)] ?? Number.NaN);
   await close(some);
