@@ -12,6 +12,8 @@ test("a worker passes over records that are damaged in every copy", async () => 
   await at.run(async () => {
     await ottla.admin().createTopic({ name: "orders", partitions: 1 });
     for (const value of ["0", "1", "2"]) await ottla.producer().send("orders", { value });
+    // Until the journal is trimmed, its replay would repair the damage.
+    await delay(clock, 61_000);
     const [log = ""] = at.decisions.partitions.keys();
     await damageAllCopies({ log, fromOffset: 1, untilOffset: 2 }, [1], { cluster, clock }, new SeededRandom(1));
     const worker = new Worker({
