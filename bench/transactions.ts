@@ -29,7 +29,7 @@ async function measure(who: string, subject: Subject): Promise<void> {
   // A shorter warm-up would measure the compilers of V8 and of the JVM.
   await load(some, 0, secondsEach);
   note(`${who}: transactions`, (await load(some, 0, secondsEach)).length / secondsEach);
-  if (process.env["ONLY"] === "throughput") return close(some);
+  if (process.env["ONLY"] === "throughput") return await close(some);
   const commits = (await load(some, (1_000 * some.length) / pacedPerSecond, pacedSeconds)).sort((a, b) => a - b);
   note(`${who}: p99 of a commit`, commits[Math.floor(commits.length * 0.99)] ?? Number.NaN);
   await close(some);
