@@ -43,7 +43,8 @@ function observedFile(
   const { path } = file;
   let late: Promise<void> = Promise.resolve();
   const checkFailedSync = (operation: string): void => {
-    if (failed.has(path) && !TEMPORARY.test(path)) onAfterFailedSync(operation, path);
+    // Two syncs of the journal overlap, and the later one acknowledges nothing if the earlier one fails.
+    if (failed.has(path) && !TEMPORARY.test(path) && !/writes-\d\.journal$/.test(path)) onAfterFailedSync(operation, path);
   };
   const sync = (): Promise<void> => {
     checkFailedSync("sync");

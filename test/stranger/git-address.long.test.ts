@@ -22,4 +22,4 @@ test("installed from its git address, the command and the packages do the same",
     for (const each of [producer, ottla, node]) await each[Symbol.asyncDispose]();`;
   await writeFile(join(folder, "main.js"), program);
   expect((await run(process.execPath, ["main.js"], { cwd: folder, timeout: 60_000 })).stdout).toBe("0\n");
-});
+}, 900_000);

@@ -28,6 +28,8 @@ export class OpenFiles {
   readonly #open = new Map<string, OpenFile>();
   readonly #opening = new Map<string, Promise<OpenFile>>();
   readonly #closing = new Set<Promise<void>>();
+  /** The errors of failed syncs, by path. They outlast the closing of their files. */
+  readonly #failedSyncs = new Map<string, unknown>();
   #opensInFlight = 0;
   /** Wakes the opens that wait for a free slot. Files that are open, being opened or being closed each take one of the `limit` slots. */
   readonly #waiting = new Fifo<() => void>();
@@ -74,6 +76,13 @@ export class OpenFiles {
     if (open.users > 0) return;
     if (open.closesOnRelease) void this.#close(open);
     else if (this.#waiting.length > 0) void this.#evict();
+  }
+
+  /** Syncs a file. After one failure it always rejects: the kernel may have dropped the data, and would report success. */
+  async sync(open: OpenFile): Promise<void> {
+    open.unsynced = false;
+    if (!this.#failedSyncs.has(open.path)) await open.file.sync().catch((error: unknown) => this.#failedSyncs.set(open.path, error));
+    if (this.#failedSyncs.has(open.path)) throw this.#failedSyncs.get(open.path);
   }
 
   /** Closes the file without a sync once its last user has released it. For files that are about to be deleted. */
@@ -172,7 +181,7 @@ export class OpenFiles {
   }
 
   async #syncAndClose(open: OpenFile): Promise<void> {
-    if (open.unsynced) await open.file.sync().catch(this.#onSyncFailed);
+    if (open.unsynced) await this.sync(open).catch(this.#onSyncFailed);
     // A failed close loses nothing: the data are synced, or the file is being deleted.
     await open.file.close().catch(() => undefined);
   }

@@ -195,8 +195,11 @@ export class Syncer {
     });
     if (open === null) return;
     try {
-      open.unsynced = false;
-      await open.file.sync();
+      await files.sync(open).catch((error: unknown) => {
+        // At once, because writes go on during a sync, and the other syncs of this run may take long.
+        this.#onSyncError(error);
+        throw error;
+      });
       // If the kernel failed to write the pages while the file was closed, it may have forgotten both the pages and the error.
       if (unguardedFile !== null && unguardedFile !== open) await verifyWritten(this.#core, segment, open.file);
     } finally {
