@@ -86,11 +86,12 @@ export class MachineDisk implements Disk {
     };
     const sync = async (): Promise<void> => {
       const id = {};
-      observer.syncBegun(path, id);
+      // The code of a killed process may still run for a moment. Its syncs all fail, which says nothing about the next process's file.
+      if (!this.#hasCrashed()) observer.syncBegun(path, id);
       try {
         await file.sync();
       } catch (error) {
-        observer.syncFailed(path);
+        if (!this.#hasCrashed()) observer.syncFailed(path);
         throw error;
       }
       observer.synced(path, id);
