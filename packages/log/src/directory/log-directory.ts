@@ -20,8 +20,8 @@ const MAX_CONCURRENT_LOGS = 64;
 
 /**
  * A directory with logs. It owns the resources that they share (`DirectoryResources`): a file that records how far each log is synced
- * (`marks`), a journal with each log's saved state (`states`), the write journal, the cache of recent batches, the open files, and the free-space monitor. It
- * also writes the marker of a clean shutdown.
+ * (`marks`), a journal with each log's saved state (`states`), the write journal, the cache of recent batches, the open files, and the
+ * free-space monitor. It also writes the marker of a clean shutdown.
  */
 export class LogDirectory implements AsyncDisposable {
   readonly path: string;

@@ -208,7 +208,7 @@ export class MarkFile {
     try {
       await this.#file.sync();
     } catch (error) {
-      this.#failure = new Error("Cannot sync the synced marks: the content of the file is unknown until the next start", { cause: error });
+      this.#failure = new Error("Cannot sync the mark file: the content of the file is unknown until the next start", { cause: error });
       throw this.#failure;
     }
   }

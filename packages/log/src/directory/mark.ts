@@ -22,6 +22,11 @@ export function markAtSegmentStart(segmentBase: number): Mark {
   return { offset: segmentBase, segmentBase, position: 0, headerCrc: null };
 }
 
+/** A journal has no offsets or segments, so its mark holds only a length. */
+export function journalMark(syncedBytes: number): Mark {
+  return { offset: 0, segmentBase: 0, position: syncedBytes, headerCrc: null };
+}
+
 export const MARK_BYTES = 128;
 export const MAX_NAME_BYTES = 80;
 const NAME_AT = 48;

@@ -5,7 +5,7 @@ import { FILE_HEADER_BYTES, fileHeader } from "../format/file-header.ts";
 import { encodeRecord, type JournalContent, journalFormat, parseJournal } from "./journal-records.ts";
 import { encodeRemoved, encodeState, type LogState } from "./log-state.ts";
 import type { FreeSpace } from "./free-space.ts";
-import type { Mark } from "./mark.ts";
+import { journalMark } from "./mark.ts";
 import type { MarkFile } from "./mark-file.ts";
 import type { TurnScheduler } from "./turn-scheduler.ts";
 
@@ -151,7 +151,7 @@ export class StateJournal {
     await this.#options.space.withReserve(() => this.#writeTo(file, records));
     await file.sync().catch((error: unknown) => this.#fail("sync", error));
     for (const record of records) this.#size += record.length;
-    await this.#options.marks.set(this.#options.name, this.#mark(this.#size));
+    await this.#options.marks.set(this.#options.name, journalMark(this.#size));
   }
 
   async #writeTo(file: DiskFile, records: readonly Uint8Array[]): Promise<void> {
@@ -180,7 +180,7 @@ export class StateJournal {
     const { disk, directory, name, marks, space } = this.#options;
     // Reset the synced length first. Otherwise, after a crash, a new file that is shorter than the old synced length would count as
     // damaged.
-    await marks.lower(name, this.#mark(0));
+    await marks.lower(name, journalMark(0));
     await space
       .withReserve(() => replaceFile(disk, directory, name, bytes))
       .catch(async (error: unknown) => {
@@ -190,16 +190,11 @@ export class StateJournal {
         this.#fail("replace", error);
       });
     this.#size = bytes.length;
-    await marks.set(name, this.#mark(this.#size));
+    await marks.set(name, journalMark(this.#size));
   }
 
   #fail(action: string, cause: unknown): never {
     this.#failure = new Error(`Cannot ${action} ${this.#path}: its content is unknown until the next start`, { cause });
     throw this.#failure;
-  }
-
-  /** The journal has no offsets or segments, so its mark holds only its synced length. */
-  #mark(position: number): Mark {
-    return { offset: 0, segmentBase: 0, position, headerCrc: null };
   }
 }

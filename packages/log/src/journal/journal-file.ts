@@ -1,5 +1,5 @@
 import type { DiskFile, Random } from "@ottla/host";
-import type { Mark } from "../directory/mark.ts";
+import { journalMark } from "../directory/mark.ts";
 import type { MarkFile } from "../directory/mark-file.ts";
 import { FRAME_HEADER_BYTES, frameHeader, JOURNAL_HEADER_BYTES, journalHeader } from "./frames.ts";
 
@@ -112,9 +112,4 @@ export async function emptyJournalFile(name: string, file: DiskFile, marks: Mark
   await marks.lower(name, journalMark(0));
   await file.truncate(0);
   await file.sync();
-}
-
-/** The journal has no offsets or segments, so its mark holds only a length. */
-export function journalMark(syncedBytes: number): Mark {
-  return { offset: 0, segmentBase: 0, position: syncedBytes, headerCrc: null };
 }

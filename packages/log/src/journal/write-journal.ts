@@ -1,9 +1,10 @@
 import type { DiskFile, Timer } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
+import { journalMark } from "../directory/mark.ts";
 import { isOutOfFiles } from "../errors.ts";
 import { FieldWriter } from "../format/fields.ts";
 import { encodeEntry, ENTRY_HEADER_BYTES, type JournalEntry, MAX_UNSYNCED_FRAMES } from "./frames.ts";
-import { JOURNAL_FILE_NAMES, type JournaledLog, JournalFile, journalMark } from "./journal-file.ts";
+import { JOURNAL_FILE_NAMES, type JournaledLog, JournalFile } from "./journal-file.ts";
 
 /** A larger write has a sync of its own, which costs less than writing it twice. */
 const MAX_ENTRY_BYTES = 64 << 10;
