@@ -83,6 +83,17 @@ export class FrameAssembler {
     if (from < bytes && !this.#ended) this.#split(from, bytes);
   }
 
+  /** For a socket that reads into buffers of its own. */
+  copyFrom(bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.byteLength;) {
+      const into = this.readBuffer;
+      const part = bytes.subarray(at, at + into.byteLength);
+      into.set(part);
+      this.bytesRead(part.byteLength, into);
+      at += part.byteLength;
+    }
+  }
+
   /** Call when the connection has ended. Releases the memory budget that an incomplete message holds. */
   end(): void {
     this.#ended = true;
@@ -180,6 +191,20 @@ export class FrameAssembler {
     this.#frame = frame;
     this.#received = start.byteLength;
   }
+}
+
+/** For the dialling side: what it receives is bounded by the requests that it has sent. */
+export const unlimitedBudget: MemoryBudget = {
+  limit: Infinity,
+  tryTake: (bytes) => bytes,
+  take: (bytes) => Promise.resolve(bytes),
+  give() {},
+};
+
+/** The reason for which the dialling side closes a connection after an invalid length prefix. */
+export function invalidLength(head: Uint8Array, maxFrameBytes: number): string {
+  const bytes = new DataView(head.buffer, head.byteOffset).getUint32(0);
+  return `announces a message of ${bytes} bytes, and the limit is ${maxFrameBytes}`;
 }
 
 /** The reason for closing a connection after a failed allocation. It is worded to follow the name of the client. */

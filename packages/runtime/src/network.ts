@@ -32,6 +32,11 @@ export function dialFailureTexts(peer: string, symptom: string): Pick<Reason, "m
   return { message: `${peer} ${symptom}`, symptom };
 }
 
+/** The error of `dialFramed` for a peer that speaks HTTP/2. */
+export function speaksHttp2Error(peer: string): NetworkError {
+  return new NetworkError({ kind: "unreachable", code: "HTTP2", ...dialFailureTexts(peer, "speaks HTTP/2") });
+}
+
 /** Why a TLS connection could not be made. */
 export interface TlsFailure {
   /** The error code of OpenSSL or Node.js; `CLOSED_AFTER_HANDSHAKE` if the peer closed the connection without giving a reason. */
@@ -282,6 +287,27 @@ export interface DialOptions {
   readonly lane?: string;
 }
 
+/** The dialling side of a {@link FramedConnection}. */
+export type DialledConnection = Pick<FramedConnection, "send" | "frames" | "closed" | "close">;
+
+export interface FramedDialOptions {
+  /** A length prefix above this limit, or below 0, ends the connection with the code `MALFORMED` before any memory is allocated. */
+  readonly maxFrameBytes: number;
+  /** Ends the wait for the connection. It has no effect on a connection that is open. */
+  readonly signal: AbortSignal;
+  /** Omit for a plaintext connection. */
+  readonly tls?: DialTls;
+  /**
+   * Called with the first bytes that the peer sends. If they belong to another protocol, returns the reason with which the connection ends.
+   */
+  readonly recognizeForeign?: (head: Uint8Array) => { readonly code: string; readonly message: string } | null;
+  /**
+   * For finding out whether the peer speaks HTTP/2. `offer` names it in the TLS handshake, and the dial fails with the code `HTTP2` if the
+   * peer chooses it. `greet` also sends the preface of an HTTP/2 client, for servers that wait for it.
+   */
+  readonly http2?: "offer" | "greet";
+}
+
 /**
  * The network as a node or client uses it: sessions (gRPC streams) between nodes and clients, and length-prefixed TCP connections for the
  * Kafka protocol. There is a real and a simulated implementation.
@@ -292,6 +318,9 @@ export interface Network {
   /** Opens a session. Resolves when the peer has accepted it.
    * @throws NetworkError refused, unreachable, timeout or rejected */
   dial(peer: Address, service: string, options: DialOptions): Promise<Session>;
+  /** Opens a connection that carries length-prefixed messages. A client whose network lacks this method can speak only gRPC.
+   * @throws NetworkError refused, unreachable or timeout */
+  dialFramed?(peer: Address, options: FramedDialOptions): Promise<DialledConnection>;
   /** Checks whether a TCP connection to the peer can be opened, and closes it at once. */
   probe(peer: Address, signal: AbortSignal): Promise<void>;
   /** @throws NetworkError whose message names the address, when it is in use or not an address of this machine */
@@ -299,6 +328,6 @@ export interface Network {
   /** Accepts connections that carry length-prefixed messages.
    * @throws NetworkError whose message names the address, when it is in use or not an address of this machine */
   listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener>;
-  /** Closes the sessions that this network dialled, and the connections that `dial` keeps for reuse. */
+  /** Closes the sessions and connections that this network dialled, and the connections that `dial` keeps for reuse. */
   close(): Promise<void>;
 }

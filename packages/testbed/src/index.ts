@@ -5,7 +5,7 @@ export type { AnswerFault } from "./brokers/answer-faults.ts";
 export { BrokerCluster } from "./brokers/broker-cluster.ts";
 export type { Logins, Rights, Users } from "./brokers/cluster-security.ts";
 export { Gate } from "./brokers/gate.ts";
-export { heldSession } from "./brokers/held-messages.ts";
+export { heldDialledConnection, heldSession } from "./brokers/held-messages.ts";
 export { ProcessClock } from "./brokers/process-clock.ts";
 export { MessageFlow } from "./brokers/message-flow.ts";
 export { TestNode } from "./test-node.ts";

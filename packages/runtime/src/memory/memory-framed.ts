@@ -19,6 +19,8 @@ export const BYTE_STREAM_SERVICE = "bytes";
 /** Reading the byte stream pauses while this many received bytes wait to be taken from `frames`. */
 const MAX_UNREAD_BYTES = 65_536;
 
+type FramingOptions = Pick<FramedListenOptions, "maxFrameBytes" | "largeFrameBudget" | "describeMalformed">;
+
 /** A connection with length-prefixed messages on top of a simulated byte stream. */
 export class MemoryFramedConnection implements FramedConnection {
   readonly certificate: PeerCertificate | null = null;
@@ -27,7 +29,7 @@ export class MemoryFramedConnection implements FramedConnection {
   readonly remote: Address;
   readonly closed: Promise<Reason>;
   readonly #session: Session;
-  readonly #options: FramedListenOptions;
+  readonly #options: FramingOptions;
   readonly #assembler: FrameAssembler;
   readonly #queue: FrameQueue;
   readonly #scratch = new Uint8Array(65_536);
@@ -36,7 +38,7 @@ export class MemoryFramedConnection implements FramedConnection {
   /** Resumes reading the byte stream after a pause. */
   #wakeReader: (() => void) | null = null;
 
-  constructor(session: Session, local: Address, options: FramedListenOptions) {
+  constructor(session: Session, local: Address, options: FramingOptions) {
     this.#session = session;
     this.#options = options;
     this.peer = session.peer;

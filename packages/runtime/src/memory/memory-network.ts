@@ -1,10 +1,13 @@
 import { dialAbortedError } from "../aborted.ts";
 import { acceptSession } from "../accept-session.ts";
+import { invalidLength, unlimitedBudget } from "../frame-assembler.ts";
 import {
   dialFailureTexts,
   type Address,
+  type DialledConnection,
   type DialOptions,
   type FramedConnection,
+  type FramedDialOptions,
   type FramedListenOptions,
   type Listener,
   type ListenOptions,
@@ -12,6 +15,7 @@ import {
   NetworkError,
   type Service,
   type Session,
+  speaksHttp2Error,
 } from "../network.ts";
 import type { ManualClock } from "./manual-clock.ts";
 import { BYTE_STREAM_SERVICE, MemoryFramedConnection } from "./memory-framed.ts";
@@ -146,6 +150,18 @@ export class MemoryNetwork implements Network {
     };
     const listener = await this.listen(at, [service], { maxFrameBytes: Infinity, maxSessions: Infinity });
     return listener;
+  }
+
+  async dialFramed(peer: Address, { maxFrameBytes, signal }: FramedDialOptions): Promise<DialledConnection> {
+    const session = await this.dialBytes(peer, signal).catch((error: unknown) => {
+      // A listener for sessions stands for a gRPC server.
+      throw error instanceof NetworkError && error.reason.code === "UNIMPLEMENTED" ? speaksHttp2Error(addressText(peer)) : error;
+    });
+    return new MemoryFramedConnection(
+      session,
+      { host: this.hostName, port: 0 },
+      { maxFrameBytes, largeFrameBudget: unlimitedBudget, describeMalformed: (head) => invalidLength(head, maxFrameBytes) },
+    );
   }
 
   /** Opens a byte stream to a listener of {@link listenFramed}. The session's frames are arbitrary chunks of the stream, as with TCP. */

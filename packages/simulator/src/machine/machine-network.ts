@@ -1,4 +1,15 @@
-import type { Address, DialOptions, Listener, ListenOptions, MemoryNetwork, Network, Service, Session } from "@ottla/host";
+import type {
+  Address,
+  DialledConnection,
+  DialOptions,
+  FramedDialOptions,
+  Listener,
+  ListenOptions,
+  MemoryNetwork,
+  Network,
+  Service,
+  Session,
+} from "@ottla/host";
 import type { Trace } from "../trace.ts";
 
 /** The network of a simulated machine. It records in the trace of the run every frame that the machine sends on a session (a two-way stream
@@ -25,6 +36,23 @@ export class MachineNetwork implements Network {
     } finally {
       this.#onActivity();
     }
+  }
+
+  async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
+    const onActivity = this.#onActivity;
+    const connection = await this.#network.dialFramed(peer, options).finally(onActivity);
+    void connection.closed.then(onActivity);
+    return {
+      frames: observedFrames(connection.frames, onActivity),
+      closed: connection.closed,
+      send: (frame) => {
+        this.#trace.recordFrame(this.hostName, `${peer.host}:${peer.port}`, "kafka", frame);
+        const sent = connection.send(frame);
+        sent.then(onActivity, onActivity);
+        return sent;
+      },
+      close: (reason) => connection.close(reason),
+    };
   }
 
   probe(peer: Address, signal: AbortSignal): Promise<void> {

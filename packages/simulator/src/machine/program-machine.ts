@@ -35,7 +35,7 @@ export class ProgramMachine implements NetworkedMachine {
   }
 
   /** Returns the host of a new process. The former process must have been killed. */
-  startProcess(): Host {
+  startProcess(): Host & { readonly network: MachineNetwork } {
     if (this.#host.crashed) this.#host = this.#host.restart();
     this.#clock = this.#newClock();
     const { random, disk, stores, network, codecs, deriveKey } = this.#host;

@@ -1,7 +1,7 @@
 import { Ottla, type OttlaOptions } from "@ottla/client";
 import { type Host, messageOf, silentLogger } from "@ottla/host";
 import type { Cluster, ProgramMachine } from "@ottla/simulator";
-import { Gate, heldSession, ProcessClock, MessageFlow } from "@ottla/testbed";
+import { Gate, heldDialledConnection, heldSession, ProcessClock, MessageFlow } from "@ottla/testbed";
 import { currentProcess } from "./running-process.ts";
 
 /**
@@ -110,6 +110,13 @@ export class SimulatedProcess {
         dial: async (...args) => {
           try {
             return heldSession(await network.dial(...args), flow);
+          } finally {
+            await flow.pass();
+          }
+        },
+        dialFramed: async (...args) => {
+          try {
+            return heldDialledConnection(await network.dialFramed(...args), flow);
           } finally {
             await flow.pass();
           }

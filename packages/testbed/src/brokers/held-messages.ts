@@ -1,4 +1,4 @@
-import type { Frame, FramedConnection, Reason, Session } from "@ottla/host";
+import type { DialledConnection, Frame, FramedConnection, Reason, Session } from "@ottla/host";
 import type { MessageFlow } from "./message-flow.ts";
 
 /** Sends the messages of one connection in order, holding each back while `flow` is interrupted or delayed. */
@@ -79,6 +79,17 @@ export function heldConnection(connection: FramedConnection, flow: MessageFlow):
     closed: heldClose(connection.closed, flow),
     send: (frame) => outbox.send(frame),
     limitFrames: (bytes) => connection.limitFrames(bytes),
+    close: (reason) => connection.close(reason),
+  };
+}
+
+/** The same for the client's side of the connection. */
+export function heldDialledConnection(connection: DialledConnection, flow: MessageFlow): DialledConnection {
+  const outbox = new Outbox(flow, (frame) => connection.send(frame));
+  return {
+    frames: heldFrames(connection.frames, flow),
+    closed: heldClose(connection.closed, flow),
+    send: (frame) => outbox.send(frame),
     close: (reason) => connection.close(reason),
   };
 }

@@ -13,6 +13,8 @@ import {
 } from "../../network.ts";
 import type { IsHostClient } from "./host-clients.ts";
 import { adoptSocket } from "./adopt-socket.ts";
+import { FrameWriter } from "./frame-writer.ts";
+import { canReadIntoBuffers, scratch } from "./read-buffers.ts";
 
 /** The socket is paused while this many bytes of received messages wait in the queue for the reader of `frames`. */
 const MAX_UNREAD_BYTES = 65_536;
@@ -24,15 +26,6 @@ const MAX_UNREAD_BYTES = 65_536;
 const LINGER_MS = 2000;
 /** After this time without data the system sends TCP keepalive probes; after ten probes, one a second, a vanished peer is noticed. */
 const KEEPALIVE_MS = 60_000;
-
-const SIZE_BYTES = 4;
-const SMALL_MESSAGE_BYTES = 4096;
-
-/**
- * A read buffer that all connections share, except while they receive a large message. That is safe because its content is copied in the
- * read callback.
- */
-const scratch = new Uint8Array(Buffer.allocUnsafeSlow(65_536).buffer);
 
 /**
  * An accepted socket that carries length-prefixed messages (frames). It pauses reading while too many bytes are unread or the memory budget
@@ -48,6 +41,7 @@ export class FramedSocket implements FramedConnection {
   /** Resolves when the socket itself is closed, which may be later than `closed`; see {@link LINGER_MS}. */
   readonly socketClosed: Promise<void>;
   readonly #socket: net.Socket;
+  readonly #writer: FrameWriter;
   readonly #assembler: FrameAssembler;
   readonly #queue: FrameQueue;
   readonly #options: FramedListenOptions;
@@ -56,7 +50,6 @@ export class FramedSocket implements FramedConnection {
   /** The incoming message waits for its share of the memory budget. */
   #waitsForMemory = false;
   #paused = false;
-  #corked = false;
 
   /** @param accepted a connection from which nothing has been read yet, or one that has passed the listener's TLS step (`Handshakes`)
    * @param isHostClient whether an address is that of the machine that hosts this container. Such a client reaches the node as localhost,
@@ -89,9 +82,10 @@ export class FramedSocket implements FramedConnection {
     });
     // On a listener with TLS every connection, even a plaintext one, is read through "data" events. Others read directly into the
     // assembler's buffers.
-    const usesDataEvents = options.tls !== undefined;
+    const usesDataEvents = options.tls !== undefined || !canReadIntoBuffers;
     const socket = usesDataEvents ? accepted : this.#adopt(accepted);
     this.#socket = socket;
+    this.#writer = new FrameWriter(socket, () => this.#ended);
     this.remote = { host: withoutIpv6Prefix(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = {
       host: isHostClient(this.remote.host) ? "localhost" : withoutIpv6Prefix(socket.localAddress),
@@ -116,7 +110,7 @@ export class FramedSocket implements FramedConnection {
         resolve();
       });
     });
-    if (usesDataEvents) socket.on("data", (bytes: Uint8Array) => this.#copy(bytes));
+    if (usesDataEvents) socket.on("data", (bytes: Uint8Array) => this.#copy(bytes)).resume();
   }
 
   get frames(): AsyncIterable<Uint8Array> {
@@ -130,28 +124,7 @@ export class FramedSocket implements FramedConnection {
 
   send(frame: Frame): Promise<void> {
     if (this.#ended !== null) return Promise.reject(new NetworkError(this.#ended));
-    const socket = this.#socket;
-    if (!this.#corked) {
-      // All responses that are sent in one turn leave with one system call.
-      this.#corked = true;
-      socket.cork();
-      process.nextTick(() => {
-        this.#corked = false;
-        socket.uncork();
-      });
-    }
-    let bytes = 0;
-    for (const part of frame) bytes += part.byteLength;
-    const parts = withLengthPrefix(frame, bytes);
-    return new Promise((resolve, reject) => {
-      const last = parts.length - 1;
-      const done = (error?: Error | null): void => {
-        // A write that was in flight when the socket was destroyed reports no error.
-        if (error || socket.destroyed) reject(new NetworkError(this.#ended ?? { kind: "reset", message: "the connection broke" }));
-        else resolve();
-      };
-      parts.forEach((part, i) => socket.write(part, i === last ? done : undefined));
-    });
+    return this.#writer.write(frame);
   }
 
   /** Sets the maximum size of the messages that begin from now on. */
@@ -191,13 +164,7 @@ export class FramedSocket implements FramedConnection {
 
   /** Passes the bytes of a "data" event to the assembler. */
   #copy(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.byteLength;) {
-      const into = this.#assembler.readBuffer;
-      const part = bytes.subarray(at, at + into.byteLength);
-      into.set(part);
-      this.#assembler.bytesRead(part.byteLength, into);
-      at += part.byteLength;
-    }
+    this.#assembler.copyFrom(bytes);
     this.#updateReading();
   }
 
@@ -251,20 +218,6 @@ export class FramedSocket implements FramedConnection {
     if (pause) this.#socket.pause();
     else this.#socket.resume();
   }
-}
-
-/** Puts the length prefix before a message. A small message is joined into one part, which is cheaper than writing several. */
-function withLengthPrefix(frame: Frame, bytes: number): Frame {
-  const small = bytes <= SMALL_MESSAGE_BYTES;
-  const start = Buffer.allocUnsafe(small ? SIZE_BYTES + bytes : SIZE_BYTES);
-  start.writeInt32BE(bytes);
-  if (!small) return [start, ...frame];
-  let at = SIZE_BYTES;
-  for (const part of frame) {
-    start.set(part, at);
-    at += part.byteLength;
-  }
-  return [start];
 }
 
 /** Removes the prefix ::ffff: that a dual-stack socket puts before an IPv4 address. */

@@ -5,8 +5,10 @@ import { messageOf } from "../../message-of.ts";
 import {
   NetworkError,
   type Address,
+  type DialledConnection,
   type DialOptions,
   type FramedConnection,
+  type FramedDialOptions,
   type FramedListenOptions,
   type Listener,
   type ListenOptions,
@@ -15,6 +17,7 @@ import {
   type Session,
 } from "../../network.ts";
 import { Connection, peerName } from "./connection.ts";
+import { DialledSocket } from "./dialled-socket.ts";
 import { FramedListener } from "./framed-listener.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 import { loadGrpc } from "./grpc.ts";
@@ -34,6 +37,7 @@ export class GrpcNetwork implements Network {
   readonly #connections = new Map<string, Connection>();
   /** All connections, including those that get no new sessions. */
   readonly #open = new Set<Connection>();
+  readonly #sockets = new Set<DialledSocket>();
   readonly #findHostClients: typeof findHostClients;
   readonly #hostClientLookup = new AbortController();
   #closed = false;
@@ -45,7 +49,7 @@ export class GrpcNetwork implements Network {
   /** Opens a session with a service of the peer, on an existing connection if one is usable. */
   async dial(peer: Address, service: string, options: DialOptions): Promise<Session> {
     const grpc = await loadGrpc();
-    if (this.#closed) throw new NetworkError({ kind: "closed-here", message: `cannot dial ${peerName(peer)}: this network is closed` });
+    if (this.#closed) throw closedError(peer);
     const { tls, maxFrameBytes, lane = "" } = options;
     const tlsKeys = tls?.keys() ?? null;
     const key = [peerName(peer), maxFrameBytes, lane, tls === undefined ? "" : `tls ${tls.serverName ?? ""}`].join(" ");
@@ -62,6 +66,16 @@ export class GrpcNetwork implements Network {
       this.#connections.set(key, opened);
     }
     return connection.dial(service, options);
+  }
+
+  async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
+    if (this.#closed) throw closedError(peer);
+    if (options.signal.aborted) throw dialAbortedError(peerName(peer), options.signal);
+    const socket = new DialledSocket(peer, options);
+    this.#sockets.add(socket);
+    void socket.socketClosed.then(() => this.#sockets.delete(socket));
+    await socket.connected;
+    return socket;
   }
 
   /** Checks whether a TCP connection to the peer can be opened, and closes it at once. */
@@ -111,6 +125,7 @@ export class GrpcNetwork implements Network {
   destroy(): void {
     this.#closed = true;
     this.#hostClientLookup.abort();
+    for (const socket of this.#sockets) socket.close({ code: "DESTROYED", message: "this network is closed" });
     for (const connection of this.#open) connection.close();
     this.#open.clear();
     this.#connections.clear();
@@ -119,6 +134,7 @@ export class GrpcNetwork implements Network {
   async close(): Promise<void> {
     this.#closed = true;
     this.#hostClientLookup.abort();
+    for (const socket of this.#sockets) socket.close();
     const streams = [...this.#open].flatMap((connection) => [...connection.streams]);
     for (const { session } of streams) session.close();
     if (streams.length > 0) {
@@ -134,4 +150,8 @@ export class GrpcNetwork implements Network {
     this.#open.clear();
     this.#connections.clear();
   }
+}
+
+function closedError(peer: Address): NetworkError {
+  return new NetworkError({ kind: "closed-here", message: `cannot dial ${peerName(peer)}: this network is closed` });
 }

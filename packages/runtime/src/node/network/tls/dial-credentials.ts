@@ -4,7 +4,7 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import { dialFailureTexts, type DialTls, type PeerCertificate, type Reason, type TlsKeys } from "../../../network.ts";
 import type { Grpc } from "../grpc.ts";
 import { certifiedConnection } from "./certified-connection.ts";
-import { speaksNoTls, tlsFailureOf, whyHandshakeFailed } from "./failures.ts";
+import { handshakeFailure, tlsFailureOf, whyHandshakeFailed } from "./failures.ts";
 import { peerCertificate } from "./peer-certificate.ts";
 import { secureContext } from "./secure-context.ts";
 import { isTrusted } from "./trusted.ts";
@@ -32,13 +32,7 @@ export function dialTls(grpc: Grpc, peer: string, host: string, { serverName = h
   function connect(socket: net.Socket): Promise<{ socket: net.Socket; secure: boolean }> {
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
-        const code = speaksNoTls(error) ? "NO_TLS" : "TLS_FAILED";
-        failure = {
-          kind: "unreachable",
-          code,
-          ...dialFailureTexts(peer, `cannot be reached with TLS: ${whyHandshakeFailed(error)}`),
-          tls: tlsFailureOf(error),
-        };
+        failure = handshakeFailure(peer, error);
         reject(new Error(failure.message));
       };
       const secured = tls.connect({

@@ -1,4 +1,4 @@
-import type { TlsFailure } from "../../../network.ts";
+import { dialFailureTexts, type Reason, type TlsFailure } from "../../../network.ts";
 
 /** Where the user sets the trusted CAs, the revocation lists and the certificate of this side. */
 interface TlsOptionNames {
@@ -58,7 +58,7 @@ const reasons = ({ ca, crl, cert }: TlsOptionNames): ReadonlyMap<string, string>
   ]);
 
 /** Whether a handshake failed as it does with a peer that does not speak TLS. */
-export function speaksNoTls(error: unknown): boolean {
+function speaksNoTls(error: unknown): boolean {
   const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
   return code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG" || code === "ECONNRESET";
 }
@@ -78,4 +78,14 @@ export function explainTlsFailure({ code, message }: TlsFailure, names: TlsOptio
 /** Like {@link explainTlsFailure}, with the names of a node's settings. */
 export function whyHandshakeFailed(error: unknown): string {
   return explainTlsFailure(tlsFailureOf(error), nodeSettings);
+}
+
+/** Why a peer cannot be dialled, after a failed handshake. */
+export function handshakeFailure(peer: string, error: unknown): Reason {
+  return {
+    kind: "unreachable",
+    code: speaksNoTls(error) ? "NO_TLS" : "TLS_FAILED",
+    ...dialFailureTexts(peer, `cannot be reached with TLS: ${whyHandshakeFailed(error)}`),
+    tls: tlsFailureOf(error),
+  };
 }
