@@ -8,6 +8,8 @@ const reports = process.env["CI_REPORTS"];
 
 const all = ["packages/*/{src,app}/**/*.test.ts", "test/**/*.test.ts", "scripts/**/*.test.ts", "examples/**/*.test.ts"];
 const long = "**/*.long.test.ts";
+/** These need Apache Kafka, which `npm run suite any-kafka` starts. */
+const anyKafka = "test/any-kafka/**";
 
 /** The tests that start processes or a browser. */
 const processes = [
@@ -53,7 +55,7 @@ function project(
     test: {
       name,
       include,
-      exclude: [...configDefaults.exclude, ...exclude, ...(mode === "long" ? [] : [long])],
+      exclude: [...configDefaults.exclude, ...exclude, anyKafka, ...(mode === "long" ? [] : [long])],
       env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)) },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,

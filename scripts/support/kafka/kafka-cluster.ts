@@ -1,29 +1,39 @@
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
-import { KafkaProcess, randomClusterId } from "./kafka-process.ts";
+import { type KafkaOptions, KafkaProcess, randomClusterId } from "./kafka-process.ts";
 import { untilTrue } from "../wait.ts";
+
+type NodeOptions = Pick<KafkaOptions, "jvm" | "ports" | "settings">;
 
 /** Nodes of Apache Kafka, each controller and broker. */
 export class KafkaCluster implements AsyncDisposable {
   readonly #running = new Map<number, KafkaProcess>();
   readonly #libs: string;
   readonly #directory: string;
-  readonly #clusterId: string;
+  readonly #clusterId = randomClusterId();
+  readonly #options: NodeOptions;
   readonly #nodes: number;
 
-  private constructor(libs: string, directory: string, nodes: number) {
+  private constructor(libs: string, directory: string, nodes: number, options: NodeOptions) {
     this.#nodes = nodes;
     this.#libs = libs;
     this.#directory = directory;
-    this.#clusterId = randomClusterId(libs);
+    this.#options = options;
   }
 
   /** Resolves once all brokers have registered. */
-  static async start(libs: string, directory: string, nodes = 3): Promise<KafkaCluster> {
-    const cluster = new KafkaCluster(libs, directory, nodes);
+  static async start(libs: string, directory: string, nodes = 3, options: NodeOptions = {}): Promise<KafkaCluster> {
+    const cluster = new KafkaCluster(libs, directory, nodes, options);
     const nodeIds = Array.from({ length: nodes }, (_, at) => at + 1);
-    await Promise.all(nodeIds.map((nodeId) => cluster.startNode(nodeId, true)));
-    await untilTrue(() => cluster.#allRegistered(), 60_000, "Kafka's brokers to register");
+    const starts = nodeIds.map((nodeId) => cluster.startNode(nodeId, true));
+    try {
+      await Promise.all(starts);
+      await untilTrue(() => cluster.#allRegistered(), 60_000, "Kafka's brokers to register");
+    } catch (error) {
+      await Promise.allSettled(starts);
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
     return cluster;
   }
 
@@ -36,15 +46,19 @@ export class KafkaCluster implements AsyncDisposable {
   }
 
   async startNode(nodeId: number, fresh = false): Promise<void> {
-    const options = { fresh, nodeId, nodes: this.#nodes, clusterId: this.#clusterId };
+    const options = { ...this.#options, fresh, nodeId, nodes: this.#nodes, clusterId: this.#clusterId };
     this.#running.set(nodeId, await KafkaProcess.start(this.#libs, join(this.#directory, `node-${nodeId}`), options));
   }
 
   async killNode(nodeId: number): Promise<void> {
-    const node = this.#running.get(nodeId);
-    if (!node) throw new Error(`Kafka's node ${nodeId} does not run`);
+    const node = this.#node(nodeId);
     this.#running.delete(nodeId);
     await node.kill();
+  }
+
+  /** Freezes the node's process, or lets it continue. */
+  signalNode(nodeId: number, signal: "SIGSTOP" | "SIGCONT"): void {
+    process.kill(this.#node(nodeId).pid, signal);
   }
 
   /** Describes partition 0 of the topic. */
@@ -66,6 +80,12 @@ export class KafkaCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#running.values()].map((node) => node.kill()));
+  }
+
+  #node(nodeId: number): KafkaProcess {
+    const node = this.#running.get(nodeId);
+    if (!node) throw new Error(`Kafka's node ${nodeId} does not run`);
+    return node;
   }
 
   async #allRegistered(): Promise<boolean> {

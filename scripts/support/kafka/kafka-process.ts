@@ -1,9 +1,15 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { canConnect, untilTrue } from "../wait.ts";
 
 const firstPort = 19_692;
+/** What Kafka's own start script uses. */
+const PRODUCTION_JVM = ["-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"];
+/** For a JVM that must start quickly and use little CPU time, but need not be fast. */
+export const SMALL_JVM = ["-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"];
 
 export interface KafkaOptions {
   /** Whether to begin with an empty directory, whose formatting does not count in `startMs`; false reuses that of an earlier run. */
@@ -16,6 +22,10 @@ export interface KafkaOptions {
   readonly clusterId?: string;
   /** The address of an additional listener with TLS, HOST:PORT. */
   readonly secured?: string;
+  /** The options of the JVM; by default those for production. */
+  readonly jvm?: readonly string[];
+  /** The client port and the controller port of node 1, then those of node 2, and so on. Fixed ports by default. */
+  readonly ports?: readonly number[];
   /** Further settings, by their names. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -38,36 +48,27 @@ export class KafkaProcess {
   static async start(
     libs: string,
     directory: string,
-    { fresh, nodeId = 1, nodes = 1, clusterId, secured, settings = {} }: KafkaOptions,
+    { fresh, nodeId = 1, nodes = 1, clusterId, secured, jvm = PRODUCTION_JVM, ports = [], settings = {} }: KafkaOptions,
   ): Promise<KafkaProcess> {
     const config = join(directory, "node.properties");
     if (fresh) {
       await rm(directory, { recursive: true, force: true });
       await mkdir(directory, { recursive: true });
       const further = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-      await writeFile(config, [...properties(nodeId, nodes, join(directory, "data"), secured), ...further].join("\n"));
-      java(libs, ["kafka.tools.StorageTool", "format", "-t", clusterId ?? randomClusterId(libs), "-c", config]);
+      await writeFile(config, [...properties(nodeId, nodes, ports, join(directory, "data"), secured), ...further].join("\n"));
+      const format = ["kafka.tools.StorageTool", "format", "-t", clusterId ?? randomClusterId(), "-c", config];
+      await promisify(execFile)("java", [...SMALL_JVM, "-cp", `${libs}/*`, ...format]);
     }
     const startedMs = performance.now();
-    const child = spawn(
-      "java",
-      [
-        "-server",
-        "-Xms1G",
-        "-Xmx1G",
-        "-XX:+UseG1GC",
-        "-XX:MaxGCPauseMillis=20",
-        "-XX:InitiatingHeapOccupancyPercent=35",
-        "-cp",
-        `${libs}/*`,
-        "kafka.Kafka",
-        config,
-      ],
-      { stdio: "ignore" },
-    );
+    const child = spawn("java", [...jvm, "-cp", `${libs}/*`, "kafka.Kafka", config], { stdio: "ignore" });
     const gone = new Promise((resolve) => child.once("exit", resolve));
-    const { port } = portsOf(nodeId);
-    await untilTrue(() => canConnect(port), 60_000, `the port of Kafka's node ${nodeId}`);
+    const { port } = portsOf(nodeId, ports);
+    try {
+      await untilTrue(() => canConnect(port), 120_000, `the port of Kafka's node ${nodeId}`);
+    } catch (error) {
+      child.kill("SIGKILL");
+      throw error;
+    }
     return new KafkaProcess(child, gone, `127.0.0.1:${port}`, performance.now() - startedMs);
   }
 
@@ -88,18 +89,20 @@ export class KafkaProcess {
   }
 }
 
-export function randomClusterId(libs: string): string {
-  return java(libs, ["kafka.tools.StorageTool", "random-uuid"]).trim();
+export function randomClusterId(): string {
+  // Kafka's tools would take an id that begins with a dash for an option.
+  return randomBytes(16).toString("base64url").replace(/^-/, "A");
 }
 
-function portsOf(nodeId: number): { port: number; controllerPort: number } {
-  const port = firstPort + 10 * (nodeId - 1);
-  return { port, controllerPort: port + 1 };
+function portsOf(nodeId: number, ports: readonly number[]): { port: number; controllerPort: number } {
+  const fixed = firstPort + 10 * (nodeId - 1);
+  const [port = fixed, controllerPort = fixed + 1] = ports.slice(2 * (nodeId - 1));
+  return { port, controllerPort };
 }
 
-function properties(nodeId: number, nodes: number, dataDirectory: string, secured: string | undefined): string[] {
-  const { port, controllerPort } = portsOf(nodeId);
-  const voters = Array.from({ length: nodes }, (_, at) => `${at + 1}@127.0.0.1:${portsOf(at + 1).controllerPort}`);
+function properties(nodeId: number, nodes: number, ports: readonly number[], dataDirectory: string, secured: string | undefined): string[] {
+  const { port, controllerPort } = portsOf(nodeId, ports);
+  const voters = Array.from({ length: nodes }, (_, at) => `${at + 1}@127.0.0.1:${portsOf(at + 1, ports).controllerPort}`);
   const majority = Math.floor(nodes / 2) + 1;
   return [
     "process.roles=broker,controller",
@@ -118,10 +121,4 @@ function properties(nodeId: number, nodes: number, dataDirectory: string, secure
     `share.coordinator.state.topic.min.isr=${majority}`,
     "group.initial.rebalance.delay.ms=0",
   ];
-}
-
-function java(libs: string, args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync("java", ["-cp", `${libs}/*`, ...args], { encoding: "utf8" });
-  if (status !== 0) throw new Error(`java ${args.join(" ")} ended with ${status}: ${stderr}`);
-  return stdout;
 }

@@ -1,0 +1,25 @@
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { CiReporter } from "../../scripts/ci-reporter.ts";
+
+const reports = process.env["CI_REPORTS"];
+/** These kill and freeze brokers, so they run alone, after the others. */
+const faults = "test/any-kafka/**/*.faults.test.ts";
+
+export default defineConfig({
+  test: {
+    projects: [
+      project({ name: "steady", include: ["test/any-kafka/**/*.test.ts"], exclude: [faults], maxWorkers: 3 }),
+      project({ name: "faults", include: [faults], maxWorkers: 1, sequence: { groupOrder: 1 } }),
+    ],
+    reporters: reports === undefined ? ["verbose"] : ["verbose", new CiReporter(reports)],
+  },
+});
+
+function project(test: TestProjectInlineConfiguration["test"]): TestProjectInlineConfiguration {
+  return {
+    resolve: { conditions: ["ottla-source"] },
+    ssr: { resolve: { conditions: ["ottla-source"] } },
+    oxc: { target: "node20" },
+    test: { ...test, isolate: false, testTimeout: 240_000, hookTimeout: 240_000, expect: { poll: { timeout: 90_000, interval: 100 } } },
+  };
+}
