@@ -64,6 +64,7 @@ export { checkUserName, reservedUserNames, userNameProblem } from "./user-name.t
 export { credentialChanges, SCRAM_ITERATIONS, SCRAM_SALT_BYTES, scramKeys, type ScramMechanism, scramMechanisms } from "./scram.ts";
 
 export { limits } from "./limits.ts";
+export { assignTasks, type MemberTasks, type TaskAssignee } from "./task-assignor.ts";
 
 export { UUID_BYTES, uuidFromBytes, uuidFromText, uuidToBytes, uuidToText, type Uuid } from "./ids.ts";
 export { NO_OFFSET } from "./no-offset.ts";

@@ -1,9 +1,9 @@
-import { assert, pb } from "@ottla/protocol";
+import { assert, type MemberTasks, pb, type Uuid } from "@ottla/protocol";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import type { Group } from "../../state/groups.ts";
 import type { State } from "../../state/state.ts";
 import { writeGroupEvent } from "../history.ts";
-import { type Assignee, assignors, DEFAULT_ASSIGNOR, type MemberTasks, type TopicToAssign } from "./assignors.ts";
+import { type Assignee, assignors, DEFAULT_ASSIGNOR, type TopicToAssign } from "./assignors.ts";
 import { PartitionSet } from "../../partitions/partition-set.ts";
 import { subscribedTopics } from "./subscriptions.ts";
 
@@ -90,7 +90,7 @@ function targetsOf(state: State, group: Group): Map<string, PartitionSet> {
 }
 
 /** Resolves the topic names in the tasks of a stream program's member to topic ids. A stage is a sub-topology. */
-function tasksOf({ topics }: State, { stages, keepsCopies }: pb.Tasks): MemberTasks {
+function tasksOf({ topics }: State, { stages, keepsCopies }: pb.Tasks): MemberTasks<Uuid> {
   return {
     stages: stages.map(({ topics: names, prepared }) => ({
       topics: names.flatMap((name) => topics.byName(name)?.id ?? []),

@@ -1,32 +1,10 @@
-import type { Uuid } from "@ottla/protocol";
+import { assignTasks, type TaskAssignee, type Uuid } from "@ottla/protocol";
 import { PartitionSet } from "../../partitions/partition-set.ts";
-import { assignByTasks } from "./task-assignor.ts";
 
 /** A group member, as the input of an assignor. */
-export interface Assignee {
-  readonly id: string;
+export interface Assignee extends TaskAssignee<Uuid> {
   readonly rack: string;
-  /** The subscribed topics. */
-  readonly topics: ReadonlySet<Uuid>;
-  /** The member's target assignment before this run of the assignor. */
   readonly currentTarget: PartitionSet;
-  /** The tasks of a member that is a process of a stream program; null for other members. */
-  readonly tasks: MemberTasks | null;
-}
-
-export interface MemberTasks {
-  /** A stage is a set of co-partitioned topics that the program reads together. */
-  readonly stages: readonly {
-    /** Partitions with equal numbers of these topics go to the same member. */
-    readonly topics: readonly Uuid[];
-    /** The partition numbers that the member could take over at once, because it has their state. */
-    readonly prepared: ReadonlySet<number>;
-  }[];
-  /**
-   * Whether the member keeps standby copies of other members' state. Such a member takes a partition over from another only once it is
-   * `prepared`.
-   */
-  readonly keepsCopies: boolean;
 }
 
 export interface TopicToAssign {
@@ -85,6 +63,13 @@ const range: Assignor = (members, topics) => {
       for (; next < end; next++) result.get(member.id)?.add(id, next);
     }
   }
+  return result;
+};
+
+export const assignByTasks: Assignor = (members, topics) => {
+  const result = new Map(members.map(({ id }) => [id, new PartitionSet()]));
+  for (const [member, partitions] of assignTasks(members, new Map(topics.map(({ id, racks }) => [id, racks.length]))))
+    for (const [topic, partition] of partitions) result.get(member)?.add(topic, partition);
   return result;
 };
 

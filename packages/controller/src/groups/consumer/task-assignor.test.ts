@@ -1,9 +1,8 @@
-import type { Uuid } from "@ottla/protocol";
+import type { MemberTasks, Uuid } from "@ottla/protocol";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { PartitionSet } from "../../partitions/partition-set.ts";
-import type { Assignee, MemberTasks } from "./assignors.ts";
-import { assignByTasks } from "./task-assignor.ts";
+import { assignByTasks, type Assignee } from "./assignors.ts";
 
 const [T, U, V] = [1, 2, 3].map((number) => `0000000000000000000000000000000${number}` as Uuid) as [Uuid, Uuid, Uuid];
 const all = new Set([T, U, V]);
@@ -27,7 +26,7 @@ const member = (id: string, before: Shares = new Map(), o: Partial<Assignee> = {
 });
 
 /** A member that has copies of these partitions of T and U. */
-const prepared = (...partitions: number[]): { readonly tasks: MemberTasks } => ({
+const prepared = (...partitions: number[]): { readonly tasks: MemberTasks<Uuid> } => ({
   tasks: { stages: [{ topics: [T, U], prepared: new Set(partitions) }], keepsCopies: true },
 });
 

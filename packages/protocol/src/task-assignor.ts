@@ -1,25 +1,47 @@
-import type { Uuid } from "@ottla/protocol";
-import { PartitionSet } from "../../partitions/partition-set.ts";
-import type { Assignee, Assignor, TopicToAssign } from "./assignors.ts";
+/** A group member, as the input of {@link assignTasks}. `T` identifies a topic: its id or its name. */
+export interface TaskAssignee<T> {
+  readonly id: string;
+  /** The subscribed topics. */
+  readonly topics: ReadonlySet<T>;
+  /** The member's target assignment before this run of the assignor. */
+  readonly currentTarget: { has(topic: T, partition: number): boolean };
+  /** The tasks of a member that is a process of a stream program; null for other members. */
+  readonly tasks: MemberTasks<T> | null;
+}
+
+export interface MemberTasks<T> {
+  /** A stage is a set of co-partitioned topics that the program reads together. */
+  readonly stages: readonly {
+    /** Partitions with equal numbers of these topics go to the same member. */
+    readonly topics: readonly T[];
+    /** The partition numbers that the member could take over at once, because it has their state. */
+    readonly prepared: ReadonlySet<number>;
+  }[];
+  /**
+   * Whether the member keeps standby copies of other members' state. Such a member takes a partition over from another only once it is
+   * `prepared`.
+   */
+  readonly keepsCopies: boolean;
+}
 
 /** Co-partitioned topics that a stream program reads together: their partitions with the same number must go to the same member. */
-type Stage = ReadonlySet<Uuid>;
+type Stage<T> = ReadonlySet<T>;
 
 /** The partitions with the same number in all topics of a stage. One member gets them all. */
-interface Task {
-  readonly stage: Stage;
+interface Task<T> {
+  readonly stage: Stage<T>;
   /** The topics of the stage that have a partition with this number. */
-  readonly topics: readonly Uuid[];
+  readonly topics: readonly T[];
   readonly partition: number;
 }
 
 /** A member with the tasks assigned to it so far. */
-class Allocation {
-  readonly member: Assignee;
-  readonly assigned = new Set<Task>();
-  readonly #counts = new Map<Stage, number>();
+class Allocation<T> {
+  readonly member: TaskAssignee<T>;
+  readonly assigned = new Set<Task<T>>();
+  readonly #counts = new Map<Stage<T>, number>();
 
-  constructor(member: Assignee) {
+  constructor(member: TaskAssignee<T>) {
     this.member = member;
   }
 
@@ -27,16 +49,16 @@ class Allocation {
     return this.assigned.size;
   }
 
-  countOf(stage: Stage): number {
+  countOf(stage: Stage<T>): number {
     return this.#counts.get(stage) ?? 0;
   }
 
-  add(task: Task): void {
+  add(task: Task<T>): void {
     this.assigned.add(task);
     this.#counts.set(task.stage, this.countOf(task.stage) + 1);
   }
 
-  delete(task: Task): void {
+  delete(task: Task<T>): void {
     this.assigned.delete(task);
     this.#counts.set(task.stage, this.countOf(task.stage) - 1);
   }
@@ -48,29 +70,33 @@ class Allocation {
  * 2. A task without an owner goes to the least loaded member, preferably one that is "prepared": it has a ready copy of the task's state.
  * 3. Tasks move until the counts are balanced. A member that keeps standby copies of state (`keepsCopies`) takes over a task only once it
  *    is prepared for it, because the task would stall until then.
+ * @returns the partitions of each member, by its id
  */
-export const assignByTasks: Assignor = (members, topics) => {
+export function assignTasks<T>(
+  members: readonly TaskAssignee<T>[],
+  partitionCounts: ReadonlyMap<T, number>,
+): Map<string, [topic: T, partition: number][]> {
   const allocations = members.map((member) => new Allocation(member));
-  const candidates = new Map(tasksOf(members, topics).map((task) => [task, mostSubscribed(allocations, task)]));
+  const candidates = new Map(tasksOf(members, partitionCounts).map((task) => [task, mostSubscribed(allocations, task)]));
   for (const [task, eligible] of keepCurrentOwners(candidates)) {
     const prepared = eligible.filter((allocation) => isPrepared(allocation, task));
     leastLoaded(prepared.length > 0 ? prepared : eligible, task)?.add(task);
   }
-  const mayGet = (allocation: Allocation, task: Task): boolean =>
+  const mayGet = (allocation: Allocation<T>, task: Task<T>): boolean =>
     allocation.member.tasks?.keepsCopies !== true || isPrepared(allocation, task);
-  const receivers = (task: Task): Allocation[] => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? [];
+  const receivers = (task: Task<T>): Allocation<T>[] => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? [];
   // Balances the counts: one task moves at a time, until none can go to a member that has at least two fewer.
   for (let moved = true; moved;) {
     const fewest = Math.min(...allocations.map(({ size }) => size));
     moved = allocations.some((allocation) => allocation.size >= fewest + 2 && moveOneTask(allocation, receivers));
   }
   return new Map(allocations.map(({ member, assigned }) => [member.id, partitionsOf(member, assigned)]));
-};
+}
 
 /** Leaves each task with its current owner.
  * @returns the tasks without an owner, each with the members that could get it */
-function keepCurrentOwners(candidates: ReadonlyMap<Task, readonly Allocation[]>): [Task, readonly Allocation[]][] {
-  const free: [Task, readonly Allocation[]][] = [];
+function keepCurrentOwners<T>(candidates: ReadonlyMap<Task<T>, readonly Allocation<T>[]>): [Task<T>, readonly Allocation<T>[]][] {
+  const free: [Task<T>, readonly Allocation<T>[]][] = [];
   for (const [task, eligible] of candidates) {
     const owner = eligible.find(({ member }) => task.topics.some((topic) => member.currentTarget.has(topic, task.partition)));
     if (owner === undefined) free.push([task, eligible]);
@@ -80,7 +106,7 @@ function keepCurrentOwners(candidates: ReadonlyMap<Task, readonly Allocation[]>)
 }
 
 /** Whether the member has a ready copy of the task's state. */
-function isPrepared({ member }: Allocation, { topics: [first], partition }: Task): boolean {
+function isPrepared<T>({ member }: Allocation<T>, { topics: [first], partition }: Task<T>): boolean {
   return (
     member.tasks?.stages.some(({ topics, prepared }) => first !== undefined && topics.includes(first) && prepared.has(partition)) === true
   );
@@ -88,12 +114,11 @@ function isPrepared({ member }: Allocation, { topics: [first], partition }: Task
 
 /** Makes one task for each partition number of each stage. Stages that share a topic are merged. If a member runs no stream program, all
  * the topics that it subscribes to form one stage. */
-function tasksOf(members: readonly Assignee[], topics: readonly TopicToAssign[]): Task[] {
-  const stageByTopic = new Map<Uuid, Set<Uuid>>(topics.map(({ id }) => [id, new Set([id])]));
+function tasksOf<T>(members: readonly TaskAssignee<T>[], partitionCounts: ReadonlyMap<T, number>): Task<T>[] {
+  const stageByTopic = new Map<T, Set<T>>(Array.from(partitionCounts.keys(), (id) => [id, new Set([id])]));
   for (const { topics: subscribed, tasks } of members)
     for (const [first, ...others] of tasks?.stages.map((stage) => stage.topics) ?? [[...subscribed]])
       for (const other of others) mergeStages(stageByTopic, first, other);
-  const partitionCounts = new Map(topics.map(({ id, racks }) => [id, racks.length]));
   return [...new Set(stageByTopic.values())].flatMap((stage) =>
     Array.from({ length: Math.max(...Array.from(stage, (id) => partitionCounts.get(id) ?? 0)) }, (_, partition) => ({
       stage,
@@ -103,7 +128,7 @@ function tasksOf(members: readonly Assignee[], topics: readonly TopicToAssign[])
   );
 }
 
-function mergeStages(stageByTopic: Map<Uuid, Set<Uuid>>, one: Uuid | undefined, other: Uuid): void {
+function mergeStages<T>(stageByTopic: Map<T, Set<T>>, one: T | undefined, other: T): void {
   const [into, from] = [one === undefined ? undefined : stageByTopic.get(one), stageByTopic.get(other)];
   if (into === undefined || from === undefined || into === from) return;
   for (const id of from) {
@@ -116,15 +141,15 @@ function mergeStages(stageByTopic: Map<Uuid, Set<Uuid>>, one: Uuid | undefined, 
  * The members that subscribe to all topics of the task. While a new version of a program is rolled out, there may be no such member. Then
  * it returns the members that subscribe to the largest number of those topics, at least one topic.
  */
-function mostSubscribed(allocations: readonly Allocation[], { topics }: Task): Allocation[] {
-  const countOf = ({ member }: Allocation): number => topics.filter((id) => member.topics.has(id)).length;
+function mostSubscribed<T>(allocations: readonly Allocation<T>[], { topics }: Task<T>): Allocation<T>[] {
+  const countOf = ({ member }: Allocation<T>): number => topics.filter((id) => member.topics.has(id)).length;
   const most = Math.max(1, ...allocations.map(countOf));
   return allocations.filter((allocation) => countOf(allocation) === most);
 }
 
 /** The member with the fewest tasks; among equals the one with the fewest of the same stage. */
-function leastLoaded(allocations: readonly Allocation[], { stage }: Task): Allocation | undefined {
-  let best: Allocation | undefined;
+function leastLoaded<T>(allocations: readonly Allocation<T>[], { stage }: Task<T>): Allocation<T> | undefined {
+  let best: Allocation<T> | undefined;
   for (const allocation of allocations) {
     const difference = best === undefined ? -1 : allocation.size - best.size || allocation.countOf(stage) - best.countOf(stage);
     if (difference < 0) best = allocation;
@@ -137,8 +162,8 @@ function leastLoaded(allocations: readonly Allocation[], { stage }: Task): Alloc
  * the receiver.
  * @returns false if no task can move
  */
-function moveOneTask(from: Allocation, receiversOf: (task: Task) => readonly Allocation[]): boolean {
-  let best: { readonly task: Task; readonly to: Allocation; readonly gap: number } | undefined;
+function moveOneTask<T>(from: Allocation<T>, receiversOf: (task: Task<T>) => readonly Allocation<T>[]): boolean {
+  let best: { readonly task: Task<T>; readonly to: Allocation<T>; readonly gap: number } | undefined;
   for (const task of from.assigned) {
     const to = leastLoaded(receiversOf(task), task);
     if (to === undefined || to.size + 2 > from.size) continue;
@@ -151,8 +176,6 @@ function moveOneTask(from: Allocation, receiversOf: (task: Task) => readonly All
   return true;
 }
 
-function partitionsOf({ topics: subscribed }: Assignee, tasks: ReadonlySet<Task>): PartitionSet {
-  const partitions = new PartitionSet();
-  for (const { topics, partition } of tasks) for (const id of topics) if (subscribed.has(id)) partitions.add(id, partition);
-  return partitions;
+function partitionsOf<T>({ topics: subscribed }: TaskAssignee<T>, tasks: ReadonlySet<Task<T>>): [T, number][] {
+  return [...tasks].flatMap(({ topics, partition }) => topics.filter((id) => subscribed.has(id)).map((id): [T, number] => [id, partition]));
 }
