@@ -31,6 +31,7 @@ import { ShareRecordReader } from "./share-groups/record-reading.ts";
 import { ShareGroups } from "./share-groups/share-groups.ts";
 import { shutDown } from "./shutdown.ts";
 import { Timeouts } from "./timeouts.ts";
+import type { MarkerWriter } from "./transactions/marker-writer.ts";
 import { TransactionStarts } from "./operations/transactions/transaction-starts.ts";
 
 export interface BrokerInspection {
@@ -39,6 +40,7 @@ export interface BrokerInspection {
   readonly image: ClusterImage;
   readonly replicas: readonly Partition[];
   readonly shareGroups: Pick<ShareGroups, "all" | "observeLocks">;
+  readonly markers: Pick<MarkerWriter, "delayMs">;
 }
 
 export interface BrokerHealth {
@@ -267,6 +269,7 @@ export class Broker implements AsyncDisposable {
       image: this.#image,
       replicas: this.#partitions.all(),
       shareGroups: this.#shareGroups,
+      markers: this.#membership.markers,
     };
   }
 

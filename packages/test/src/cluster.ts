@@ -55,7 +55,7 @@ export class Cluster implements AsyncDisposable {
     threadOptions(options);
   }
 
-  /** The bootstrap addresses for `@ottla/client`, such as `["127.0.0.1:10242"]`. */
+  /** The bootstrap addresses for `@ottla/client`, such as `["127.0.0.1:10242"]`. With `imitate`, they are {@link kafkaBootstrap}. */
   get bootstrap(): string[] {
     return [...this.#brokers.addresses.bootstrap];
   }

@@ -2,7 +2,7 @@
 
 export { type AnswerOptions, Cluster, type Login, type Outcome, startCluster, type WaitOptions } from "./cluster.ts";
 export type { ClusterOptions, TopicOptions } from "./options.ts";
-export type { Rights, Users } from "@ottla/testbed";
+export type { ImitatedCluster, Rights, Users } from "@ottla/testbed";
 export type { ReceivedRecord, RecordToSend } from "./records.ts";
 export type { TestBroker } from "./test-broker.ts";
 export { useCluster } from "./use-cluster.ts";

@@ -1,6 +1,6 @@
 import type { NewTopic } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-import type { Users } from "@ottla/testbed";
+import type { ImitatedCluster, Users } from "@ottla/testbed";
 import type { ThreadData } from "./thread/messages.ts";
 
 export type TopicOptions = Pick<NewTopic, "name" | "partitions" | "replicationFactor" | "configs">;
@@ -20,18 +20,38 @@ export interface ClusterOptions {
    * brokers encrypt all connections and require a password, which `Cluster.login` returns.
    */
   readonly users?: Users;
+  /**
+   * Makes the Kafka listeners imitate another cluster: its API versions, its rules for topics, and commits that become visible only after
+   * they are answered. `Cluster.bootstrap` then has their addresses, so `@ottla/client` speaks Kafka's protocol.
+   */
+  readonly imitate?: ImitatedCluster;
 }
 
 const BROKERS_MAX = 9;
-const optionNames = ["brokers", "topics", "settings", "users"];
+const optionNames = ["brokers", "topics", "settings", "users", "imitate"];
+/** Repeated here, because the test's thread must not load the brokers. */
+const imitatedClusters = Object.keys({
+  "kafka-3.6": true,
+  "kafka-3.9": true,
+  "kafka-4": true,
+  "confluent-cloud": true,
+  "msk-serverless": true,
+} satisfies Record<ImitatedCluster, true>);
+
+/** @throws RangeError if the brokers cannot imitate this cluster */
+export function checkImitated(imitate: ImitatedCluster | null): void {
+  if (imitate !== null && !imitatedClusters.includes(imitate))
+    throw new RangeError(`Cannot imitate ${JSON.stringify(imitate)}; choose one of ${imitatedClusters.join(", ")}`);
+}
 
 /** Validates the options, and fills in their defaults for the thread in which the brokers run.
  * @throws TypeError or RangeError naming the option that is wrong */
 export function threadOptions(options: ClusterOptions): Omit<ThreadData, "started"> {
-  const { brokers = 1, topics = [], settings = {}, users = null } = options;
+  const { brokers = 1, topics = [], settings = {}, users = null, imitate = null } = options;
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
   if (unknown !== undefined) throw new TypeError(`A test cluster has no option ${unknown}; the options are ${optionNames.join(", ")}`);
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > BROKERS_MAX)
     throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; the number must be from 1 to ${BROKERS_MAX}`);
-  return { brokers, settings, users, topics: topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic)) };
+  checkImitated(imitate);
+  return { brokers, settings, users, imitate, topics: topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic)) };
 }

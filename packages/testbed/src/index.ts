@@ -8,6 +8,7 @@ export { Gate } from "./brokers/gate.ts";
 export { heldDialledConnection, heldSession } from "./brokers/held-messages.ts";
 export { ProcessClock } from "./brokers/process-clock.ts";
 export { MessageFlow } from "./brokers/message-flow.ts";
+export { type ImitatedCluster, imitations } from "./imitation/imitations.ts";
 export { TestNode } from "./test-node.ts";
 export { runFaults } from "./chaos/chaos.ts";
 export { type BrokerAction, type BrokerActions, type CallName, Calls } from "./calls.ts";

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Ottla } from "@ottla/client";
 import type { Settings } from "@ottla/node";
 import { BrokerCluster } from "./brokers/broker-cluster.ts";
+import type { ImitatedCluster } from "./imitation/imitations.ts";
 
 /** A node for tests of Ottla itself: a single broker in this thread, which starts several times as fast as one with a data directory. */
 export class TestNode implements AsyncDisposable {
@@ -16,12 +17,12 @@ export class TestNode implements AsyncDisposable {
     this.#cluster = cluster;
   }
 
-  static async start(settings: Settings = {}): Promise<TestNode> {
-    const cluster = await BrokerCluster.start(1, settings);
+  static async start(settings: Settings = {}, imitate: ImitatedCluster | null = null): Promise<TestNode> {
+    const cluster = await BrokerCluster.start(1, settings, null, imitate);
     return new TestNode(await mkdtemp(join(tmpdir(), "ottla-test-node-")), cluster);
   }
 
-  /** A client of the node. */
+  /** A client of the node. It speaks gRPC, also if the node imitates another cluster. */
   get ottla(): Ottla {
     return this.#cluster.ottla;
   }

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Timer } from "@ottla/host";
+import { type Clock, delay, type Logger, type Timer } from "@ottla/host";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
@@ -24,6 +24,8 @@ export interface MarkerWriterOptions {
  * confirmed it, so no marker is lost when a broker dies.
  */
 export class MarkerWriter {
+  /** For test clusters that imitate Kafka: markers are written this much later, and the end of a transaction does not wait for them. */
+  delayMs = 0;
   readonly #options: MarkerWriterOptions;
   /** The keys of the markers (one for each partition) that are being written, are being confirmed, or wait for a retry. */
   readonly #busy = new Set<string>();
@@ -71,7 +73,7 @@ export class MarkerWriter {
 
   /** Resolves when the producer's last transaction has its end marker in all partitions, or after `timeoutMs` at the latest. */
   async whenEnded(producerId: number, timeoutMs: number): Promise<void> {
-    if (!this.#options.image.markers.has(producerId)) return;
+    if (!this.#options.image.markers.has(producerId) || this.delayMs > 0) return;
     await new Promise<void>((resolve) => {
       const timer = this.#options.clock.after(timeoutMs, resolve);
       const done = (): void => (timer.cancel(), resolve());
@@ -120,6 +122,7 @@ export class MarkerWriter {
     const key = keyOf(confirmation);
     if (this.#busy.has(key)) return null;
     this.#busy.add(key);
+    if (this.delayMs > 0) await delay(this.#options.clock, this.delayMs);
     const error = await this.#append(marker, topicId, partition);
     if (error === null) return confirmation;
     this.#options.logger.debug(

@@ -5,7 +5,7 @@ import type { AnswerMessage, CallMessage, Started, ThreadData } from "./messages
 
 // The thread in which the brokers of a test run. Nothing that the test does to its own globals, modules or event loop reaches them.
 
-const { brokers, settings, topics, users, started: startReportBuffer } = workerData as ThreadData;
+const { brokers, settings, topics, users, imitate, started: startReportBuffer } = workerData as ThreadData;
 
 /** Reports how the start went through shared memory, because the test's thread may be blocked while it waits for the addresses. */
 function reportStart(outcome: Started): void {
@@ -20,7 +20,7 @@ function reportStart(outcome: Started): void {
 
 /** Starts the brokers, and returns the object whose methods the test's thread calls by message. */
 async function start(): Promise<Calls> {
-  const cluster = await BrokerCluster.start(brokers, settings, users);
+  const cluster = await BrokerCluster.start(brokers, settings, users, imitate);
   if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
   const { bootstrap, kafkaBootstrap, logins } = cluster;
   reportStart({ bootstrap, kafkaBootstrap, logins });

@@ -1,6 +1,6 @@
 import type { NewTopic } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-import type { CallName, Logins, Users } from "@ottla/testbed";
+import type { CallName, ImitatedCluster, Logins, Users } from "@ottla/testbed";
 
 /** The `workerData` of the thread in which the brokers run. */
 export interface ThreadData {
@@ -9,6 +9,7 @@ export interface ThreadData {
   readonly topics: readonly NewTopic[];
   /** Null for a cluster without authentication and ACLs. */
   readonly users: Users | null;
+  readonly imitate: ImitatedCluster | null;
   /**
    * The outcome of the start: an int32 that becomes 1 when it is written, an int32 with its length in bytes, then {@link Started} as JSON.
    */
@@ -19,7 +20,7 @@ export interface ThreadData {
 export type Started = Addresses | { readonly failed: string };
 
 export interface Addresses {
-  /** The addresses for Ottla's own gRPC clients. */
+  /** The addresses for `@ottla/client`. */
   readonly bootstrap: readonly string[];
   readonly kafkaBootstrap: readonly string[];
   readonly logins: Logins | null;

@@ -1,6 +1,8 @@
 import { Ottla } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import type { Settings } from "@ottla/node";
+import { imitatedConnection } from "../imitation/imitated-connection.ts";
+import { type ImitatedCluster, imitations, MARKER_DELAY_MS } from "../imitation/imitations.ts";
 import { AnswerFaults, OWN_CLIENT_ID } from "./answer-faults.ts";
 import { Broker, type BrokerPorts } from "./broker.ts";
 import { withInjectedFaults } from "./client-requests.ts";
@@ -37,6 +39,7 @@ interface StartedCluster {
   readonly clients: OpenClients;
   readonly requestNames: Set<string>;
   readonly secured: ClusterSecurity | null;
+  readonly isImitation: boolean;
 }
 
 /** A test cluster whose brokers all run in the current thread. It has its own client, `ottla`, which carries out the test's calls. */
@@ -54,21 +57,30 @@ export class BrokerCluster implements AsyncDisposable {
   /** The names of the requests that clients have sent since this was last cleared. */
   readonly requestNames: Set<string>;
   readonly #ports: PortBlock;
+  readonly #isImitation: boolean;
 
-  private constructor({ brokers, ports, faults, fetched, clients, requestNames, secured }: StartedCluster) {
+  private constructor({ brokers, ports, faults, fetched, clients, requestNames, secured, isImitation }: StartedCluster) {
+    this.#isImitation = isImitation;
     this.requestNames = requestNames;
     this.brokers = brokers;
     this.#ports = ports;
     this.faults = faults;
     this.fetched = fetched;
     this.clients = clients;
-    this.ottla = new Ottla({ bootstrap: this.bootstrap, clientId: OWN_CLIENT_ID, logger: false, ...secured?.administrator });
+    this.ottla = new Ottla({ bootstrap: this.#grpcBootstrap, clientId: OWN_CLIENT_ID, logger: false, ...secured?.administrator });
     this.logins = secured?.logins ?? null;
   }
 
   /** Resolves when all brokers accept requests.
-   * @param users null for a cluster without encryption, authentication and ACLs */
-  static async start(count: number, settings: Settings, users: Users | null = null): Promise<BrokerCluster> {
+   * @param users null for a cluster without encryption, authentication and ACLs
+   * @param imitate the cluster that the Kafka listeners imitate; null for none */
+  static async start(
+    count: number,
+    settings: Settings,
+    users: Users | null = null,
+    imitate: ImitatedCluster | null = null,
+  ): Promise<BrokerCluster> {
+    const imitation = imitate === null ? null : imitations[imitate];
     const secured = users === null ? null : await ClusterSecurity.create(users);
     const ports = await PortBlock.take();
     const faults = new AnswerFaults();
@@ -85,7 +97,10 @@ export class BrokerCluster implements AsyncDisposable {
     // The brokers pass each client connection through these hooks, which count it and inject `faults`.
     const clientConnections: ClientConnections = {
       onOpened: (connection) => clients.track(connection),
-      withFaults: (connection) => watchedConnection(connection, watched),
+      withFaults: (connection) => {
+        const faulty = watchedConnection(connection, watched);
+        return imitation === null ? faulty : imitatedConnection(faulty, imitation, clock);
+      },
       sessionWithFaults: (session) => withInjectedFaults(session, watched),
     };
     const addresses: BrokerPorts[] = [];
@@ -97,11 +112,12 @@ export class BrokerCluster implements AsyncDisposable {
         new Broker({
           nodeId: at + 1,
           ports: brokerPorts,
-          settings: { "controller.quorum.voters": voters, ...testSettings(count), ...security[at], ...settings },
+          settings: { "controller.quorum.voters": voters, ...testSettings(count), ...imitation?.settings, ...security[at], ...settings },
           clientConnections,
+          markerDelayMs: imitation === null ? 0 : MARKER_DELAY_MS,
         }),
     );
-    const cluster = new BrokerCluster({ brokers, ports, faults, fetched, clients, requestNames, secured });
+    const cluster = new BrokerCluster({ brokers, ports, faults, fetched, clients, requestNames, secured, isImitation: imitation !== null });
     try {
       await Promise.all(brokers.map((broker) => broker.start()));
       if (secured !== null && secured.acls.length > 0) await cluster.ottla.admin().createAcls(secured.acls);
@@ -112,8 +128,12 @@ export class BrokerCluster implements AsyncDisposable {
     }
   }
 
-  /** The bootstrap addresses for `@ottla/client`. */
+  /** The bootstrap addresses for `@ottla/client`. An imitated cluster gives it those of the Kafka listeners. */
   get bootstrap(): string[] {
+    return this.#isImitation ? this.kafkaBootstrap : this.#grpcBootstrap;
+  }
+
+  get #grpcBootstrap(): string[] {
     return this.brokers.map(({ ports }) => `127.0.0.1:${ports.grpc}`);
   }
 

@@ -1,5 +1,5 @@
 import { type Host, ManualClock, MemoryDisk, MemoryStores, nodeHost, SeededRandom, silentLogger } from "@ottla/host";
-import { Node, type Settings } from "@ottla/node";
+import { Node, type NodeInspector, type Settings } from "@ottla/node";
 import { Gate } from "./gate.ts";
 import { ProcessClock } from "./process-clock.ts";
 import { type ClientConnections, ProcessNetwork } from "./process-network.ts";
@@ -18,6 +18,8 @@ export interface BrokerOptions {
   readonly settings: Settings;
   /** Hooks that observe the connections of clients and inject faults into them. */
   readonly clientConnections: ClientConnections;
+  /** How long after the end of a transaction its markers are written. */
+  readonly markerDelayMs: number;
 }
 
 /** One run of a broker from start to kill. It stands for a process of the operating system. */
@@ -76,7 +78,8 @@ export class Broker {
       network: process.network,
     };
     try {
-      const node = await Node.start({ host, config: this.#settings(), logger: silentLogger });
+      const inspector: NodeInspector = { broker: (broker) => void (broker.inspect().markers.delayMs = this.#options.markerDelayMs) };
+      const node = await Node.start({ host, config: this.#settings(), logger: silentLogger, inspector });
       process.node = node;
     } catch (error) {
       if (this.#process === process) await this.kill();

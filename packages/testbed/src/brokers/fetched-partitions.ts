@@ -24,13 +24,14 @@ export interface FetchedOffsets {
  */
 export class FetchedPartitions {
   readonly #connections = new Map<object, Fetching>();
-  readonly #clientIds = new Set<string>();
+  /** By open connection: a client that speaks gRPC may later have the same id. */
+  readonly #clientIds = new Map<object, string>();
   /** By "clientId topic partition", for clients of both protocols. */
   readonly #offsets = new Map<string, FetchedOffsets>();
 
   /** Records the client id of a request in Kafka's protocol. */
-  recordClient(clientId: string | null): void {
-    if (clientId !== null) this.#clientIds.add(clientId);
+  recordClient(connection: object, clientId: string | null): void {
+    if (clientId !== null) this.#clientIds.set(connection, clientId);
   }
 
   recordFetch(connection: FramedConnection, clientId: string | null, request: kafka.FetchRequest, nowMs: number): void {
@@ -70,6 +71,7 @@ export class FetchedPartitions {
 
   removeConnection(connection: object): void {
     this.#connections.delete(connection);
+    this.#clientIds.delete(connection);
   }
 
   /** The ports of the brokers from which each of Kafka's clients fetches the partition. */
@@ -80,9 +82,9 @@ export class FetchedPartitions {
     return ports;
   }
 
-  /** Whether a client with this id speaks Kafka's protocol. */
+  /** Whether a connected client with this id speaks Kafka's protocol. */
   isKafkaClient(clientId: string): boolean {
-    return this.#clientIds.has(clientId);
+    return [...this.#clientIds.values()].includes(clientId);
   }
 
   /** Whether a client with this id has fetched the partition at `sinceMs` or later. */

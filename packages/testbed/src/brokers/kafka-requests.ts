@@ -1,7 +1,8 @@
 import { type Clock, delay, type Frame, type FramedConnection } from "@ottla/host";
-import { assert, errors, kafka } from "@ottla/protocol";
+import { errors, kafka } from "@ottla/protocol";
 import { type AnswerFaults, type FaultyRequests, hasError } from "./answer-faults.ts";
 import type { FetchedPartitions } from "./fetched-partitions.ts";
+import { type AnyApi, correlationIdOf, intercepted, placeholderRequest, type Request, requestOf } from "./request-frames.ts";
 
 export interface WatchOptions {
   readonly clock: Clock;
@@ -17,15 +18,8 @@ export interface WatchOptions {
   isRunning(nodeId: number): boolean;
 }
 
-interface Request {
-  readonly api: kafka.Api;
-  readonly header: kafka.RequestHeader;
-  readonly content: unknown;
-}
-
 /** Takes the broker's response to one request, and replaces, delays or drops it. */
 type ResponseHandler = (frame: Frame) => Promise<void>;
-type AnyApi = kafka.Api<unknown, unknown>;
 
 /** Before this version of Fetch, max_wait_ms comes after a replica id of 4 bytes. */
 const FIRST_WITHOUT_REPLICA_ID = 15;
@@ -41,22 +35,8 @@ const injectedClose = { code: "ORDERED", message: "a test has broken the connect
  * @returns the connection as the broker sees it */
 export function watchedConnection(connection: FramedConnection, watched: WatchOptions): FramedConnection {
   const requests = new WatchedRequests(connection, watched);
-  const { peer, local, remote, certificate, closed } = connection;
-  void closed.then(() => watched.fetched.removeConnection(connection));
-  return {
-    peer,
-    local,
-    remote,
-    certificate,
-    get arriving() {
-      return connection.arriving;
-    },
-    frames: requests.received(),
-    closed,
-    send: (frame) => requests.send(frame),
-    limitFrames: (bytes) => connection.limitFrames(bytes),
-    close: (reason) => connection.close(reason),
-  };
+  void connection.closed.then(() => watched.fetched.removeConnection(connection));
+  return intercepted(connection, { frames: requests.received(), send: (frame) => requests.send(frame) });
 }
 
 class WatchedRequests {
@@ -99,7 +79,7 @@ class WatchedRequests {
   #intercept(request: Request, frame: Uint8Array): Uint8Array | null {
     const { clock, faults, fetched } = this.#watched;
     const { api, header, content } = request;
-    fetched.recordClient(header.clientId);
+    fetched.recordClient(this.#connection, header.clientId);
     this.#watched.onRequest(api.name);
     if (api.name === "Fetch") {
       fetched.recordFetch(this.#connection, header.clientId, content as kafka.FetchRequest, clock.wallMs());
@@ -190,19 +170,6 @@ function withoutDeadBrokers(metadata: kafka.MetadataResponse, isRunning: (nodeId
   return { ...metadata, brokers, topics };
 }
 
-/** Decodes a request. Returns null if it is malformed or unsupported; the broker then refuses it. */
-function requestOf(frame: Uint8Array): Request | null {
-  try {
-    const header = kafka.decodeRequestHeader(frame);
-    const api = kafka.apiByKey(header.apiKey);
-    if (api === undefined || header.apiVersion < api.versions[0] || header.apiVersion > api.versions[1]) return null;
-    return { api, header, content: kafka.decodeRequest(api, header.apiVersion, frame, header.bodyAt) };
-  } catch (error) {
-    if (error instanceof kafka.MalformedFrame) return null;
-    throw error;
-  }
-}
-
 /**
  * Lowers max_wait_ms of a Fetch in place. kafkajs notices a rebalance, a lost leader or a disconnect only between two fetches, and each
  * waits up to 5 s.
@@ -221,17 +188,4 @@ function withCoordinator(body: unknown, coordinator: { readonly nodeId: number; 
   const answer = body as { readonly nodeId: number; readonly coordinators: readonly { readonly nodeId: number }[] };
   const replaced = <T extends { readonly nodeId: number }>(found: T): T => (found.nodeId < 0 ? found : { ...found, ...coordinator });
   return { ...replaced(answer), coordinators: answer.coordinators.map(replaced) };
-}
-
-/**
- * A harmless ApiVersions request, which the broker gets instead of a request that must fail with an injected error. The broker's response
- * to it is replaced by the error, so the error reaches the client in request order.
- */
-function placeholderRequest({ correlationId, clientId }: kafka.RequestHeader): Uint8Array {
-  return Buffer.concat(kafka.encodeRequest(kafka.apis.apiVersions, 0, { correlationId, clientId }, {}));
-}
-
-function correlationIdOf([head]: Frame): number {
-  assert(head !== undefined && head.byteLength >= 4, "a response begins with its correlation id");
-  return new DataView(head.buffer, head.byteOffset).getInt32(0);
 }
