@@ -56,11 +56,12 @@ export class BrokerCluster implements AsyncDisposable {
   readonly clients: OpenClients;
   /** The names of the requests that clients have sent since this was last cleared. */
   readonly requestNames: Set<string>;
+  /** Whether the Kafka listeners imitate another cluster. */
+  readonly isImitation: boolean;
   readonly #ports: PortBlock;
-  readonly #isImitation: boolean;
 
   private constructor({ brokers, ports, faults, fetched, clients, requestNames, secured, isImitation }: StartedCluster) {
-    this.#isImitation = isImitation;
+    this.isImitation = isImitation;
     this.requestNames = requestNames;
     this.brokers = brokers;
     this.#ports = ports;
@@ -130,7 +131,7 @@ export class BrokerCluster implements AsyncDisposable {
 
   /** The bootstrap addresses for `@ottla/client`. An imitated cluster gives it those of the Kafka listeners. */
   get bootstrap(): string[] {
-    return this.#isImitation ? this.kafkaBootstrap : this.#grpcBootstrap;
+    return this.isImitation ? this.kafkaBootstrap : this.#grpcBootstrap;
   }
 
   get #grpcBootstrap(): string[] {

@@ -1,7 +1,7 @@
 import type { ConsumerRecord, OutgoingRecord, RecordMetadata } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { consumerCauses } from "./usual-causes.ts";
-import { timeoutMessage, seconds } from "./waiting.ts";
+import { pollUntil, timeoutMessage, seconds } from "./waiting.ts";
 
 /** A record as plain data, so that it can be posted from the brokers' thread to the test. */
 export interface PlainRecord {
@@ -38,8 +38,24 @@ export async function waitForTopicRecords(cluster: BrokerCluster, topic: string,
   const explain = async (signal: AbortSignal): Promise<string> =>
     (await Promise.all([explainMissing(cluster, topic, count, timeoutMs, signal), consumerCauses(cluster, signal)])).join("");
   if (!hasAll) throw new Error(await timeoutMessage(explain));
+  if (cluster.isImitation) await untilCommitsAreVisible(cluster);
   const records = await readAll(cluster, topic, AbortSignal.timeout(READ_TIMEOUT_MS));
   return records.sort((a, b) => a.timestamp - b.timestamp || a.partition - b.partition || a.offset - b.offset);
+}
+
+/** An imitated cluster answers a commit before its markers are written, but a test must see what its code has committed. */
+async function untilCommitsAreVisible({ ottla }: BrokerCluster): Promise<void> {
+  const committing = async (): Promise<string[]> =>
+    (await ottla.admin().listTransactions({ unfinished: true })).flatMap(({ transactionalId, state, changedMs }) =>
+      state === "committing" ? `${transactionalId} ${changedMs}` : [],
+    );
+  const awaited = await committing();
+  if (awaited.length === 0) return;
+  await pollUntil(
+    READ_TIMEOUT_MS,
+    async () => ((await committing()).some((each) => awaited.includes(each)) ? undefined : true),
+    async () => `A committed transaction has no markers after ${seconds(READ_TIMEOUT_MS)}`,
+  );
 }
 
 /** Whether the topic has `count` records before the timeout. The topic may be created during the wait. */
