@@ -94,6 +94,7 @@ export {
   type Failure,
 } from "./errors.ts";
 export type { SecurityOptions, TlsOptions } from "./connection/security.ts";
+export type { Protocol } from "./connection/transport.ts";
 export { Ottla, type OttlaOptions } from "./ottla.ts";
 export type {
   OffsetSource,

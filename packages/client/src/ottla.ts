@@ -5,11 +5,12 @@ import { callLimits, type CallOptions } from "./admin/call-options.ts";
 import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
 import { parseSecurity, securityOptionNames, type SecurityOptions } from "./connection/security.ts";
+import type { Protocol } from "./connection/transport.ts";
 import type { Assignable, RecordOf } from "./consumer/api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { ClosedError, OptionError } from "./errors.ts";
-import { rejectUnknownOptions, describeValue, wholeNumberOption } from "./options.ts";
+import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "./options.ts";
 import type { ProducerOptions } from "./producer/api.ts";
 import { Producer } from "./producer/producer.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
@@ -23,6 +24,8 @@ export interface OttlaOptions extends SecurityOptions {
    * returns to them when no broker that it knows answers.
    */
   readonly bootstrap: string | readonly string[];
+  /** What the brokers speak: `grpc` is Ottla's own protocol, `kafka` works with any Kafka. By default the client detects it. */
+  readonly protocol?: Protocol | undefined;
   /** The name of this program in logs and metrics of the brokers. `ottla-client` by default. */
   readonly clientId?: string;
   /** Clock, network and other services of the machine; tests pass their own. */
@@ -64,6 +67,7 @@ export class Ottla implements AsyncDisposable {
   constructor(options: OttlaOptions) {
     rejectUnknownOptions("the client", options, [
       "bootstrap",
+      "protocol",
       "clientId",
       "host",
       "logger",
@@ -75,6 +79,9 @@ export class Ottla implements AsyncDisposable {
     if (typeof clientId !== "string" || !/^[\x21-\x7e]{1,200}$/.test(clientId))
       throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
     const bootstrap = parseBootstrap(options.bootstrap);
+    const named = options.protocol === undefined ? null : enumOption<Protocol>("protocol", options.protocol, "grpc", ["grpc", "kafka"]);
+    // A host of an earlier release can only dial gRPC.
+    const protocol = named ?? (options.host !== undefined && options.host.network.dialFramed === undefined ? "grpc" : null);
     const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
       min: 100,
       max: 3_600_000,
@@ -100,6 +107,7 @@ export class Ottla implements AsyncDisposable {
       host: this.#host,
       logger,
       bootstrap,
+      protocol,
       clientId,
       security,
       requestTimeoutMs,

@@ -1,14 +1,13 @@
-import { type Address, deadline, delay, type Logger, messageOf, NetworkError, type Runtime, type Session } from "@ottla/runtime";
-import { formatAddress, pb, services } from "@ottla/protocol";
+import { type Address, deadline, delay, type Logger, messageOf, NetworkError, type Runtime } from "@ottla/runtime";
+import { formatAddress, ProtocolError, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
 import { backoffMs } from "./backoff.ts";
-import { RequestStream } from "./request-stream.ts";
-import { abortable } from "./abortable.ts";
+import { detectProtocol } from "./detect-protocol.ts";
+import { MAX_FRAME_BYTES } from "./request-stream.ts";
+import type { BrokerLink, ProduceChannel, Protocol, Transport } from "./transport.ts";
 import type { Security } from "./security.ts";
 import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "./connect-errors.ts";
 
-/** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
-const MAX_FRAME_BYTES = 68 * 1024 * 1024;
 const CONNECT_TIMEOUT_MS = 3_000;
 /** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
 const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
@@ -20,7 +19,8 @@ const NO_KEYS = {};
 export interface BrokerConnectionOptions {
   readonly host: Runtime;
   readonly logger: Logger;
-  readonly clientId: string;
+  /** Called at the first request, when the protocol of the cluster is known. */
+  readonly createTransport: (link: BrokerLink) => Transport;
   readonly security: Security;
   /** null for a bootstrap address, where any node may answer. */
   readonly nodeId: number | null;
@@ -35,18 +35,12 @@ export interface BrokerConnectionOptions {
   readonly checkCluster: (clusterId: string, label: string) => string | null;
 }
 
-/**
- * The connection to one broker: three gRPC streams (produce, fetch, and `call` for all other requests), their backoff after failures, and
- * whether the broker responds.
- */
+/** The connection to one broker: its transport, the backoff after failures, and whether the broker responds. */
 export class BrokerConnection {
   readonly nodeId: number | null;
   readonly address: Address;
   /** The name of the broker in error texts, such as `broker 1 (localhost:9093)`. */
   readonly label: string;
-  readonly produce: RequestStream<pb.ProduceResponse>;
-  readonly fetch: RequestStream<pb.FetchResponse>;
-  readonly call: RequestStream<pb.CallResponse>;
   /** The monotonic time of the last frame from the broker. */
   heardMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time of the last attempt to connect. */
@@ -60,6 +54,7 @@ export class BrokerConnection {
   failure: ConnectionError | null = null;
   readonly #options: BrokerConnectionOptions;
   readonly #closing = new AbortController();
+  #transport: Transport | null = null;
   #failures = 0;
   /**
    * Whether a stream broke with requests in flight, and the broker has sent nothing since. A new connection alone does not prove that the
@@ -75,9 +70,21 @@ export class BrokerConnection {
     this.nodeId = options.nodeId;
     this.address = options.address;
     this.label = options.nodeId === null ? formatAddress(options.address) : `broker ${options.nodeId} (${formatAddress(options.address)})`;
-    this.produce = this.#stream(services.produce, (frame) => pb.ProduceResponse.decode(frame));
-    this.fetch = this.#stream(services.fetch, (frame) => pb.FetchResponse.decode(frame));
-    this.call = this.#stream(services.call, (frame) => pb.CallResponse.decode(frame));
+  }
+
+  get transport(): Transport {
+    this.#transport ??= this.#options.createTransport(this.#link());
+    return this.#transport;
+  }
+
+  get produce(): ProduceChannel {
+    return this.transport.produce;
+  }
+
+  /** @throws ConnectionError */
+  detectProtocol(): Promise<Protocol> {
+    const { host, security } = this.#options;
+    return this.#dial((signal) => detectProtocol(host, this.address, security.tls, signal));
   }
 
   /** How long the next attempt to connect waits after failures. */
@@ -107,79 +114,73 @@ export class BrokerConnection {
    */
   get #overdueMs(): number | null {
     const nowMs = this.#options.host.clock.monotonicMs();
-    const overdue = [this.produce, this.fetch, this.call].flatMap((stream) => stream.overdueMs(nowMs, this.heardMs) ?? []);
+    const overdue = [...(this.#transport?.streams ?? [])].flatMap((stream) => stream.overdueMs(nowMs, this.heardMs) ?? []);
     return overdue.length === 0 ? null : Math.max(...overdue);
   }
 
   close(): void {
     this.#closing.abort(connectionError(this.label, `The connection to ${this.label} was closed by this client`, { sent: false }));
-    for (const stream of [this.produce, this.fetch, this.call]) stream.close();
+    for (const stream of this.#transport?.streams ?? []) stream.close();
   }
 
-  #stream<A extends { correlationId: number }>(service: string, decode: (frame: Uint8Array) => A): RequestStream<A> {
+  #link(): BrokerLink {
+    const { nodeId, address, label } = this;
     const { clock } = this.#options.host;
-    return new RequestStream({
-      broker: this.label,
-      clock,
-      dial: () => this.#dial(service),
-      decode,
-      onRequest: this.#options.onRequest,
-      onFrame: () => {
-        this.heardMs = clock.monotonicMs();
-        this.failure = null;
-        this.#lostResponses = false;
-        this.#failures = 0;
-        this.#options.onFrame();
+    return {
+      nodeId,
+      address,
+      label,
+      dial: (open) => this.#dial(open),
+      checkCluster: (clusterId) => {
+        const message = this.#options.checkCluster(clusterId, label);
+        if (message !== null) throw this.#recordFailure(connectionError(label, message, { sent: false, error: "INCONSISTENT_CLUSTER_ID" }));
       },
-      onBroken: (hadFrames, lostResponses) => {
-        this.#lostResponses ||= lostResponses;
-        // A stream on which the broker has responded is reopened at once. One that broke without a response counts as a failed attempt to
-        // connect.
-        if (!hadFrames) this.#startBackoff();
-        this.#options.onFailure();
+      streamOptions: {
+        broker: label,
+        clock,
+        onRequest: this.#options.onRequest,
+        onFrame: () => {
+          this.heardMs = clock.monotonicMs();
+          this.failure = null;
+          this.#lostResponses = false;
+          this.#failures = 0;
+          this.#options.onFrame();
+        },
+        onBroken: (hadFrames, lostResponses) => {
+          this.#lostResponses ||= lostResponses;
+          // A stream on which the broker has responded is reopened at once. One that broke without a response counts as a failed attempt
+          // to connect.
+          if (!hadFrames) this.#startBackoff();
+          this.#options.onFailure();
+        },
       },
-    });
+    };
   }
 
-  async #dial(service: string): Promise<Session> {
-    const { host, clientId, security, nodeId, address } = this.#options;
-    const clientAttributes = {
-      // The lowest and the highest protocol version that this client speaks.
-      "ottla-protocol": "1-1",
-      "ottla-client-id": clientId,
-      ...(nodeId === null ? {} : { "ottla-node-id": String(nodeId) }),
-    };
-    if (this.backoffMs > 0) await delay(host.clock, this.backoffMs, this.#closing.signal);
-    const limit = deadline(host.clock, CONNECT_TIMEOUT_MS, `Connecting to ${this.label}`, this.#closing.signal);
-    this.triedMs = host.clock.monotonicMs();
+  async #dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { clock } = this.#options.host;
+    if (this.backoffMs > 0) await delay(clock, this.backoffMs, this.#closing.signal);
+    this.#closing.signal.throwIfAborted();
+    const limit = deadline(clock, CONNECT_TIMEOUT_MS, `Connecting to ${this.label}`, this.#closing.signal);
+    this.triedMs = clock.monotonicMs();
     this.#diallingSinceMs ??= this.triedMs;
     this.#options.onRequest();
     try {
-      const attributes = { ...clientAttributes, ...(await abortable(security.credentials(), limit.signal)) };
-      const session = await host.network.dial(address, service, {
-        attributes,
-        maxFrameBytes: MAX_FRAME_BYTES,
-        signal: limit.signal,
-        ...(security.tls === null ? {} : { tls: security.tls }),
-      });
-      const wrongClusterMessage = this.#options.checkCluster(session.attributes["ottla-cluster-id"] ?? "", this.label);
-      if (wrongClusterMessage === null) return session;
-      session.close();
-      throw this.#recordFailure(connectionError(this.label, wrongClusterMessage, { sent: false, error: "INCONSISTENT_CLUSTER_ID" }));
+      return await open(limit.signal);
     } catch (cause) {
-      throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, service, limit.signal));
+      throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, limit.signal));
     } finally {
       this.#diallingSinceMs = null;
       limit.cancel();
     }
   }
 
-  async #failureOf(cause: unknown, service: string, signal: AbortSignal): Promise<ConnectionError> {
+  async #failureOf(cause: unknown, signal: AbortSignal): Promise<ConnectionError> {
+    if (cause instanceof ProtocolError) return connectionError(this.label, cause.message, { sent: false, error: cause.error, cause });
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
     // Set if retrying at this address does not help, for example because the login was refused.
     let unusable = cause instanceof NetworkError ? explainUnusableAddress(this.label, this.#options.security.identityLabel, cause) : null;
-    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(service, signal)))
-      unusable = tlsRequiredError(this.label);
+    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(signal))) unusable = tlsRequiredError(this.label);
     if (unusable !== null) return connectionError(this.label, unusable.message, { sent: false, error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(cause) : messageOf(cause);
     return connectionError(this.label, `Cannot connect to ${this.label}: ${why}`, { sent: false, reason, cause });
@@ -189,12 +190,12 @@ export class BrokerConnection {
    * Probes whether the address has closed a plaintext connection because it expects TLS, by connecting with TLS. A failed handshake, as
    * with an untrusted certificate, also counts as yes. False if this client already uses TLS.
    */
-  async #requiresTls(service: string, signal: AbortSignal): Promise<boolean> {
+  async #requiresTls(signal: AbortSignal): Promise<boolean> {
     const { host, security } = this.#options;
     if (security.tls !== null) return false;
     try {
       const tls = { keys: () => NO_KEYS };
-      (await host.network.dial(this.address, service, { attributes: {}, maxFrameBytes: MAX_FRAME_BYTES, signal, tls })).close();
+      (await host.network.dial(this.address, services.call, { attributes: {}, maxFrameBytes: MAX_FRAME_BYTES, signal, tls })).close();
       return true;
     } catch (error) {
       return error instanceof NetworkError && error.reason.code === "TLS_FAILED";

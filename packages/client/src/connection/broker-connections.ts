@@ -1,5 +1,5 @@
 import type { Address, Logger, Runtime } from "@ottla/runtime";
-import { BrokerConnection } from "./broker-connection.ts";
+import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 import { isSecurityError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "./security.ts";
@@ -14,7 +14,7 @@ export interface BrokerConnectionsOptions {
   readonly host: Runtime;
   readonly logger: Logger;
   readonly bootstrap: readonly Address[];
-  readonly clientId: string;
+  readonly createTransport: BrokerConnectionOptions["createTransport"];
   readonly security: Security;
   /** The addresses of the brokers in the current metadata. */
   readonly brokers: () => ReadonlyMap<number, Address>;
@@ -37,7 +37,7 @@ export class BrokerConnections {
    * The brokers that the cluster named when the client connected. They stand in while `options.brokers` is empty and no bootstrap address
    * answers.
    */
-  #fallbackBrokers: ReadonlyMap<number, Address> = new Map();
+  #fallbackBrokers = new Map<number, Address>();
   /** Counts the calls of {@link demote}. A connection's `demotion` is this count when it was last demoted, or 0 if it never was. */
   #demotions = 0;
   readonly #outageWatch: OutageWatch;
@@ -73,7 +73,12 @@ export class BrokerConnections {
 
   /** Sets the brokers to use once no bootstrap address answers. */
   setFallbackBrokers(brokers: ReadonlyMap<number, Address>): void {
-    this.#fallbackBrokers = brokers;
+    this.#fallbackBrokers = new Map(brokers);
+  }
+
+  /** Remembers the address of a broker that a response names, in case the metadata does not have it. */
+  addFallbackBroker(nodeId: number, address: Address): void {
+    this.#fallbackBrokers.set(nodeId, address);
   }
 
   /**
@@ -144,11 +149,11 @@ export class BrokerConnections {
   }
 
   #create(nodeId: number | null, address: Address): BrokerConnection {
-    const { host, logger, clientId, security, onFailure, onRequest } = this.#options;
+    const { host, logger, createTransport, security, onFailure, onRequest } = this.#options;
     return new BrokerConnection({
       host,
       logger,
-      clientId,
+      createTransport,
       security,
       nodeId,
       address,

@@ -1,5 +1,5 @@
 import { type Address, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
-import { formatAddress, pb, ProtocolError } from "@ottla/protocol";
+import { assert, formatAddress, ProtocolError } from "@ottla/protocol";
 import { CallbackScope } from "../callback-scope.ts";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
 import { backoffMs } from "./backoff.ts";
@@ -8,10 +8,13 @@ import { BrokerConnections } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
 import { abortable, createChildSignal } from "./abortable.ts";
 import { FailureDetector } from "./failure-detector.ts";
-import type { RequestOptions } from "./pending-requests.ts";
 import type { OttlaOptions } from "../ottla.ts";
 import type { Security } from "./security.ts";
-import { errorOfResponse } from "../response-error.ts";
+import type { AnswerTo, AttemptLimits, BrokerLink, CallName, CallOf, Protocol, Transport } from "./transport.ts";
+import { GrpcTransport } from "../grpc/grpc-transport.ts";
+import { KafkaAttempt } from "../kafka/attempt.ts";
+import { KafkaCluster } from "../kafka/kafka-cluster.ts";
+import { KafkaTransport } from "../kafka/kafka-transport.ts";
 
 /** The default, and longest, time for one attempt of a call. */
 const ATTEMPT_MS = 10_000;
@@ -22,20 +25,14 @@ const CONNECT_ATTEMPT_MS = 1_000;
 /** The time for one metadata attempt. A broker that auto-creates a topic may have to wait for the brokers that get its replicas. */
 const METADATA_ATTEMPT_MS = { plain: 1_000, creating: 2_000 };
 const METADATA_TIMEOUT_MS = 10_000;
-/** The broker gets this share of the timeout, so that its error arrives before the client itself gives up. */
-const BROKER_SHARE = 0.9;
 const RETRY = { firstMs: 50, maxMs: 1_000 };
-
-type Call = Exclude<pb.CallRequest["call"], { case: undefined }>;
-type Answer = Exclude<pb.CallResponse["answer"], { case: undefined }>;
-export type CallName = Call["case"];
-type Answers = { readonly [A in Answer as A["case"]]: A["value"] };
-type AnswerTo<K extends CallName> = Answers[K];
 
 export interface ClusterOptions {
   readonly host: Runtime;
   readonly logger: Logger;
   readonly bootstrap: readonly [Address, ...Address[]];
+  /** Null: detected at the first connection. */
+  readonly protocol: Protocol | null;
   readonly clientId: string;
   readonly security: Security;
   readonly requestTimeoutMs: number;
@@ -77,6 +74,8 @@ export class Cluster {
   readonly threadOptions: ClusterOptions["threadOptions"];
   readonly metadata: Metadata;
   readonly callbacks: CallbackScope;
+  /** Used only if the protocol is `kafka`. */
+  readonly kafka: KafkaCluster;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();
@@ -85,6 +84,7 @@ export class Cluster {
   /** The broker that answered the last metadata request. */
   #metadataSource: BrokerConnection | null = null;
   #maxRequestBytes = Number.POSITIVE_INFINITY;
+  #protocol: Protocol | null;
 
   constructor(options: ClusterOptions) {
     this.#options = options;
@@ -92,6 +92,15 @@ export class Cluster {
     this.logger = options.logger;
     this.requestTimeoutMs = options.requestTimeoutMs;
     this.threadOptions = options.threadOptions;
+    this.#protocol = options.protocol;
+    this.kafka = new KafkaCluster({
+      host: options.host,
+      transportOf: (nodeId) => {
+        const transport = this.connection(nodeId)?.transport;
+        return transport instanceof KafkaTransport ? transport : undefined;
+      },
+      onBroker: (nodeId, address) => this.#connections.addFallbackBroker(nodeId, address),
+    });
     this.callbacks = new CallbackScope(options.host.clock);
     this.#failureDetector = new FailureDetector(
       options.host.clock,
@@ -100,6 +109,7 @@ export class Cluster {
     );
     this.#connections = new BrokerConnections({
       ...options,
+      createTransport: (link) => this.#createTransport(link),
       brokers: () => this.metadata.brokers,
       onFailure: () => !this.closing.aborted && this.metadata.requestRefresh(),
       onRequest: () => this.#failureDetector.start(),
@@ -149,7 +159,31 @@ export class Cluster {
 
   /** Sends a request, and retries retriable errors until the timeout. A request that is retried may already have had its effect.
    * @throws ProtocolError the error of the broker; ConnectionError naming every broker that was tried; or the signal's reason */
-  async call<K extends CallName>(name: K, call: Extract<Call, { case: K }>, limits: CallLimits = {}): Promise<AnswerTo<K>> {
+  call<K extends CallName>(name: K, call: CallOf<K>, limits: CallLimits = {}): Promise<AnswerTo<K>> {
+    return this.#retry(name, limits, (transport, attemptLimits) => transport.call(name, call, attemptLimits));
+  }
+
+  /** Like {@link call}, for requests of the Kafka protocol that have no counterpart among the calls. */
+  callKafka<T>(name: string, run: (attempt: KafkaAttempt) => Promise<T>, limits: CallLimits = {}): Promise<T> {
+    return this.#retry(name, limits, (transport, attemptLimits) => {
+      assert(transport instanceof KafkaTransport, `${name} is sent to a cluster that speaks gRPC`);
+      return run(new KafkaAttempt(this.kafka, transport, attemptLimits));
+    });
+  }
+
+  /** Null until a broker has been reached, unless the client's options name the protocol. */
+  get knownProtocol(): Protocol | null {
+    return this.#protocol;
+  }
+
+  /** Returns the protocol of the cluster. If that is `kafka`, {@link kafka} then knows what the brokers support.
+   * @throws as {@link call} */
+  async protocol(limits: CallLimits = {}): Promise<Protocol> {
+    if (this.#protocol === "grpc" || this.kafka.isReached) return this.#protocol ?? "kafka";
+    return this.#retry("metadata", limits, (transport) => Promise.resolve(transport instanceof KafkaTransport ? "kafka" : "grpc"));
+  }
+
+  async #retry<T>(name: string, limits: CallLimits, attemptOn: (transport: Transport, limits: AttemptLimits) => Promise<T>): Promise<T> {
     const { clock, random } = this.host;
     const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
@@ -175,13 +209,13 @@ export class Cluster {
           // Both timeouts are extended by the backoff.
           if (node === undefined)
             await this.#connectTo(connection, name, Math.min(leftMs, CONNECT_ATTEMPT_MS + connection.backoffMs), signal);
-          const answer = await this.#callOnce(connection, name, call, {
+          const answer = await attemptOn(connection.transport, {
             timeoutMs: Math.min(leftMs, nextAttemptMs + connection.backoffMs),
             signal,
             suspectAfterMs: limits.suspectAfterMs,
           });
           if (name === "metadata") this.#metadataSource = connection;
-          this.#maxRequestBytes = Math.min(this.#maxRequestBytes, connection.call.maxRequestBytes);
+          this.#maxRequestBytes = Math.min(this.#maxRequestBytes, connection.transport.calls.maxRequestBytes);
           return answer;
         }
       } catch (error) {
@@ -244,11 +278,10 @@ export class Cluster {
   }
 
   async #connectTo(connection: BrokerConnection, name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    // `connection.call` is the connection's stream for the requests that this class sends.
-    if (connection.call.isOpen) return;
+    if (this.#protocol !== null && connection.transport.calls.isOpen) return;
     const limit = deadline(this.host.clock, timeoutMs, name, signal);
     try {
-      await abortable(connection.call.connect(), limit.signal);
+      await abortable(this.#open(connection), limit.signal);
     } catch (cause) {
       if (!limit.signal.aborted || signal?.aborted) throw cause;
       const why = `${name}: cannot connect to ${connection.label} within ${Math.round(timeoutMs)} ms`;
@@ -258,22 +291,18 @@ export class Cluster {
     }
   }
 
-  async #callOnce<K extends CallName>(
-    connection: BrokerConnection,
-    name: K,
-    call: Extract<Call, { case: K }>,
-    limits: Omit<RequestOptions, "what">,
-  ): Promise<AnswerTo<K>> {
-    const timeoutMs = Math.ceil(limits.timeoutMs * BROKER_SHARE);
-    const response = await connection.call.request((correlationId) => [pb.CallRequest.encode({ correlationId, timeoutMs, call })], {
-      ...limits,
-      what: name,
-    });
-    if (response.errorCode !== 0) throw errorOfResponse(response, `${connection.label} refused ${name}`);
-    const answer: { case: unknown; value?: unknown } = response.answer;
-    if (!isAnswerTo(answer, name))
-      throw new ProtocolError("INVALID_REQUEST", `${connection.label} answered ${name} with ${String(answer.case)}`);
-    return answer.value;
+  #createTransport(link: BrokerLink): Transport {
+    assert(this.#protocol !== null, `A request to ${link.label} is sent before the protocol of the cluster is known`);
+    return this.#protocol === "grpc" ? new GrpcTransport(link, this.#options) : new KafkaTransport(link, this.kafka, this.#options);
+  }
+
+  /** Opens the connection for calls. The first address that responds decides the protocol of the cluster. */
+  async #open(connection: BrokerConnection): Promise<void> {
+    if (this.#protocol === null) {
+      const detected = await connection.detectProtocol();
+      this.#protocol ??= detected;
+    }
+    if (!this.closing.aborted) await connection.transport.calls.connect();
   }
 
   #unusableError(name: string, cause: ConnectionError): ConnectionError {
@@ -290,8 +319,4 @@ export class Cluster {
     const hint = unreachable !== null ? `. Is a broker running at ${this.#options.bootstrap.map(formatAddress).join(", ")}?` : "";
     return new ProtocolError(cause?.error ?? "REQUEST_TIMED_OUT", `Cannot call ${name} within ${timeoutMs} ms: ${why}${hint}`, { cause });
   }
-}
-
-function isAnswerTo<K extends CallName>(answer: { case: unknown; value?: unknown }, name: K): answer is { case: K; value: AnswerTo<K> } {
-  return answer.case === name;
 }

@@ -3,12 +3,18 @@ import { ProtocolError } from "@ottla/protocol";
 import { ClosedError, connectionError } from "../errors.ts";
 import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";
 
+/** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
+export const MAX_FRAME_BYTES = 68 * 1024 * 1024;
+
+/** A gRPC session, or a connection that carries Kafka's messages. */
+type Stream = Pick<Session, "send" | "frames" | "closed" | "close"> & Partial<Pick<Session, "attributes">>;
+
 export interface RequestStreamOptions<A> {
   /** The name of the broker in error messages, such as `broker 1 (localhost:9093)`. */
   readonly broker: string;
   readonly clock: Clock;
   /** @throws ConnectionError */
-  readonly dial: () => Promise<Session>;
+  readonly dial: () => Promise<Stream>;
   readonly decode: (frame: Uint8Array) => A;
   /** Called for each frame from the broker, before it is decoded. */
   readonly onFrame: () => void;
@@ -30,7 +36,7 @@ export interface RequestStreamOptions<A> {
 export class RequestStream<A extends { correlationId: number }> {
   readonly #options: RequestStreamOptions<A>;
   readonly #pending: PendingRequests<A>;
-  #session: Session | null = null;
+  #session: Stream | null = null;
   #opening: Promise<void> | null = null;
   /** One function for all requests, so that none needs a closure of its own. */
   readonly #onTimeout = (id: number, request: PendingRequest<A>): void => this.#timedOut(id, request);
@@ -123,11 +129,11 @@ export class RequestStream<A extends { correlationId: number }> {
     const session = await this.#options.dial();
     if (this.#closed) return session.close();
     this.#session = session;
-    this.#maxRequestBytes = Number(session.attributes["ottla-max-message-bytes"]) || Number.POSITIVE_INFINITY;
+    this.#maxRequestBytes = Number(session.attributes?.["ottla-max-message-bytes"]) || Number.POSITIVE_INFINITY;
     void this.#read(session);
   }
 
-  async #read(session: Session): Promise<void> {
+  async #read(session: Stream): Promise<void> {
     let hadFrames = false;
     try {
       for await (const frame of session.frames) {
@@ -149,7 +155,7 @@ export class RequestStream<A extends { correlationId: number }> {
    * @param options.code the code with which the stream was closed, if there is one
    * @param options.lostResponses true if the caller has already failed a request that was in flight */
   #onBroken(
-    session: Session,
+    session: Stream,
     why: string,
     { wasResponsive, code, lostResponses = false }: { wasResponsive: boolean; code?: string | undefined; lostResponses?: boolean },
   ): void {

@@ -1,5 +1,5 @@
-import type { pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
+import type { FetchRequest } from "../connection/transport.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
@@ -7,10 +7,9 @@ import type { ConsumerSettings } from "./settings.ts";
 export function fetchRequest(
   cluster: Cluster,
   { maxWaitMs, minBytes, isolation, maxPartitionBytes, rack }: ConsumerSettings,
-  correlationId: number,
   maxBytes: number,
   partitions: readonly Partition[],
-): pb.FetchRequest {
+): FetchRequest {
   const leaderEpoch = ({ topic, partition }: Partition): number => cluster.metadata.partition(topic.id, partition)?.leaderEpoch ?? -1;
   // Kafka's `lastFetchedEpoch`.
   const lastEpoch = (partition: Partition): number | undefined => {
@@ -19,7 +18,6 @@ export function fetchRequest(
   };
   const nowMs = cluster.host.clock.monotonicMs();
   return {
-    correlationId,
     maxWaitMs,
     minBytes,
     maxBytes,

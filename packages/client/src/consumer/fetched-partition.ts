@@ -1,7 +1,7 @@
 import { type Logger, messageOf } from "@ottla/runtime";
 import { batches, errorName, errors, type ErrorName, type pb } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
-import { AbortedRecords } from "./aborted-records.ts";
+import { AbortedRecords } from "../connection/aborted-records.ts";
 import type { Partition } from "./partition.ts";
 import { errorOfResponse } from "../response-error.ts";
 

@@ -1,7 +1,7 @@
-import type { Frame, Timer } from "@ottla/runtime";
-import { pb } from "@ottla/protocol";
+import type { Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../connection/pending-requests.ts";
+import type { FetchRequest } from "../connection/transport.ts";
 import type { ConsumeError } from "../errors.ts";
 import { FetchResponseHandler } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
@@ -177,17 +177,15 @@ export class Fetcher {
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
     // `begin` marks a fetch as in flight. It returns a token, with which the response handler detects that the fetch was dropped meanwhile.
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
-    const encode = (correlationId: number): Frame => [
-      pb.FetchRequest.encode(fetchRequest(cluster, settings, correlationId, Math.max(1, maxBytes), partitions)),
-    ];
+    const request = (): FetchRequest => fetchRequest(cluster, settings, Math.max(1, maxBytes), partitions);
     inFlight.set(node, count + 1);
     this.#expectedBytes += maxBytes;
     const onSettled = (): void => {
       this.#expectedBytes -= maxBytes;
       inFlight.set(node, (inFlight.get(node) ?? 0) - 1);
     };
-    connection.fetch
-      .request(encode, {
+    connection.transport
+      .fetch(request, {
         timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS + connection.backoffMs,
         // After this long without a response the broker is suspected to be down.
         suspectAfterMs: settings.maxWaitMs + SUSPECT_AFTER_MS,

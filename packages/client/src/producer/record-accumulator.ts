@@ -6,7 +6,7 @@ import type { PartitionQueue } from "./partition-queue.ts";
 import type { PendingRecords } from "./pending-records.ts";
 import { LingerTimer } from "./linger.ts";
 import type { SerializedRecord } from "./outgoing.ts";
-import { maxBatchBytesIn } from "./produce-frame.ts";
+import { maxBatchBytesIn } from "./request-size.ts";
 import type { SendCall } from "./send-call.ts";
 import type { ProducerSettings } from "./settings.ts";
 

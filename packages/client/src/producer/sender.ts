@@ -1,10 +1,10 @@
-import type { Clock, Frame } from "@ottla/runtime";
+import type { Clock } from "@ottla/runtime";
 import { errors, pb } from "@ottla/protocol";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
-import { maxBatchBytesIn, PARTITION_OVERHEAD_BYTES, produceFrame } from "./produce-frame.ts";
+import { maxBatchBytesIn, PARTITION_OVERHEAD_BYTES } from "./request-size.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
 
 /** Batches are added to a request until it has this size. */
@@ -155,7 +155,12 @@ export class Sender {
 
   #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[]): void {
     const { acks, timeoutMs, transactionalId } = this.#options;
-    const encode = requestEncoder(batches, { acks, timeoutMs, transactionalId });
+    const partitions = batches.map(({ queue, batch }) => ({
+      topicId: queue.topic.idBytes,
+      partition: queue.partition,
+      records: batch.encoded ?? new Uint8Array(0),
+    }));
+    const request = { acks, timeoutMs, transactionalId, partitions };
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
     this.#options.onRequestSent();
@@ -166,11 +171,10 @@ export class Sender {
       writing = false;
       this.#schedule();
     };
-    // This request gets no response, so it needs no correlation id.
     const response =
       acks === 0
-        ? connection.produce.post(encode(0)).then(() => null)
-        : connection.produce.request(encode, { timeoutMs: timeoutMs + RESPONSE_SLACK_MS, what: "Produce", onWritten: written });
+        ? connection.produce.post(request).then(() => null)
+        : connection.produce.request(request, { timeoutMs: timeoutMs + RESPONSE_SLACK_MS, what: "Produce", onWritten: written });
     const ended = (): void => {
       this.#requestsInFlight--;
       this.#options.onRequestEnded();
@@ -216,17 +220,4 @@ export class Sender {
         );
     });
   }
-}
-
-/** Returns the encoder of a request, which is called with its correlation id. */
-function requestEncoder(
-  batches: readonly SentBatch[],
-  options: Pick<pb.ProduceRequest, "acks" | "timeoutMs" | "transactionalId">,
-): (correlationId: number) => Frame {
-  const partitions = batches.map(({ queue, batch }) => ({
-    topicId: queue.topic.idBytes,
-    partition: queue.partition,
-    records: batch.encoded ?? new Uint8Array(0),
-  }));
-  return (correlationId) => produceFrame({ correlationId, ...options }, partitions);
 }

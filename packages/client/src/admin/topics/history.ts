@@ -27,10 +27,8 @@ export function hasHistory(cluster: Cluster, history: PartitionHistory, limits: 
       const partitions = [
         pb.FetchPartition.create({ topicId: topic.idBytes, partition, fetchOffset, maxBytes: 1, leaderEpoch, lastEpoch }),
       ];
-      const response = await connection.fetch.request(
-        (correlationId) => [pb.FetchRequest.encode(pb.FetchRequest.create({ correlationId, maxBytes: 1, partitions }))],
-        { what: "fetch", timeoutMs, signal },
-      );
+      const request = pb.FetchRequest.create({ maxBytes: 1, partitions });
+      const response = await connection.transport.fetch(() => request, { what: "fetch", timeoutMs, signal });
       if (response.errorCode !== 0) throw errorOfResponse(response);
       return response.partitions;
     };

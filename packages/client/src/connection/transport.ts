@@ -1,0 +1,67 @@
+import type { pb } from "@ottla/protocol";
+import type { RequestOptions } from "./pending-requests.ts";
+import type { RequestStream, RequestStreamOptions } from "./request-stream.ts";
+
+/** What an address speaks: Ottla's own gRPC, or the protocol of Apache Kafka. */
+export type Protocol = "grpc" | "kafka";
+
+type Call = Exclude<pb.CallRequest["call"], { case: undefined }>;
+type Answer = Exclude<pb.CallResponse["answer"], { case: undefined }>;
+type Values = { readonly [C in Call as C["case"]]: C["value"] };
+type Answers = { readonly [A in Answer as A["case"]]: A["value"] };
+export type CallName = Call["case"];
+export type CallOf<K extends CallName> = Call & { readonly case: K; readonly value: CallValue<K> };
+export type CallValue<K extends CallName> = Values[K];
+export type AnswerTo<K extends CallName> = Answers[K];
+
+export type ProduceRequest = Omit<pb.ProduceRequest, "correlationId">;
+export type FetchRequest = Omit<pb.FetchRequest, "correlationId">;
+
+/** The limits of one attempt of a call. */
+export type AttemptLimits = Omit<RequestOptions, "what">;
+
+/** A connection that opens at its first use, and again after it broke. */
+export interface Channel {
+  readonly isOpen: boolean;
+  /** Infinity if the broker does not report it. */
+  readonly maxRequestBytes: number;
+  /** @throws ConnectionError */
+  connect(): Promise<void>;
+}
+
+/** Requests are sent in the order of the calls. */
+export interface ProduceChannel extends Channel {
+  request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse>;
+  /** Sends a request with `acks: 0` on the open channel. Resolves once flow control allows the next one. */
+  post(request: ProduceRequest): Promise<void>;
+}
+
+/**
+ * The way to one broker in one protocol. The messages of `client.proto` are the client's model in both; each transport encodes them once,
+ * in its own format. Requests reject with ConnectionError, ProtocolError or the reason of their signal.
+ */
+export interface Transport {
+  readonly produce: ProduceChannel;
+  /** The channel on which {@link call} begins. */
+  readonly calls: Channel;
+  /** Every stream that may have a request in flight. */
+  readonly streams: Iterable<Pick<RequestStream<{ correlationId: number }>, "overdueMs" | "close">>;
+  /** @param request called when the connection is open */
+  fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse>;
+  /** Makes one attempt. */
+  call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>>;
+}
+
+/** What a transport gets from the `BrokerConnection` that owns it, so that all its streams share one backoff and one state of health. */
+export interface BrokerLink {
+  /** Null for a bootstrap address. */
+  readonly nodeId: number | null;
+  readonly address: { readonly host: string; readonly port: number };
+  readonly label: string;
+  readonly streamOptions: Pick<RequestStreamOptions<never>, "broker" | "clock" | "onFrame" | "onRequest" | "onBroken">;
+  /** Runs `open` after the backoff and within the timeout for connecting, and records its failure.
+   * @throws ConnectionError */
+  dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  /** @throws ConnectionError if the broker belongs to another cluster than those before it */
+  checkCluster(clusterId: string): void;
+}

@@ -1,0 +1,110 @@
+import type { Runtime, Session } from "@ottla/runtime";
+import { pb, ProtocolError, services } from "@ottla/protocol";
+import { abortable } from "../connection/abortable.ts";
+import type { RequestOptions } from "../connection/pending-requests.ts";
+import { MAX_FRAME_BYTES, RequestStream } from "../connection/request-stream.ts";
+import type { Security } from "../connection/security.ts";
+import type {
+  AnswerTo,
+  AttemptLimits,
+  BrokerLink,
+  CallName,
+  CallOf,
+  FetchRequest,
+  ProduceChannel,
+  Transport,
+} from "../connection/transport.ts";
+import { errorOfResponse } from "../response-error.ts";
+import { produceFrame } from "./produce-frame.ts";
+
+/** The broker gets this share of the timeout, so that its error arrives before the client itself gives up. */
+const BROKER_SHARE = 0.9;
+
+interface GrpcTransportOptions {
+  readonly host: Runtime;
+  readonly clientId: string;
+  readonly security: Security;
+}
+
+/** Three gRPC streams to one broker: produce, fetch, and one for all other calls. */
+export class GrpcTransport implements Transport {
+  readonly produce: ProduceChannel;
+  readonly calls: RequestStream<pb.CallResponse>;
+  readonly streams: Transport["streams"];
+  readonly #fetches: RequestStream<pb.FetchResponse>;
+  readonly #link: BrokerLink;
+  readonly #options: GrpcTransportOptions;
+
+  constructor(link: BrokerLink, options: GrpcTransportOptions) {
+    this.#link = link;
+    this.#options = options;
+    const produce = this.#stream(services.produce, (frame) => pb.ProduceResponse.decode(frame));
+    this.#fetches = this.#stream(services.fetch, (frame) => pb.FetchResponse.decode(frame));
+    this.calls = this.#stream(services.call, (frame) => pb.CallResponse.decode(frame));
+    this.streams = [produce, this.#fetches, this.calls];
+    this.produce = {
+      get isOpen() {
+        return produce.isOpen;
+      },
+      get maxRequestBytes() {
+        return produce.maxRequestBytes;
+      },
+      connect: () => produce.connect(),
+      request: (request, limits) =>
+        produce.request((correlationId) => produceFrame({ correlationId, ...request }, request.partitions), limits),
+      // This request gets no response, so it needs no correlation id.
+      post: (request) => produce.post(produceFrame({ correlationId: 0, ...request }, request.partitions)),
+    };
+  }
+
+  fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse> {
+    return this.#fetches.request((correlationId) => [pb.FetchRequest.encode({ correlationId, ...request() })], options);
+  }
+
+  async call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>> {
+    const { label } = this.#link;
+    const timeoutMs = Math.ceil(limits.timeoutMs * BROKER_SHARE);
+    const response = await this.calls.request((correlationId) => [pb.CallRequest.encode({ correlationId, timeoutMs, call })], {
+      ...limits,
+      what: name,
+    });
+    if (response.errorCode !== 0) throw errorOfResponse(response, `${label} refused ${name}`);
+    const answer: { case: unknown; value?: unknown } = response.answer;
+    if (!isAnswerTo(answer, name)) throw new ProtocolError("INVALID_REQUEST", `${label} answered ${name} with ${String(answer.case)}`);
+    return answer.value;
+  }
+
+  #stream<A extends { correlationId: number }>(service: string, decode: (frame: Uint8Array) => A): RequestStream<A> {
+    const link = this.#link;
+    return new RequestStream({ ...link.streamOptions, dial: () => link.dial((signal) => this.#open(service, signal)), decode });
+  }
+
+  async #open(service: string, signal: AbortSignal): Promise<Session> {
+    const { host, clientId, security } = this.#options;
+    const { nodeId, address } = this.#link;
+    const attributes = {
+      // The lowest and the highest protocol version that this client speaks.
+      "ottla-protocol": "1-1",
+      "ottla-client-id": clientId,
+      ...(nodeId === null ? {} : { "ottla-node-id": String(nodeId) }),
+      ...(await abortable(security.credentials(), signal)),
+    };
+    const session = await host.network.dial(address, service, {
+      attributes,
+      maxFrameBytes: MAX_FRAME_BYTES,
+      signal,
+      ...(security.tls === null ? {} : { tls: security.tls }),
+    });
+    try {
+      this.#link.checkCluster(session.attributes["ottla-cluster-id"] ?? "");
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+    return session;
+  }
+}
+
+function isAnswerTo<K extends CallName>(answer: { case: unknown; value?: unknown }, name: K): answer is { case: K; value: AnswerTo<K> } {
+  return answer.case === name;
+}

@@ -1,0 +1,95 @@
+import { errorName, errors, kafka, ProtocolError } from "@ottla/protocol";
+import type { AttemptLimits } from "../connection/transport.ts";
+import { ConnectionError } from "../errors.ts";
+import type { Coordinator, KafkaCluster } from "./kafka-cluster.ts";
+import type { Body, ClientApi, VersionLimits } from "./kafka-stream.ts";
+import type { KafkaTransport, Lane } from "./kafka-transport.ts";
+
+/** The broker gets this share of the time that is left, so that its error arrives before the client itself gives up. */
+const BROKER_SHARE = 0.9;
+/** The `keyType` of FindCoordinator. */
+const KEY_TYPE = { group: 0, transaction: 1 };
+
+export interface Route extends VersionLimits {
+  /** By default the broker that the attempt was given. */
+  readonly to?: Coordinator | { readonly node: number } | undefined;
+  /** `calls` by default. */
+  readonly lane?: Lane | undefined;
+}
+
+/** One attempt of a call over the Kafka protocol, which may take several requests to several brokers. They share its timeout and signal. */
+export class KafkaAttempt {
+  readonly cluster: KafkaCluster;
+  /** The broker that the call named, or any broker. */
+  readonly broker: KafkaTransport;
+  readonly #limits: AttemptLimits;
+  readonly #untilMs: number;
+
+  constructor(cluster: KafkaCluster, broker: KafkaTransport, limits: AttemptLimits) {
+    this.cluster = cluster;
+    this.broker = broker;
+    this.#limits = limits;
+    this.#untilMs = cluster.host.clock.monotonicMs() + limits.timeoutMs;
+  }
+
+  /** The timeout and the signal for the next request. */
+  get limits(): AttemptLimits {
+    return { ...this.#limits, timeoutMs: Math.max(1, this.#untilMs - this.cluster.host.clock.monotonicMs()) };
+  }
+
+  /** The value for the field `timeoutMs` of a request. */
+  get brokerTimeoutMs(): number {
+    return Math.ceil(this.limits.timeoutMs * BROKER_SHARE);
+  }
+
+  /** Sends one request. The error codes in its response are left to the caller: see {@link check}.
+   * @throws ConnectionError; ProtocolError; or the signal's reason */
+  async request<W, R>(api: ClientApi<W, R>, body: Body<NoInfer<W>>, { to, lane = "calls", ...versions }: Route = {}): Promise<R> {
+    const broker = to === undefined ? this.broker : this.#brokerOf("node" in to ? to.node : await this.coordinator(to));
+    try {
+      return await broker.request(lane, api, body, { ...this.limits, ...versions, what: api.name });
+    } catch (error) {
+      if (error instanceof ConnectionError && to !== undefined && !("node" in to)) this.cluster.forgetCoordinator(to);
+      throw error;
+    }
+  }
+
+  /** Throws the error of a response, if it has one.
+   * @param what begins the message, such as `Cannot join group "billing"`
+   * @param options.from the coordinator that responded; it is looked up again if the error says that it has moved */
+  check(errorCode: number, what: string, { message, from }: { message?: string | null; from?: Coordinator } = {}): void {
+    if (errorCode === 0) return;
+    const error = errorName(errorCode);
+    if (from !== undefined && (error === "NOT_COORDINATOR" || error === "COORDINATOR_NOT_AVAILABLE")) this.cluster.forgetCoordinator(from);
+    throw new ProtocolError(error, `${what}: ${errorText(errorCode, message)}`);
+  }
+
+  /** Returns the node id of a coordinator. */
+  async coordinator(coordinator: Coordinator): Promise<number> {
+    const known = this.cluster.knownCoordinator(coordinator);
+    if (known !== undefined && this.cluster.transportOf(known) !== undefined) return known;
+    const [key, keyType, label] =
+      "group" in coordinator
+        ? [coordinator.group, KEY_TYPE.group, "group"]
+        : [coordinator.transactionalId, KEY_TYPE.transaction, "transactional id"];
+    const response = await this.request(kafka.apis.findCoordinator, { key, keyType, coordinatorKeys: [key] }, { minVersion: 1 });
+    // From version 4 on the response is a list.
+    const { errorCode, errorMessage, nodeId, host, port } = response.coordinators[0] ?? response;
+    this.check(errorCode, `Cannot find the coordinator of ${label} "${key}"`, { message: errorMessage });
+    this.cluster.onBroker(nodeId, { host, port });
+    this.cluster.setCoordinator(coordinator, nodeId);
+    return nodeId;
+  }
+
+  #brokerOf(nodeId: number): KafkaTransport {
+    const broker = this.cluster.transportOf(nodeId);
+    if (broker === undefined) throw new ProtocolError("LEADER_NOT_AVAILABLE", `The address of broker ${nodeId} is not known`);
+    return broker;
+  }
+}
+
+/** The text of an error in a response. Most of Kafka's responses have only a code. Empty for code 0. */
+export function errorText(errorCode: number, message?: string | null): string {
+  if (errorCode === 0) return "";
+  return message === undefined || message === null || message === "" ? errors[errorName(errorCode)].meaning : message;
+}

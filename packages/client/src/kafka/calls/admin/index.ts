@@ -1,0 +1,3 @@
+import type { Translations } from "../translation.ts";
+
+export const adminCalls: Translations = {};

@@ -1,0 +1,113 @@
+import type { Frame, Logger, Runtime } from "@ottla/runtime";
+import { assert, kafka, ProtocolError } from "@ottla/protocol";
+import type { RequestOptions } from "../connection/pending-requests.ts";
+import { RequestStream } from "../connection/request-stream.ts";
+import type { Security } from "../connection/security.ts";
+import type { BrokerLink, Channel } from "../connection/transport.ts";
+import type { ApiVersions } from "./connection/api-versions.ts";
+import { openKafkaConnection } from "./connection/open.ts";
+
+/** An API as a client uses it: it writes `W` and reads `R`. */
+export type ClientApi<W, R> = kafka.Api<unknown, never, W, R>;
+
+/** A request, or a function that builds it for the negotiated version. */
+export type Body<W> = W | ((version: number) => W);
+
+/** The versions of an API that a request can be sent in. The highest one that the broker knows is used. */
+export interface VersionLimits {
+  readonly minVersion?: number | undefined;
+  readonly maxVersion?: number | undefined;
+}
+
+export interface KafkaStreamOptions {
+  readonly host: Runtime;
+  readonly logger: Logger;
+  readonly clientId: string;
+  readonly security: Security;
+  /** Called with the versions of each new connection. */
+  readonly onVersions: (versions: ApiVersions) => void;
+}
+
+interface ResponseFrame {
+  readonly correlationId: number;
+  readonly frame: Uint8Array;
+}
+
+/** One connection to a Kafka broker, which handles its requests one after the other. */
+export class KafkaStream implements Channel {
+  readonly maxRequestBytes = Number.POSITIVE_INFINITY;
+  readonly #requests: RequestStream<ResponseFrame>;
+  readonly #label: string;
+  readonly #clientId: string;
+  #versions: ApiVersions | null = null;
+
+  constructor(link: BrokerLink, { host, logger, clientId, security, onVersions }: KafkaStreamOptions) {
+    const { address, label } = link;
+    this.#label = label;
+    this.#clientId = clientId;
+    this.#requests = new RequestStream({
+      ...link.streamOptions,
+      dial: async () => {
+        const connection = await link.dial((signal) => openKafkaConnection({ host, logger, address, label, clientId, security, signal }));
+        this.#versions = connection.versions;
+        onVersions(connection.versions);
+        return connection;
+      },
+      decode: (frame) => ({ correlationId: new DataView(frame.buffer, frame.byteOffset, frame.byteLength).getInt32(0), frame }),
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#requests.isOpen;
+  }
+
+  connect(): Promise<void> {
+    return this.#requests.connect();
+  }
+
+  overdueMs(nowMs: number, lastFrameMs: number): number | null {
+    return this.#requests.overdueMs(nowMs, lastFrameMs);
+  }
+
+  /** @throws ConnectionError; ProtocolError UNSUPPORTED_VERSION, or CORRUPT_MESSAGE for a malformed response; or the signal's reason */
+  async request<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
+    let version = -1;
+    const { frame } = await this.#requests.request((correlationId) => {
+      version = this.#version(api, options);
+      return this.#encode(api, version, correlationId, body);
+    }, options);
+    try {
+      return kafka.decodeResponse(api, version, frame).body;
+    } catch (cause) {
+      if (!(cause instanceof kafka.MalformedFrame)) throw cause;
+      throw new ProtocolError("CORRUPT_MESSAGE", `Cannot read the response of ${this.#label}: ${cause.message}`, { cause });
+    }
+  }
+
+  /** Sends a request that gets no response, on the open connection. */
+  async post<W>(api: ClientApi<W, unknown>, body: Body<W>, limits: VersionLimits): Promise<void> {
+    await this.#requests.post(this.#encode(api, this.#version(api, limits), 0, body));
+  }
+
+  close(): void {
+    this.#requests.close();
+  }
+
+  #encode<W>(api: ClientApi<W, unknown>, version: number, correlationId: number, body: Body<W>): Frame {
+    const request = isBuilder(body) ? body(version) : body;
+    return kafka.encodeRequest(api, version, { correlationId, clientId: this.#clientId }, request);
+  }
+
+  #version(api: kafka.Api, { minVersion = 0, maxVersion = Number.POSITIVE_INFINITY }: VersionLimits): number {
+    assert(this.#versions !== null, `${api.name} is encoded before the connection to ${this.#label} is open`);
+    const range = this.#versions.range(api);
+    if (range !== null && range[1] >= minVersion && range[0] <= maxVersion) return Math.min(range[1], maxVersion);
+    const has = range === null ? "does not support it" : `has only versions ${range[0]} to ${range[1]}`;
+    const needed = minVersion > 0 ? ` in version ${minVersion} or later` : "";
+    throw new ProtocolError("UNSUPPORTED_VERSION", `Cannot send ${api.name}${needed}: ${this.#label} ${has}`, { notAppended: true });
+  }
+}
+
+function isBuilder<W>(body: Body<W>): body is (version: number) => W {
+  return typeof body === "function";
+}

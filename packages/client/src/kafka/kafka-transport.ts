@@ -1,0 +1,88 @@
+import type { pb } from "@ottla/protocol";
+import type { RequestOptions } from "../connection/pending-requests.ts";
+import type {
+  AnswerTo,
+  AttemptLimits,
+  BrokerLink,
+  CallName,
+  CallValue,
+  FetchRequest,
+  ProduceChannel,
+  Transport,
+} from "../connection/transport.ts";
+import { KafkaAttempt } from "./attempt.ts";
+import { translateCall } from "./calls/table.ts";
+import type { KafkaCluster } from "./kafka-cluster.ts";
+import { type Body, type ClientApi, KafkaStream, type KafkaStreamOptions, type VersionLimits } from "./kafka-stream.ts";
+import { fetchFromKafka } from "./records/fetch.ts";
+import { KafkaProduceChannel } from "./records/produce.ts";
+
+/** How many connections of ended `parked` requests are kept for the next ones. */
+const MAX_SPARE_STREAMS = 8;
+
+/**
+ * Kafka handles the requests of a connection one at a time, so each lane has its own:
+ * - `calls`: requests that a broker responds to quickly, such as Metadata;
+ * - `group`: heartbeats and commits, which nothing else may delay;
+ * - `parked`: requests that the broker holds, such as Fetch and JoinGroup. Each has a connection to itself.
+ */
+export type Lane = "calls" | "group" | "parked";
+
+/** The connections to one broker that speaks the Kafka protocol. */
+export class KafkaTransport implements Transport {
+  readonly link: BrokerLink;
+  readonly produce: ProduceChannel;
+  readonly calls: KafkaStream;
+  readonly streams = new Set<KafkaStream>();
+  readonly #cluster: KafkaCluster;
+  readonly #options: KafkaStreamOptions;
+  readonly #group: KafkaStream;
+  readonly #spare: KafkaStream[] = [];
+
+  constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions">) {
+    this.link = link;
+    this.#cluster = cluster;
+    this.#options = { ...options, onVersions: (versions) => cluster.noteVersions(versions) };
+    this.produce = new KafkaProduceChannel(this.#newStream(), cluster);
+    this.calls = this.#newStream();
+    this.#group = this.#newStream();
+  }
+
+  fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse> {
+    return fetchFromKafka(this, this.#cluster, request(), options);
+  }
+
+  call<K extends CallName>(name: K, call: { readonly value: CallValue<K> }, limits: AttemptLimits): Promise<AnswerTo<K>> {
+    return translateCall(new KafkaAttempt(this.#cluster, this, limits), name, call.value);
+  }
+
+  request<W, R>(lane: Lane, api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
+    if (lane === "parked") return this.#requestAlone(api, body, options);
+    return (lane === "group" ? this.#group : this.calls).request(api, body, options);
+  }
+
+  async #requestAlone<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
+    const stream = this.#spare.pop() ?? this.#newStream();
+    try {
+      const response = await stream.request(api, body, options);
+      if (this.#spare.length < MAX_SPARE_STREAMS) this.#spare.push(stream);
+      else this.#discard(stream);
+      return response;
+    } catch (error) {
+      // The broker may still hold a request that was aborted, and the next one would wait behind it.
+      this.#discard(stream);
+      throw error;
+    }
+  }
+
+  #newStream(): KafkaStream {
+    const stream = new KafkaStream(this.link, this.#options);
+    this.streams.add(stream);
+    return stream;
+  }
+
+  #discard(stream: KafkaStream): void {
+    this.streams.delete(stream);
+    stream.close();
+  }
+}
