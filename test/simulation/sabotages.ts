@@ -79,8 +79,8 @@ export const sabotages = {
   "ignore-a-failed-journal-sync": [
     {
       file: "packages/log/src/journal/journal-file.ts",
-      intact: "[this.#lastSync, file.sync()]",
-      broken: "[this.#lastSync, file.sync().catch(() => undefined)]",
+      intact: "const synced = file.sync();",
+      broken: "const synced = file.sync().catch(() => undefined);",
     },
   ],
   /** A truncation leaves the log's entries in the journal valid. */

@@ -32,6 +32,7 @@ export class JournalFile {
   /** Linux reports a failed write once to each descriptor. Two syncs through one descriptor could leave the error to the wrong one. */
   readonly #descriptors: DiskFile[];
   #lastSync: Promise<void> = Promise.resolve();
+  #hasFailedSync = false;
   readonly #marks: MarkFile;
   readonly #random: Random;
   readonly #maxBytes: number;
@@ -90,7 +91,12 @@ export class JournalFile {
   sync(): Promise<void> {
     const mark = journalMark(this.#end);
     const [file = this.#file] = this.#descriptors.reverse();
-    this.#lastSync = Promise.all([this.#lastSync, file.sync()]).then(() => this.#marks.set(this.#name, mark));
+    const synced = file.sync();
+    synced.catch(() => (this.#hasFailedSync = true));
+    // A later sync that has failed first may have dropped this frame too, and bytes below the mark would then count as damaged.
+    this.#lastSync = Promise.all([this.#lastSync, synced]).then(() =>
+      this.#hasFailedSync ? undefined : this.#marks.set(this.#name, mark),
+    );
     return this.#lastSync;
   }
 
