@@ -25,9 +25,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
       try {
         await open.file.truncate(segment.writtenBytes);
         end = await verifyWritten(core, segment, open.file);
-        // Cleared before the sync, so that closing the file does not retry a sync that has failed.
-        open.unsynced = false;
-        await open.file.sync().catch((error: unknown) => syncFailed(core, open.path, error));
+        await files.sync(open).catch((error: unknown) => syncFailed(core, open.path, error));
       } finally {
         files.release(open);
       }

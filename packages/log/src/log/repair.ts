@@ -51,7 +51,7 @@ export async function writeRepair(
   const open = await files.acquire(core.filePath(segment), segment.onDisk ? "write" : "create");
   try {
     await open.file.write([bytes], position);
-    await open.file.sync();
+    await files.sync(open);
   } finally {
     files.release(open);
   }

@@ -61,8 +61,7 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
     const open = await files.acquire(core.filePath(segment), "write");
     try {
       await open.file.truncate(end.position);
-      open.unsynced = false; // Cleared first, because a failed sync must not be retried.
-      await open.file.sync();
+      await files.sync(open);
       segment.sizeChecked = true;
     } finally {
       files.release(open);
@@ -84,8 +83,7 @@ async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> 
     if (segment === last || !segment.onDisk || segment.base < core.syncedMark.segmentBase) continue;
     const open = await files.acquire(core.filePath(segment), "write");
     try {
-      open.unsynced = false; // Cleared first, because a failed sync must not be retried.
-      await open.file.sync();
+      await files.sync(open);
     } finally {
       files.release(open);
     }
