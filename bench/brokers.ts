@@ -52,7 +52,7 @@ async function measure(nodes: number): Promise<void> {
   });
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("The cluster has no client machine");
-  const ottla = new Ottla({ host, bootstrap: cluster.bootstrap });
+  const ottla = new Ottla({ host, ...cluster.grpcAccess });
   const admin = ottla.admin();
   const producer = ottla.producer({ lingerMs: 0 });
   const partitions = Array.from({ length: nodes * LED_PER_BROKER }, (_, partition) => partition);

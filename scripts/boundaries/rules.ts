@@ -30,6 +30,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/gateway",
     ],
   ],
+  ["@ottla/testbed", ["@ottla/certificates", "@ottla/host", "@ottla/protocol", "@ottla/client", "@ottla/records", "@ottla/node"]],
   [
     "@ottla/simulator",
     [
@@ -43,9 +44,9 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/client",
       "@ottla/streams",
       "@ottla/node",
+      "@ottla/testbed",
     ],
   ],
-  ["@ottla/testbed", ["@ottla/certificates", "@ottla/host", "@ottla/protocol", "@ottla/client", "@ottla/records", "@ottla/node"]],
   ["@ottla/test", ["@ottla/runtime", "@ottla/host", "@ottla/client", "@ottla/node", "@ottla/simulator", "@ottla/testbed"]],
   [
     "ottla",

@@ -2,13 +2,19 @@ import { readFileSync } from "node:fs";
 import type { Job } from "./simulator-worker.ts";
 
 /** The programs that use the cluster, in addition to those that every run has. */
-export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows" | "journalBytes">;
+export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows" | "journalBytes" | "transport">;
 
-/** The loads of `--mixed`. Seeds use them in turn, so that a few minutes cover all. */
-const loads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }, { sharers: 3 }];
+const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
+const grpcLoads: readonly Load[] = [...groupLoads, { sharers: 3 }];
+const kafkaLoads = groupLoads.map((load): Load => ({ ...load, transport: "kafka" }));
 
-/** The load of a seed that is run with `--mixed`. The nodes of every fifth seed run on Windows. */
-export function mixedLoad(seed: number): Load {
+/**
+ * The load of a seed that is run with `--mixed`. Seeds use the loads in turn, so that a few minutes cover all. The nodes of every fifth
+ * seed run on Windows.
+ * @param transport both in turn if undefined
+ */
+export function mixedLoad(seed: number, transport: Job["transport"]): Load {
+  const loads = [...(transport === "kafka" ? [] : grpcLoads), ...(transport === "grpc" ? [] : kafkaLoads)];
   return { ...loads[seed % loads.length], ...(seed % 5 === 0 ? { windows: true } : {}) };
 }
 
@@ -19,12 +25,12 @@ export function mixedLoad(seed: number): Load {
 export function regressionSeeds(): ReadonlyMap<number, Load> {
   const text = readFileSync(new URL("regression-seeds.txt", import.meta.url), "utf8");
   return new Map(
-    Array.from(text.matchAll(/^(\d+)((?: --windows| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
+    Array.from(text.matchAll(/^(\d+)((?: --windows| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
       Number(seed),
       Object.fromEntries(
-        Array.from(options.matchAll(/--(\w+)(?: (\d+))?/g), ([, name = "", count]) => [
+        Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => [
           { members: "workers", journal: "journalBytes" }[name] ?? name,
-          count === undefined ? true : Number(count),
+          name === "transport" ? value : value === undefined ? true : Number(value),
         ]),
       ),
     ]),
@@ -43,6 +49,7 @@ export function commandFor(job: Job, sabotage: string | null): string {
   const options = [
     `--seed ${seed} --seeds 1`,
     nodes === 3 ? "" : `--nodes ${nodes}`,
+    job.transport === "kafka" ? "--transport kafka" : "",
     workers === undefined ? "" : `--members ${workers}`,
     processors === undefined ? "" : `--processors ${processors}`,
     streams === undefined ? "" : `--streams ${streams}`,

@@ -15,6 +15,7 @@ const usage = `npm run simulate -- [options]
   --minutes N       runs seeds for this time, instead of --seeds
   --seed S          the first seed (random)
   --nodes N         machines of the cluster (3)
+  --transport NAME  what the programs speak: grpc, or kafka to brokers that imitate Kafka 3.6, 3.9 or 4 (grpc; with --mixed both)
   --members N       programs that share the records as members of one group (0)
   --processors N    programs that write a result for each record, exactly once (0)
   --streams N       processes of a random program of @ottla/streams (0)
@@ -42,6 +43,7 @@ const { values } = parseArgs({
     seed: { type: "string" },
     minutes: { type: "string" },
     nodes: { type: "string", default: "3" },
+    transport: { type: "string" },
     seconds: { type: "string", default: "60" },
     members: { type: "string", default: "0" },
     processors: { type: "string", default: "0" },
@@ -74,6 +76,12 @@ function chosenSabotage(text: string | undefined): SabotageName | null {
   process.exit(2);
 }
 
+function chosenTransport(text: string | undefined): Job["transport"] {
+  if (text === undefined || text === "grpc" || (text === "kafka" && values.sharers === "0")) return text;
+  console.error(text === "kafka" ? "--sharers needs --transport grpc" : `--transport ${text}: choose grpc or kafka`);
+  process.exit(2);
+}
+
 function chosenGuards(text: string): readonly string[] {
   const names = text === "all" ? GUARDS : text.split(",");
   const unknown = names.find((name) => !GUARDS.includes(name));
@@ -83,6 +91,7 @@ function chosenGuards(text: string): readonly string[] {
 }
 
 const sabotage = chosenSabotage(values.sabotage);
+const transport = chosenTransport(values.transport);
 const first = values.seed === undefined ? 1 + Math.floor(Math.random() * 1e9) : countOption("seed", values.seed);
 const regressions = values.regressions ? regressionSeeds() : null;
 const isSingleSeed = regressions === null && values.minutes === undefined && values.seeds === "1";
@@ -103,9 +112,10 @@ function seeds(): IterableIterator<number> {
 }
 
 function loadOf(seed: number): Load {
-  if (values.mixed) return mixedLoad(seed);
+  if (values.mixed) return mixedLoad(seed, transport ?? "grpc");
   if (regressions !== null) return regressions.get(seed) ?? {};
   return {
+    ...(transport === undefined ? {} : { transport }),
     ...(values.members === "0" ? {} : { workers: countOption("members", values.members) }),
     ...(values.processors === "0" ? {} : { processors: countOption("processors", values.processors) }),
     ...(values.streams === "0" ? {} : { streams: countOption("streams", values.streams) }),

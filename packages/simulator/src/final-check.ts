@@ -85,6 +85,7 @@ export function connect(cluster: Cluster, trace: Trace, clientId: string): Ottla
   return new Ottla({
     host,
     bootstrap: cluster.survivingMachines.map(({ hostName }) => `${hostName}:${GRPC_PORT}`),
+    protocol: "grpc",
     clientId,
     logger: trace.logger(clientId),
   });

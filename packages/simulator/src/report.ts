@@ -7,6 +7,8 @@ import type { Scenario } from "./scenario.ts";
 export interface SimulationOptions {
   readonly seed: number;
   readonly nodes?: number;
+  /** What the programs speak; `grpc` by default. With `kafka`, the seed chooses the release that the brokers imitate. */
+  readonly transport?: "grpc" | "kafka";
   /** How many programs read as members of one consumer group; none by default. */
   readonly workers?: number;
   /** How many programs write a result for each record, exactly once; none by default. */

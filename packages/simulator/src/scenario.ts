@@ -1,11 +1,21 @@
 import { SeededRandom } from "@ottla/host";
+import type { ImitatedCluster } from "@ottla/testbed";
 import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
 
+/** The cluster that the programs meet when they speak Kafka's protocol. */
+export interface KafkaScenario {
+  readonly imitate: ImitatedCluster;
+  /** The setting connections.max.idle.ms of the brokers. */
+  readonly idleMs: number;
+}
+
 /** Everything that a seed determines before a run begins. */
 export interface Scenario {
   readonly nodes: number;
+  /** Null if the programs speak gRPC. */
+  readonly kafka: KafkaScenario | null;
   readonly partitions: number;
   /** The number of client programs that send and read records. */
   readonly programs: number;
@@ -47,6 +57,7 @@ export interface Scenario {
 export interface ScenarioOptions {
   readonly seed: number;
   readonly nodes?: number;
+  readonly transport?: "grpc" | "kafka";
   readonly workers?: number;
   readonly processors?: number;
   readonly streams?: number;
@@ -67,10 +78,23 @@ const flushPolicies = ["commit", "commit", "commit", "commit", "commit", "commit
 /** Values of `journalBytes`, drawn with equal probability. The small ones rotate and trim all the time, and the smallest is often full. */
 const journalSizes = [0, 1024, 4096, 4096, 16_384, 16_384, 65_536, 262_144, 64 << 20, 64 << 20];
 
+/** Half of the runs have classic groups and transactions v1, and half have KIP-848 and transactions v2. */
+const imitatedClusters: readonly ImitatedCluster[] = ["kafka-3.6", "kafka-3.9", "kafka-4", "kafka-4"];
+const idleTimesMs = [1_500, 600_000, 600_000];
+
+function drawKafka(seed: number): KafkaScenario {
+  const random = new SeededRandom(seed ^ 0x6afa).fork();
+  return {
+    imitate: imitatedClusters[random.below(imitatedClusters.length)] ?? "kafka-4",
+    idleMs: idleTimesMs[random.below(idleTimesMs.length)] ?? 600_000,
+  };
+}
+
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */
 export function drawScenario({
   seed,
   nodes = 3,
+  transport = "grpc",
   workers = 0,
   processors = 0,
   streams = 0,
@@ -80,9 +104,11 @@ export function drawScenario({
   faultsMs = 60_000,
   only,
 }: ScenarioOptions): Scenario {
+  if (transport === "kafka" && sharers > 0) throw new Error("Cannot simulate a share group on the Kafka transport, which has none");
   const random = new SeededRandom(seed).fork();
   const drawn = {
     nodes,
+    kafka: transport === "kafka" ? drawKafka(seed) : null,
     partitions: 2 + random.below(4),
     programs: 2,
     workers,
@@ -110,8 +136,8 @@ export function drawScenario({
   const loss = nodes < 3 || random.below(3) > 0 ? null : drawNodeLoss(random, nodes, faultsMs);
   const flushChangesMs = acknowledgesUnsynced ? ([null, 3_000, 8_000][random.below(3)] ?? null) : null;
   // Damage is not combined with the loss of a node. It also needs synced logs: at the end of an unsynced log it looks like records that
-  // were never written.
-  const hasDamage = mayLoseRecords && loss === null && !acknowledgesUnsynced && random.below(3) === 0;
+  // were never written. Kafka's protocol cannot tell a reader which offsets are damaged.
+  const hasDamage = transport === "grpc" && mayLoseRecords && loss === null && !acknowledgesUnsynced && random.below(3) === 0;
   const damage = hasDamage ? { partition: random.below(scenario.partitions), seed: random.below(2 ** 32) } : null;
   // These two are drawn from separate random streams (the constants are arbitrary), so that they do not change the other values of a seed.
   // Only runs with a consumer group and without transactional programs (processors, streams) get racks, two in three of them.

@@ -117,6 +117,7 @@ class Simulation {
       flushPolicy: scenario.flushPolicy,
       racks: scenario.racks,
       windows: scenario.windows,
+      imitate: scenario.kafka?.imitate,
       hasRetention: scenario.sharers > 0,
       observer: (nodeId) => invariants.observer(nodeId),
       onBroker(broker) {
@@ -127,7 +128,11 @@ class Simulation {
       onEnded: (nodeId, error) => supervisor.nodeEnded(nodeId, error),
     }));
     for (const machine of cluster.allMachines)
-      machine.ownSettings = { "log.journal.bytes": scenario.journalBytes, "log.open.files.max": scenario.maxOpenFiles };
+      machine.ownSettings = {
+        "log.journal.bytes": scenario.journalBytes,
+        "log.open.files.max": scenario.maxOpenFiles,
+        ...(scenario.kafka && { "connections.max.idle.ms": scenario.kafka.idleMs }),
+      };
     const health = (this.#health = new Health(cluster, clock, invariants));
     const liveness = (this.#liveness = new Liveness(cluster, clock, invariants.metadata));
     this.#metadataLag = new MetadataLag(cluster, clock, invariants.metadata, () => liveness.hasFault);
@@ -214,7 +219,9 @@ class Simulation {
    */
   async #runScenario(): Promise<void> {
     const { clock } = this.#driver;
-    const { programs, partitions, loss, damage } = this.#scenario;
+    const { programs, partitions, loss, damage, kafka } = this.#scenario;
+    if (kafka !== null)
+      this.#trace.note(`the brokers imitate ${kafka.imitate}, and close connections that are idle for ${kafka.idleMs} ms`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
     await this.#health.until("L10", FIRST_START_WITHIN_MS, "the first start of all nodes", () =>
       this.#cluster.machines.every(({ serving }) => serving),

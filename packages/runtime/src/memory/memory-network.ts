@@ -61,10 +61,11 @@ export class MemoryNetwork implements Network {
       if (withHost === undefined || link.remoteEnd(this).machine.hostName === withHost) link.breakOff("the connection was reset");
   }
 
-  /** Breaks the sessions with a machine, as keepalives do when it no longer answers. */
+  /** Breaks the sessions with a machine, as gRPC's keepalives do when it no longer answers. Byte streams have none, and stay open. */
   timeOut(withHost: string): void {
     for (const link of this.#links)
-      if (link.remoteEnd(this).machine.hostName === withHost) link.breakOff(`${withHost} went silent`, "ETIMEDOUT");
+      if (link.remoteEnd(this).machine.hostName === withHost && link.dialling.session.service !== BYTE_STREAM_SERVICE)
+        link.breakOff(`${withHost} went silent`, "ETIMEDOUT");
   }
 
   async dial(peer: Address, service: string, { attributes, maxFrameBytes, signal }: DialOptions): Promise<Session> {

@@ -38,7 +38,7 @@ export class TestCluster implements AsyncDisposable {
       onReplayed: (...entry) => this.decisions.onReplayed(...entry),
       onEnded: (nodeId, error) => this.#fail(new Error(`Node ${nodeId} has ended by itself`, { cause: error })),
     });
-    this.ottla = new Ottla({ host: this.client, bootstrap: this.cluster.bootstrap });
+    this.ottla = new Ottla({ host: this.client, ...this.cluster.grpcAccess });
   }
 
   static async start(nodes: number): Promise<TestCluster> {

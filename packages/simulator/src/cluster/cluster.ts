@@ -1,18 +1,23 @@
 import type { Broker } from "@ottla/broker";
+import type { OttlaOptions } from "@ottla/client";
 import { type Host, memoryHost, type MemoryHost, SeededRandom } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
+import { type ImitatedCluster, imitations } from "@ottla/testbed";
 import type { LogObserver } from "../disk/replica-logs.ts";
 import { Machine } from "../machine/machine.ts";
 import { ProgramMachine } from "../machine/program-machine.ts";
 import { MachineNetwork } from "../machine/machine-network.ts";
 import type { Trace } from "../trace.ts";
 import { Links, type NetworkedMachine } from "./links.ts";
-import { GRPC_PORT, nodeSettings } from "./settings.ts";
+import { GRPC_PORT, KAFKA_PORT, nodeSettings } from "./settings.ts";
 
 /** The shortest time that a frame takes between two machines; the longest is twice that. */
 const NETWORK_MS = 0.2;
 /** The typical duration of a sync. The actual ones vary from half to about twice that. */
 const SYNC_MS = 1;
+
+/** The options with which a client reaches a cluster. */
+export type ClusterAccess = Pick<OttlaOptions, "bootstrap" | "protocol">;
 
 export interface ClusterOptions {
   /** The host on which the simulation itself runs. All machines share its virtual clock and its network. */
@@ -32,6 +37,8 @@ export interface ClusterOptions {
   readonly windows?: boolean;
   /** Whether brokers check retention often enough for it to take effect in a short run; false by default. */
   readonly hasRetention?: boolean;
+  /** The cluster that the Kafka listeners imitate, and with it the protocol of {@link Cluster.access}; by default none. */
+  readonly imitate?: ImitatedCluster | undefined;
   /** Returns the observer that is told of every change in the partition logs of a node. */
   observer(nodeId: number): LogObserver;
   /** Called with each broker that is started. */
@@ -59,10 +66,14 @@ export class Cluster {
    * has started.
    */
   readonly links: Links;
-  readonly bootstrap: readonly string[];
+  /** For the programs under test: the Kafka listeners of an imitated cluster, otherwise the gRPC listeners. */
+  readonly access: ClusterAccess;
+  /** For the clients that set up, administer and judge a run. */
+  readonly grpcAccess: ClusterAccess;
 
   constructor(options: ClusterOptions) {
     const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false } = options;
+    const imitation = options.imitate === undefined ? null : imitations[options.imitate];
     const random = new SeededRandom(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
     const voters = ids.slice(0, options.voters);
@@ -75,6 +86,7 @@ export class Cluster {
         windows: options.windows ?? false,
         trace,
         settings: nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasPrograms: options.programMachines > 0 }),
+        imitation,
         observer: options.observer(nodeId),
         onReplayed: (index, term, records) => options.onReplayed(nodeId, index, term, records),
         onBroker: (broker) => options.onBroker?.(broker),
@@ -104,7 +116,10 @@ export class Cluster {
     ];
     this.clientNames = machinesOfClients.map(({ hostName }) => hostName);
     this.links = new Links([...this.allMachines, ...machinesOfClients], random.fork(), NETWORK_MS);
-    this.bootstrap = ids.map((nodeId) => `node${nodeId}:${GRPC_PORT}`);
+    // The protocol is named, so that a seed has no events of its detection.
+    this.grpcAccess = { bootstrap: ids.map((nodeId) => `node${nodeId}:${GRPC_PORT}`), protocol: "grpc" };
+    this.access =
+      imitation === null ? this.grpcAccess : { bootstrap: ids.map((nodeId) => `node${nodeId}:${KAFKA_PORT}`), protocol: "kafka" };
     this.links.apply();
   }
 

@@ -3,7 +3,7 @@ import { RACK_AWARE_SELECTOR } from "@ottla/settings";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 export const GRPC_PORT = 9093;
-const KAFKA_PORT = 9092;
+export const KAFKA_PORT = 9092;
 const NODE_PORT = 9095;
 
 /**

@@ -164,7 +164,7 @@ export class Operator {
     if (this.#busy || host === undefined) return;
     this.#busy = true;
     const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: CALL_TIMEOUT_MS };
-    const ottla = new Ottla({ host, bootstrap: cluster.bootstrap, ...clientOptions });
+    const ottla = new Ottla({ host, ...cluster.grpcAccess, ...clientOptions });
     try {
       await act(ottla);
     } catch (error) {

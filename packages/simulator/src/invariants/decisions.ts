@@ -33,7 +33,7 @@ export class CommittedMetadata {
   /** The index of the entry that last set each config value, by `name=value`. */
   readonly configIndexes = new Map<string, number>();
   /** Checks that each partition has one owner at a time in the simulated consumer group. */
-  readonly groupOwnership = new GroupOwnership();
+  readonly groupOwnership = new GroupOwnership(this.topics);
   /** Checks the deliveries and acknowledgements of the simulated share group. */
   readonly shareGroup = new ShareGroupChecks();
   readonly #entries = new Map<number, LogEntry>();

@@ -1,4 +1,4 @@
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { kafka, pb, uuidFromBytes } from "@ottla/protocol";
 import { Violation } from "./violation.ts";
 
 /** The group of the simulated workers. */
@@ -22,6 +22,13 @@ export class GroupOwnership {
   /** For each log, the offset after the last record that a member got. */
   readonly #next = new Map<string, number>();
 
+  readonly #topicNames: ReadonlyMap<string, string>;
+
+  /** @param topicNames by topic id */
+  constructor(topicNames: ReadonlyMap<string, string>) {
+    this.#topicNames = topicNames;
+  }
+
   /** How many partitions each member has. */
   get partitionCounts(): number[] {
     return Array.from(this.#members.values(), ({ held }) => held.size);
@@ -38,6 +45,9 @@ export class GroupOwnership {
     if (record.case === "removeGroup") this.#members.clear();
     if (record.case === "removeGroupMember") this.#members.delete(record.value.memberId);
     if (record.case === "groupMember") this.#updateMember(record.value);
+    // The assignments of a classic group are written one by one, and are complete when it becomes stable.
+    if (record.case === "group" && record.value.type === pb.GroupType.CLASSIC && record.value.phase === pb.GroupRecord_Phase.STABLE)
+      for (const memberId of this.#members.keys()) this.#checkSoleOwner(memberId);
     if (record.case === "groupOffsets")
       for (const [at, partition] of record.value.partitions.entries())
         this.#checkCommit({ topicId: record.value.topicId, partition, offset: record.value.offsets[at] ?? 0 });
@@ -47,9 +57,10 @@ export class GroupOwnership {
    * @param mayHaveGaps whether records may be missing, because all copies of them were lost
    * @throws Violation G2 if the member does not own the partition, G3 if no member got the records that precede these */
   onDelivered(clientId: string, log: string, fromOffset: number, untilOffset: number, mayHaveGaps: boolean): void {
-    const member = [...this.#members.values()].find((each) => each.clientId === clientId);
+    const members = [...this.#members.values()].filter((each) => each.clientId === clientId);
     // A member whose session has timed out may still get records that it had fetched before. Its commits are refused.
-    if (member && !member.held.has(log)) throw new Violation("G2", `${clientId} got records of ${log}, which it does not own`);
+    if (members.length > 0 && !members.some(({ held }) => held.has(log)))
+      throw new Violation("G2", `${clientId} got records of ${log}, which it does not own`);
     const next = this.nextOffset(log);
     if (fromOffset > next && !mayHaveGaps)
       throw new Violation(
@@ -59,15 +70,32 @@ export class GroupOwnership {
     this.#next.set(log, Math.max(next, untilOffset));
   }
 
-  #updateMember({ memberId, clientId, consumer }: pb.GroupMemberRecord): void {
+  #updateMember(record: pb.GroupMemberRecord): void {
+    const { memberId, clientId, consumer } = record;
+    if (consumer === undefined) return void this.#members.set(memberId, { clientId, held: this.#heldByClassicMember(record) });
     const held = new Set<string>();
-    for (const { topicId, partitions } of [...(consumer?.assigned ?? []), ...(consumer?.revoking ?? [])])
+    for (const { topicId, partitions } of [...consumer.assigned, ...consumer.revoking])
       for (const partition of partitions) held.add(`${uuidFromBytes(topicId)}-${partition}`);
-    for (const [other, member] of this.#members)
-      for (const log of held)
-        if (other !== memberId && member.held.has(log))
-          throw new Violation("G2", `${log} belongs to ${clientId} and to ${member.clientId}`);
     this.#members.set(memberId, { clientId, held });
+    this.#checkSoleOwner(memberId);
+  }
+
+  /** A cooperative member keeps the partitions with which it has joined until it joins without them, whatever it is assigned. */
+  #heldByClassicMember({ assignment, protocols: [protocol] }: pb.GroupMemberRecord): Set<string> {
+    const assigned = kafka.decodeAssignment(assignment)?.assignedPartitions ?? [];
+    const owned = (protocol && kafka.decodeSubscription(protocol.metadata))?.ownedPartitions ?? [];
+    const ids = new Map(Array.from(this.#topicNames, ([id, name]) => [name, id]));
+    return new Set(
+      [...assigned, ...owned].flatMap(({ name, partitions }) => partitions.map((partition) => `${ids.get(name)}-${partition}`)),
+    );
+  }
+
+  #checkSoleOwner(memberId: string): void {
+    const member = this.#members.get(memberId);
+    for (const [otherId, other] of this.#members)
+      for (const log of member?.held ?? [])
+        if (otherId !== memberId && other.held.has(log))
+          throw new Violation("G2", `${log} belongs to ${member?.clientId} and to ${other.clientId}`);
   }
 
   #checkCommit({ topicId, partition, offset }: Pick<pb.OffsetRecord, "topicId" | "partition" | "offset">): void {

@@ -1,5 +1,6 @@
 import { Ottla, type Producer } from "@ottla/client";
 import { delay, type Host, type Random } from "@ottla/host";
+import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { Trace } from "../trace.ts";
 import { damagedOffsetsOf } from "./damaged-offsets.ts";
@@ -7,7 +8,7 @@ import { damagedOffsetsOf } from "./damaged-offsets.ts";
 export interface ProgramOptions {
   readonly name: string;
   readonly host: Host;
-  readonly bootstrap: readonly string[];
+  readonly access: ClusterAccess;
   readonly random: Random;
   /**
    * Records the history of requests and results that is checked after the run. The history identifies each partition by one number across
@@ -50,8 +51,8 @@ export class Program {
 
   constructor(options: ProgramOptions) {
     this.#options = options;
-    const { host, bootstrap, name, trace } = options;
-    this.#ottla = new Ottla({ host, bootstrap, clientId: name, logger: trace.logger(name), requestTimeoutMs: 10_000 });
+    const { host, access, name, trace } = options;
+    this.#ottla = new Ottla({ host, ...access, clientId: name, logger: trace.logger(name), requestTimeoutMs: 10_000 });
   }
 
   /** Starts sending.

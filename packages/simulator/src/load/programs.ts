@@ -50,7 +50,7 @@ export function createPrograms({ cluster, random, invariants, liveness, healing,
       new Program({
         name: `p${at + 1}`,
         host,
-        bootstrap: cluster.bootstrap,
+        access: cluster.access,
         random: new SeededRandom(random.below(2 ** 32)),
         recorder,
         trace,
@@ -88,7 +88,7 @@ export function createTableClient({ cluster, random, trace, scenario, invariants
   return new TableClient({
     host,
     trace,
-    bootstrap: cluster.bootstrap,
+    access: cluster.access,
     random: new SeededRandom(random.below(2 ** 32)),
     onAcknowledged: (offset) => invariants.checkAcknowledged(invariants.logOf(`${TABLE_TOPIC}-0`), offset),
     onRead: (offset) => invariants.checkDelivered(invariants.logOf(`${TABLE_TOPIC}-0`), offset),
@@ -104,7 +104,7 @@ export function createWorkers({ cluster, random, trace, topic, scenario, invaria
       host,
       trace,
       topic,
-      bootstrap: cluster.bootstrap,
+      access: cluster.access,
       random: new SeededRandom(random.below(2 ** 32)),
       rack: rackFor(scenario, at),
       // Called when the worker gets records of a partition.
@@ -132,7 +132,7 @@ export function createShareConsumers({ cluster, random, trace, topic, scenario, 
       host,
       trace,
       topic,
-      bootstrap: cluster.bootstrap,
+      access: cluster.access,
       random: new SeededRandom(random.below(2 ** 32)),
       keepsOrder: scenario.sharersKeepOrder,
       // Called when the member begins to process a record of the jobs topic.
@@ -157,7 +157,7 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
   const identity = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
-  return new JobSender({ ...identity, trace, topic: JOBS_TOPIC, bootstrap: cluster.bootstrap, cutOff: () => {} });
+  return new JobSender({ ...identity, trace, topic: JOBS_TOPIC, access: cluster.access, cutOff: () => {} });
 }
 
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
@@ -169,7 +169,7 @@ export function createProcessors({ cluster, random, trace, topic, scenario }: Pr
       ...identity,
       trace,
       topic,
-      bootstrap: cluster.bootstrap,
+      access: cluster.access,
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     processor.start();

@@ -1,11 +1,12 @@
 import { Ottla } from "@ottla/client";
 import { delay, type Host, type Random } from "@ottla/host";
+import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Trace } from "../trace.ts";
 
 export interface RestartingProgramOptions {
   readonly name: string;
   readonly host: Host;
-  readonly bootstrap: readonly string[];
+  readonly access: ClusterAccess;
   readonly random: Random;
   readonly trace: Trace;
   readonly topic: string;
@@ -60,8 +61,8 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
   protected abstract work(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void>;
 
   protected async connect(clientId: string, use: (ottla: Ottla) => Promise<void>): Promise<void> {
-    const { host, bootstrap, trace } = this.options;
-    const ottla = new Ottla({ host, bootstrap, clientId, logger: trace.logger(clientId), requestTimeoutMs: 10_000 });
+    const { host, access, trace } = this.options;
+    const ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs: 10_000 });
     try {
       await use(ottla);
     } finally {

@@ -1,5 +1,6 @@
 import { Ottla, type Producer } from "@ottla/client";
 import { delay, type Host, type Random } from "@ottla/host";
+import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Anomaly } from "../history/history.ts";
 import type { Trace } from "../trace.ts";
 import { certainlyNotAppended } from "./program.ts";
@@ -27,7 +28,7 @@ const READ_EVERY_MS = 8_000;
 
 export interface TableOptions {
   readonly host: Host;
-  readonly bootstrap: readonly string[];
+  readonly access: ClusterAccess;
   readonly random: Random;
   readonly trace: Trace;
   onAcknowledged(offset: number): void;
@@ -53,8 +54,8 @@ export class TableClient {
 
   constructor(options: TableOptions) {
     this.#options = options;
-    const { host, bootstrap, trace } = options;
-    this.#ottla = new Ottla({ host, bootstrap, clientId: "table", logger: trace.logger("table"), requestTimeoutMs: 10_000 });
+    const { host, access, trace } = options;
+    this.#ottla = new Ottla({ host, ...access, clientId: "table", logger: trace.logger("table"), requestTimeoutMs: 10_000 });
   }
 
   start(): void {

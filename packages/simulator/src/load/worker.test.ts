@@ -19,7 +19,7 @@ test("a worker passes over records that are damaged in every copy", async () => 
     const worker = new Worker({
       name: "w1",
       host: at.client,
-      bootstrap: cluster.bootstrap,
+      access: cluster.access,
       random: new SeededRandom(1),
       trace,
       topic: "orders",

@@ -2,7 +2,9 @@ import type {
   Address,
   DialledConnection,
   DialOptions,
+  FramedConnection,
   FramedDialOptions,
+  FramedListenOptions,
   Listener,
   ListenOptions,
   MemoryNetwork,
@@ -10,7 +12,11 @@ import type {
   Service,
   Session,
 } from "@ottla/host";
+import { intercepted } from "@ottla/testbed";
 import type { Trace } from "../trace.ts";
+
+/** Takes the connection of a Kafka client, and returns it as the broker is to see it. */
+export type ImitateKafka = (connection: FramedConnection) => FramedConnection;
 
 /** The network of a simulated machine. It records in the trace of the run every frame that the machine sends on a session (a two-way stream
  * to a named service, like a gRPC call). */
@@ -18,9 +24,11 @@ export class MachineNetwork implements Network {
   readonly #network: MemoryNetwork;
   readonly #trace: Trace;
   readonly #onActivity: () => void;
+  readonly #imitate: ImitateKafka;
 
   /** @param onActivity called at each network event: a frame arrives, a session opens or closes, or a send completes */
-  constructor(network: MemoryNetwork, trace: Trace, onActivity: () => void = () => {}) {
+  constructor(network: MemoryNetwork, trace: Trace, onActivity: () => void = () => {}, imitate: ImitateKafka = (connection) => connection) {
+    this.#imitate = imitate;
     this.#network = network;
     this.#trace = trace;
     this.#onActivity = onActivity;
@@ -39,20 +47,9 @@ export class MachineNetwork implements Network {
   }
 
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
-    const onActivity = this.#onActivity;
-    const connection = await this.#network.dialFramed(peer, options).finally(onActivity);
-    void connection.closed.then(onActivity);
-    return {
-      frames: observedFrames(connection.frames, onActivity),
-      closed: connection.closed,
-      send: (frame) => {
-        this.#trace.recordFrame(this.hostName, `${peer.host}:${peer.port}`, "kafka", frame);
-        const sent = connection.send(frame);
-        sent.then(onActivity, onActivity);
-        return sent;
-      },
-      close: (reason) => connection.close(reason),
-    };
+    const connection = await this.#network.dialFramed(peer, options).finally(this.#onActivity);
+    const { closed } = connection;
+    return { ...this.#observedFramed(connection, `${peer.host}:${peer.port}`), closed, close: (reason) => connection.close(reason) };
   }
 
   probe(peer: Address, signal: AbortSignal): Promise<void> {
@@ -67,13 +64,28 @@ export class MachineNetwork implements Network {
     return this.#network.listen(at, observed, options);
   }
 
-  /** Listens for connections with length-prefixed messages, as in Kafka's protocol. These are not recorded. */
-  listenFramed(...args: Parameters<Network["listenFramed"]>): Promise<Listener> {
-    return this.#network.listenFramed(...args);
+  listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
+    const onConnection = (connection: FramedConnection): void =>
+      accept(this.#imitate(intercepted(connection, this.#observedFramed(connection, connection.peer))));
+    return this.#network.listenFramed(at, onConnection, options);
   }
 
   close(): Promise<void> {
     return this.#network.close();
+  }
+
+  #observedFramed(connection: DialledConnection, peer: string): Pick<DialledConnection, "frames" | "send"> {
+    const onActivity = this.#onActivity;
+    void connection.closed.then(onActivity);
+    return {
+      frames: observedFrames(connection.frames, onActivity),
+      send: (frame) => {
+        this.#trace.recordFrame(this.hostName, peer, "kafka", frame);
+        const sent = connection.send(frame);
+        sent.then(onActivity, onActivity);
+        return sent;
+      },
+    };
   }
 
   /** Wraps a session, so that its sent frames are recorded and its events call `onActivity`. */

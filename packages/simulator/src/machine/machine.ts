@@ -2,6 +2,7 @@ import type { Broker } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
 import { type KeepUnsynced, memoryHost, type MemoryHost } from "@ottla/host";
 import type { Node, Settings } from "@ottla/node";
+import type { Imitation } from "@ottla/testbed";
 import { type LogObserver, ReplicaLogs } from "../disk/replica-logs.ts";
 import type { Trace } from "../trace.ts";
 import { NodeProcess, type OnCommitted } from "./node-process.ts";
@@ -18,6 +19,8 @@ export interface MachineOptions {
   readonly windows: boolean;
   readonly trace: Trace;
   readonly settings: Settings;
+  /** The cluster that the Kafka listener imitates; null for none. */
+  readonly imitation: Imitation | null;
   /** Is told of changes in the partition logs on this machine's disk. */
   readonly observer: LogObserver;
   /** Called when the node's controller has replayed a committed entry of its log. */
@@ -196,7 +199,11 @@ export class Machine {
   }
 
   #createProcess(host: MemoryHost): NodeProcess {
-    const nodeProcess = new NodeProcess(host, this.logs, { wallOffsetMs: () => this.wallOffsetMs, onActivity: () => this.#markActive() });
+    const nodeProcess = new NodeProcess(host, this.logs, {
+      wallOffsetMs: () => this.wallOffsetMs,
+      onActivity: () => this.#markActive(),
+      imitation: this.#options.imitation,
+    });
     this.#process = nodeProcess;
     this.#markActive();
     this.frozen = false;

@@ -2,10 +2,11 @@ import type { Broker } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
 import { diskForPrograms, type Host, type MemoryHost } from "@ottla/host";
 import { Node, type Settings } from "@ottla/node";
+import { imitatedConnection, type Imitation, MARKER_DELAY_MS } from "@ottla/testbed";
 import type { Trace } from "../trace.ts";
 import { MachineClock } from "./machine-clock.ts";
 import { type DiskObserver, MachineDisk } from "./machine-disk.ts";
-import { MachineNetwork } from "./machine-network.ts";
+import { type ImitateKafka, MachineNetwork } from "./machine-network.ts";
 
 /** Called when a controller has replayed an entry of its log. */
 export type OnCommitted = NonNullable<Controller["onCommitted"]>;
@@ -15,6 +16,8 @@ export interface NodeProcessContext {
   readonly wallOffsetMs: () => number;
   /** Called whenever the process does something. */
   readonly onActivity: () => void;
+  /** The cluster that the Kafka listener imitates; null for none. */
+  readonly imitation: Imitation | null;
 }
 
 /** One simulated process of a node, from its start until it stops or is killed. */
@@ -29,9 +32,11 @@ export class NodeProcess {
   /** Null until the node serves. */
   node: Node | null = null;
   readonly #onActivity: () => void;
+  readonly #imitation: Imitation | null;
   #end: () => void = () => {};
 
-  constructor(host: MemoryHost, observer: DiskObserver, { wallOffsetMs, onActivity }: NodeProcessContext) {
+  constructor(host: MemoryHost, observer: DiskObserver, { wallOffsetMs, onActivity, imitation }: NodeProcessContext) {
+    this.#imitation = imitation;
     this.host = host;
     this.#onActivity = onActivity;
     this.clock = new MachineClock(host.clock, wallOffsetMs, onActivity);
@@ -44,7 +49,17 @@ export class NodeProcess {
   async start(settings: Settings, trace: Trace, onBroker: (broker: Broker) => void, onCommitted: OnCommitted): Promise<Node> {
     const { clock, disk } = this;
     const { random, stores, codecs, deriveKey, network } = this.host;
-    const host: Host = { clock, random, disk, stores, network: new MachineNetwork(network, trace, this.#onActivity), codecs, deriveKey };
+    const imitation = this.#imitation;
+    const imitate: ImitateKafka = (connection) => (imitation === null ? connection : imitatedConnection(connection, imitation, clock));
+    const host: Host = {
+      clock,
+      random,
+      disk,
+      stores,
+      network: new MachineNetwork(network, trace, this.#onActivity, imitate),
+      codecs,
+      deriveKey,
+    };
     this.node = await Node.start({
       config: settings,
       host,
@@ -57,6 +72,7 @@ export class NodeProcess {
         },
         broker: (broker) => {
           this.broker = broker;
+          if (imitation !== null) broker.inspect().markers.delayMs = MARKER_DELAY_MS;
           onBroker(broker);
         },
       },

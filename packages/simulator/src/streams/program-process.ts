@@ -107,7 +107,7 @@ export class ProgramProcess {
     try {
       if (this.#losesDisk) await host.disk.removeDirectory(STATE_DIRECTORY);
       this.#losesDisk = false;
-      const { bootstrap } = cluster;
+      const { bootstrap } = cluster.access;
       const logger = trace.logger(machine.hostName);
       const app = await run(program, { host, bootstrap, logger, id: "sums", stateDirectory: STATE_DIRECTORY, commitInterval: commitMs });
       if (endCount !== this.#endCount) return;

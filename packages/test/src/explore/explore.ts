@@ -1,4 +1,5 @@
-import type { TopicOptions } from "../options.ts";
+import type { ImitatedCluster } from "@ottla/testbed";
+import { checkImitated, type TopicOptions } from "../options.ts";
 import { runningTestLimitMs } from "../runners/find-runner.ts";
 import { TIMEOUT_MARGIN } from "../runners/runner.ts";
 import type { Scenario } from "./seed-run.ts";
@@ -19,6 +20,8 @@ export interface ExploreOptions {
   readonly faultSeconds?: number;
   /** 3 by default. */
   readonly brokers?: number;
+  /** Makes the brokers imitate another cluster, and the programs speak Kafka's protocol. By default they speak gRPC. */
+  readonly imitate?: ImitatedCluster;
 }
 
 export interface Explored {
@@ -41,7 +44,8 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
   const testLimitMs = runningTestLimitMs();
   // Imported lazily, so that tests without `explore` do not load the simulator.
   const [{ SeedRun }, { installVirtualGlobals }] = await Promise.all([import("./seed-run.ts"), import("./virtual-globals.ts")]);
-  const { firstSeed = 1, seeds = 100, seconds = 30, faultSeconds = 10, brokers = 3 } = options;
+  const { firstSeed = 1, seeds = 100, seconds = 30, faultSeconds = 10, brokers = 3, imitate } = options;
+  checkImitated(imitate ?? null);
   const topics = options.topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic));
   const onlySeed = process.env[SEED_VARIABLE];
   const [from, count] = onlySeed === undefined ? [firstSeed, seeds] : [Number(onlySeed), 1];
@@ -58,7 +62,7 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
       );
       break;
     }
-    const failure = await new SeedRun(seed, { brokers, topics, faultsMs: 1000 * faultSeconds }).run(scenario);
+    const failure = await new SeedRun(seed, { brokers, topics, imitate, faultsMs: 1000 * faultSeconds }).run(scenario);
     longestMs = Math.max(longestMs, performance.now() - seedStartMs);
     if (failure === null) continue;
     const events = failure.events.slice(-SHOWN_EVENTS).map((event) => `  ${event}`);

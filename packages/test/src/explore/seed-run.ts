@@ -1,6 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
 import { Cluster, Trace } from "@ottla/simulator";
+import type { ImitatedCluster } from "@ottla/testbed";
 import type { TopicOptions } from "../options.ts";
 import { type ReceivedRecord, toReceivedRecord } from "../records.ts";
 import { injectFaults } from "./faults.ts";
@@ -37,6 +38,7 @@ export type Scenario = (scene: Scene) => unknown;
 export interface RunOptions {
   readonly brokers: number;
   readonly topics: readonly TopicOptions[];
+  readonly imitate: ImitatedCluster | undefined;
   /** How long faults are injected, in virtual time. */
   readonly faultsMs: number;
 }
@@ -75,6 +77,7 @@ export class SeedRun {
       // Brokers sync records before they acknowledge them.
       flushPolicy: "commit",
       racks: false,
+      imitate: options.imitate,
       observer: () => noopObserver,
       onReplayed: () => {},
       onEnded: (nodeId, error) => this.#logEvent(`broker ${nodeId} exits unexpectedly: ${messageOf(error)}`),
@@ -108,7 +111,7 @@ export class SeedRun {
     this.#logEvent("all faults are over");
     await using checker = new Ottla({
       host: this.#checkerHost,
-      bootstrap: this.#cluster.bootstrap,
+      ...this.#cluster.grpcAccess,
       clientId: "judge",
       logger: silentLogger,
     });
@@ -129,7 +132,7 @@ export class SeedRun {
     while (!this.#cluster.machines.every(({ serving }) => serving)) await delay(clock, 10);
     const { topics } = this.#options;
     if (topics.length === 0) return;
-    await using ottla = new Ottla({ host: this.#checkerHost, bootstrap: this.#cluster.bootstrap, logger: silentLogger });
+    await using ottla = new Ottla({ host: this.#checkerHost, ...this.#cluster.grpcAccess, logger: silentLogger });
     await ottla.admin().createTopics(topics);
   }
 

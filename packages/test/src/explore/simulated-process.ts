@@ -60,8 +60,8 @@ export class SimulatedProcess {
     // Network faults that are in effect must apply to the new process too.
     cluster.links.apply();
     const thisProcess = { name, clock: host.clock, random: host.random };
-    const connection = { host, bootstrap: cluster.bootstrap, logger: silentLogger };
-    const ottla = new Ottla({ ...connection, clientId: clientIdOf(name) });
+    const connection = { host, bootstrap: cluster.access.bootstrap, logger: silentLogger };
+    const ottla = new Ottla({ ...connection, ...cluster.access, clientId: clientIdOf(name) });
     currentProcess
       .run(thisProcess, async () => {
         await program(ottla, connection);
