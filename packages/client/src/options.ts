@@ -1,4 +1,5 @@
 import { OptionError } from "./errors.ts";
+import { kafkajsHint } from "./kafkajs-hints.ts";
 
 export interface Range {
   readonly min: number;
@@ -32,6 +33,8 @@ export function enumOption<T>(option: string, value: T | undefined, defaultValue
 export function rejectUnknownOptions(what: string, options: object, known: readonly string[]): void {
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
+    const hint = kafkajsHint(what, name);
+    if (hint !== undefined) throw new OptionError(name, `Cannot use ${what} option ${name}: that is an option of kafkajs; ${hint}`);
     const nearest =
       known.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? known.find((candidate) => isSimilar(candidate, name));
     throw new OptionError(
