@@ -1,5 +1,6 @@
 import { limits } from "@ottla/protocol";
 import { expect, test } from "vitest";
+import type { ReceivedRecord } from "../consumer/api.ts";
 import { serializeRecord } from "./outgoing.ts";
 
 const NOW_MS = Date.UTC(2026, 0, 1);
@@ -34,4 +35,19 @@ test("a record with more headers than brokers accept is rejected before it joins
   expect(() => withHeaders(limits.recordHeaders + 1)).toThrow(
     expect.objectContaining({ error: "INVALID_RECORD", outcome: "not-appended" }),
   );
+});
+
+test("the headers of a consumed record are sent as they are, with repeated names, nulls and bytes", () => {
+  const headers: ReceivedRecord["headers"] = [
+    { key: "hop", value: Buffer.from([0xff, 0]) },
+    { key: "hop", value: null },
+    { key: "", value: Buffer.alloc(0) },
+  ];
+  expect(serializeRecord("t", { value: "a", headers }, NOW_MS).headers).toEqual(headers);
+});
+
+test("deliverAt replaces the delivery time in the headers of a consumed job", () => {
+  const job = serializeRecord("jobs", { value: "a", deliverAt: NOW_MS }, NOW_MS);
+  const again = serializeRecord("jobs", { value: "a", headers: job.headers, deliverAt: NOW_MS + DAY_MS }, NOW_MS);
+  expect(again.headers).toEqual(serializeRecord("jobs", { value: "a", deliverAt: NOW_MS + DAY_MS }, NOW_MS).headers);
 });

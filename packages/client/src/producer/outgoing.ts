@@ -1,8 +1,9 @@
 import { messageOf } from "@ottla/runtime";
 import { DELIVER_AT, type Header, limits, type RecordToEncode } from "@ottla/protocol";
 import { OptionError, ProduceError } from "../errors.ts";
+import { describeValue } from "../options.ts";
 import { encoded, type Codec } from "../topic/codec.ts";
-import { type HeadersInput, toHeaders } from "../topic/headers.ts";
+import { type HeadersInput, replaceHeaders, toHeaders } from "../topic/headers.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { OutgoingRecord } from "./api.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
@@ -46,7 +47,7 @@ export function serializeRecord(
   if (!Number.isSafeInteger(timestamp) || timestamp < -1)
     throw new OptionError(
       "timestamp",
-      `Cannot send to "${name}" with timestamp ${timestamp}: it must be whole milliseconds since 1970, at least 0, or -1 for none`,
+      `Cannot send to "${name}" with timestamp ${describeValue(timestamp)}: it must be whole milliseconds since 1970, at least 0, or -1 for none${typeof timestamp === "string" ? ", as a number" : ""}`,
     );
   if (partition !== null && !(Number.isInteger(partition) && partition >= 0))
     throw new OptionError("partition", `Cannot send to "${name}" partition ${partition}: it must be a whole number, at least 0`);
@@ -55,7 +56,7 @@ export function serializeRecord(
   const keptKey = encodedKey === input.key ? encodedKey : copyOfField(encodedKey);
   const key = typeof keptKey === "string" && keptKey.length > MAX_TEXT_KEY_LENGTH ? Buffer.from(keptKey) : keptKey;
   const value = encodeField(name, "value", typeof topic === "string" ? null : topic.value, input.value);
-  let bytes = RECORD_OVERHEAD_BYTES + maxBytesOf(key) + maxBytesOf(value);
+  const bytes = RECORD_OVERHEAD_BYTES + maxBytesOf(key) + maxBytesOf(value);
   const inputHeaders =
     input.deliverAt === undefined
       ? (input.headers ?? NO_HEADERS)
@@ -63,9 +64,7 @@ export function serializeRecord(
   if (Array.isArray(inputHeaders) && inputHeaders.length === 0)
     return checkSize(name, { key, value, headers: NO_HEADERS, timestamp, partition, bytes });
   const headers = encodeOrThrow(name, "headers", () => checkedCount(toHeaders(inputHeaders)));
-  for (const header of headers)
-    bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value === null ? 0 : header.value.length);
-  return checkSize(name, { key, value, headers, timestamp, partition, bytes });
+  return checkSize(name, { key, value, headers, timestamp, partition, bytes: bytes + bytesOfHeaders(headers) });
 }
 
 /** {@link serializeRecord} for each record of a `sendAll` call. */
@@ -81,6 +80,32 @@ export function serializeRecords(
     // The codec may write the next value into the same buffer.
     return { key, value: copyOfField(value), headers, timestamp, partition, bytes };
   });
+}
+
+/** Returns the record with these headers in place of its own of the same names; unchanged if that would exceed the limits of a record. */
+export function withHeaders(record: SerializedRecord, added: readonly Header[]): SerializedRecord {
+  const { key, value, timestamp, partition } = record;
+  const headers = replaceHeaders(record.headers, added);
+  const bytes = record.bytes - bytesOfHeaders(record.headers) + bytesOfHeaders(headers);
+  return bytes > MAX_RECORD_BYTES ? record : { key, value, headers, timestamp, partition, bytes };
+}
+
+function bytesOfHeaders(headers: readonly Header[]): number {
+  let bytes = 0;
+  for (const { key, value } of headers) bytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(key) + (value === null ? 0 : value.length);
+  return bytes;
+}
+
+/** Rejects the call `send({ topic, messages })` of kafkajs, and a call without a record.
+ * @throws OptionError */
+export function checkSendArguments(topic: unknown, records: unknown): void {
+  if (records !== undefined) return;
+  const name = typeof topic === "object" && topic !== null ? (Reflect.get(topic, "topic") ?? Reflect.get(topic, "name")) : topic;
+  const example = JSON.stringify(typeof name === "string" ? name : "orders");
+  throw new OptionError(
+    "record",
+    `Cannot send with one argument: give the topic first, then the record, as in send(${example}, { key, value }), or sendAll(${example}, messages) for several`,
+  );
 }
 
 /** Returns a record that shares no memory with the original. */
@@ -106,8 +131,9 @@ function withDeliveryTime(topic: string, headers: HeadersInput, time: number | D
       "deliverAt",
       `Cannot send to "${topic}" for delivery at ${String(time)}: it must be a Date or whole milliseconds since 1970, such as Date.now() + 3_600_000${isDelayOrSeconds ? ", not a delay or seconds" : ""}`,
     );
-  const pairs = Array.isArray(headers) ? headers : Object.entries(headers);
-  return [...pairs, [DELIVER_AT, String(deliverAt)]];
+  // The headers of a consumed job have its former time, and brokers read only the first such header.
+  const others = encodeOrThrow(topic, "headers", () => toHeaders(headers)).filter(({ key }) => key !== DELIVER_AT);
+  return [...others, { key: DELIVER_AT, value: String(deliverAt) }];
 }
 
 /** The broker would reject the record's whole batch.
