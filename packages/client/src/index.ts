@@ -110,6 +110,9 @@ export type {
 export type { Delivery, ShareConsumerOptions, ShareRunOptions } from "./share/options.ts";
 export { ShareConsumer } from "./share/share-consumer.ts";
 export { Producer } from "./producer/producer.ts";
+export type { OpenTelemetryApi } from "./telemetry/api.ts";
+export type { Operation } from "./telemetry/operation.ts";
+export { Telemetry } from "./telemetry/telemetry.ts";
 export { bytes, encoded, json, string, writesText, type Codec } from "./topic/codec.ts";
 export type { HeadersInput } from "./topic/headers.ts";
 export { topic, type Topic } from "./topic/topic.ts";

@@ -16,6 +16,8 @@ import { Producer } from "./producer/producer.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
 import { ShareConsumer } from "./share/share-consumer.ts";
 import { StandIn } from "./share/stand-in.ts";
+import type { OpenTelemetryApi } from "./telemetry/api.ts";
+import { Telemetry } from "./telemetry/telemetry.ts";
 import type { Topic } from "./topic/topic.ts";
 
 export interface OttlaOptions extends SecurityOptions {
@@ -39,6 +41,11 @@ export interface OttlaOptions extends SecurityOptions {
    * by the error of the former leader. 60 000 ms by default.
    */
   readonly metadataMaxAgeMs?: number;
+  /**
+   * Turns on spans, metrics and trace headers: pass the module from `import * as opentelemetry from "@opentelemetry/api"`. Start the SDK
+   * before creating the client, or metrics are not recorded.
+   */
+  readonly opentelemetry?: OpenTelemetryApi | undefined;
 }
 
 /**
@@ -73,6 +80,7 @@ export class Ottla implements AsyncDisposable {
       "logger",
       "requestTimeoutMs",
       "metadataMaxAgeMs",
+      "opentelemetry",
       ...securityOptionNames,
     ]);
     const { clientId = "ottla-client" } = options;
@@ -112,6 +120,7 @@ export class Ottla implements AsyncDisposable {
       security,
       requestTimeoutMs,
       metadataMaxAgeMs,
+      telemetry: options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, this.#host.clock, clientId),
       threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : "own-host",
     });
   }
@@ -206,7 +215,7 @@ async function closeAll(parts: Set<AsyncDisposable>): Promise<void> {
 }
 
 /** The options for a client in another thread. They cannot be cloned if they contain functions, such as one that gets tokens. */
-function cloneForWorkerThread({ logger: _, ...options }: OttlaOptions): OttlaOptions | "not-cloneable" {
+function cloneForWorkerThread({ logger: _, opentelemetry: __, ...options }: OttlaOptions): OttlaOptions | "not-cloneable" {
   try {
     return structuredClone(options);
   } catch {

@@ -9,6 +9,7 @@ import { Metadata } from "./metadata.ts";
 import { abortable, createChildSignal } from "./abortable.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import type { OttlaOptions } from "../ottla.ts";
+import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { Security } from "./security.ts";
 import type { AnswerTo, AttemptLimits, BrokerLink, CallName, CallOf, Protocol, Transport } from "./transport.ts";
 import { GrpcTransport } from "../grpc/grpc-transport.ts";
@@ -37,6 +38,8 @@ export interface ClusterOptions {
   readonly security: Security;
   readonly requestTimeoutMs: number;
   readonly metadataMaxAgeMs: number;
+  /** null without the option `opentelemetry`. */
+  readonly telemetry: Telemetry | null;
   /**
    * The options of the client, for creating another client in a worker thread, or why there are none: they contain a function, or the
    * caller has passed a host, whose network a thread cannot reach.
@@ -72,6 +75,7 @@ export class Cluster {
   readonly logger: Logger;
   readonly requestTimeoutMs: number;
   readonly threadOptions: ClusterOptions["threadOptions"];
+  readonly telemetry: Telemetry | null;
   readonly metadata: Metadata;
   readonly callbacks: CallbackScope;
   /** Used only if the protocol is `kafka`. */
@@ -91,6 +95,7 @@ export class Cluster {
     this.host = options.host;
     this.logger = options.logger;
     this.requestTimeoutMs = options.requestTimeoutMs;
+    this.telemetry = options.telemetry;
     this.threadOptions = options.threadOptions;
     this.#protocol = options.protocol;
     this.kafka = new KafkaCluster({

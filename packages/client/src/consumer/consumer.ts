@@ -5,6 +5,8 @@ import type { Cluster } from "../connection/cluster.ts";
 import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
+import { measureLag } from "../telemetry/lag.ts";
+import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { Topic } from "../topic/topic.ts";
 import type {
   ConsumerBatch,
@@ -20,6 +22,7 @@ import { Commits, type OffsetToStore } from "./commits.ts";
 import { AssignedPartitions } from "./assigned-partitions.ts";
 import { GroupPartitions } from "./group/group-partitions.ts";
 import { offsetsAt } from "./locate.ts";
+import type { Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
 import type { Partitions } from "./partitions.ts";
 import { Reader } from "./reader.ts";
@@ -101,6 +104,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onClosed(this);
     };
     if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
+    if (cluster.telemetry !== null) this.reportLag(cluster.telemetry);
     if (signal?.aborted) void this.close();
   }
 
@@ -231,6 +235,15 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       lag: Math.max(0, end - Math.max(0, processed)),
     }));
     return { total: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions };
+  }
+
+  /** Reports the lag of this consumer as a metric until it is closed.
+   * @internal */
+  reportLag(telemetry: Telemetry): void {
+    const { group, isolation } = this.#settings;
+    const { signal } = this.#closing;
+    const partitions = (): readonly Partition[] => (this.#source.hasStarted ? this.#source.partitions.all : []);
+    onAbort(signal, telemetry.lag.add({ group, measure: () => measureLag(this.#cluster, partitions(), isolation, signal) }));
   }
 
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */

@@ -2,6 +2,8 @@ import { isThenable } from "@ottla/runtime";
 import { ClosedError } from "../errors.ts";
 import { onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
+import { withProcessSpans } from "../telemetry/exactly-once.ts";
+import type { Delivered } from "../telemetry/telemetry.ts";
 import type { ConsumerBatch, ExactlyOnceOptions, RunOptions } from "./api.ts";
 import type { Commits } from "./commits.ts";
 import { DeliveryTracker, type RecordBudget } from "./delivery-tracker.ts";
@@ -91,8 +93,9 @@ export class Reader<R> {
   /** @param commits the commits of the consumer's group
    * @param name a name that no other running consumer of the group has */
   async runExactlyOnce(options: ExactlyOnceOptions<R>, commits: Commits, name: string): Promise<void> {
-    const settings = exactlyOnceSettings(options);
     const { cluster, source, group, closing, onFenced } = this.#options;
+    const untraced = exactlyOnceSettings(options);
+    const settings = cluster.telemetry === null ? untraced : withProcessSpans(untraced, cluster.telemetry, group);
     const signals = options.signal === undefined ? [closing] : [closing, options.signal];
     const transactionalId = `${group}-${name}`;
     const delivery = this.#delivery;
@@ -118,8 +121,8 @@ export class Reader<R> {
   }
 
   async #runSequentially(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
-    const { cluster, closing, source } = this.#options;
-    const attempt = attemptFunction(cluster, settings);
+    const { cluster, group, closing, source } = this.#options;
+    const attempt = attemptFunction(cluster, settings, group);
     const take = settings.each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch();
     // When the signal aborts, interrupt the wait for records, so that the loop ends.
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
@@ -149,7 +152,7 @@ export class Reader<R> {
     const { cluster, group, closing, source } = this.#options;
     const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, settings.deadLetterTopic, group);
     // Runs the callback with retries, and passes records that keep failing to the dead-letter topic, if there is one.
-    const attempts = new TaskRetrier(cluster, settings, deadLetters);
+    const attempts = new TaskRetrier(cluster, settings, group, deadLetters);
     const run = new ParallelRun({
       source,
       settings,
@@ -166,9 +169,18 @@ export class Reader<R> {
     }
   }
 
-  #iterator<T>(take: () => unknown): AsyncIterator<T> {
-    const { closing, finishClose, source } = this.#options;
+  #iterator<T>(next: () => Delivered | undefined): AsyncIterator<T> {
+    const { cluster, group, closing, finishClose, source } = this.#options;
+    const { telemetry } = cluster;
     this.#begin();
+    const take =
+      telemetry === null
+        ? next
+        : () => {
+            const delivered = next();
+            if (delivered !== undefined) telemetry.countDelivery(delivered, group);
+            return delivered;
+          };
     const wake = (): void => source.partitions.wake();
     return new LoopIterator({ delivery: this.#delivery, take, closing, finishClose, wake, onEnd: () => this.#end() });
   }

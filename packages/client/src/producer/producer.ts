@@ -3,9 +3,10 @@ import type { Cluster } from "../connection/cluster.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";
 import { wholeNumberOption } from "../options.ts";
+import type { SendSpan } from "../telemetry/send-span.ts";
 import { topicName, type Topic } from "../topic/topic.ts";
 import type { OutgoingRecord, ProducerOptions, RecordMetadata, SendOptions, Transaction, TransactionOptions } from "./api.ts";
-import { serializeRecord, serializeRecords } from "./outgoing.ts";
+import { checkSendArguments, serializeRecord, serializeRecords } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
 import {
@@ -87,12 +88,16 @@ export class Producer implements AsyncDisposable {
   #send(topic: string | Topic<unknown, unknown>, record: OutgoingRecord<unknown, unknown>, options: SendOptions): Promise<RecordMetadata> {
     return new Promise((resolve, reject) => {
       const { clock } = this.#cluster.host;
+      checkSendArguments(topic, record);
       warnOfQueueOptions(this.#cluster, record, options);
-      this.#enqueue(
-        topicName(topic),
-        new SingleSendCall(serializeRecord(topic, record, clock.wallMs()), clock.monotonicMs(), resolve, reject),
-        options.signal,
-      );
+      const name = topicName(topic);
+      const outgoing = serializeRecord(topic, record, clock.wallMs());
+      const span = this.#cluster.telemetry?.startSend(name, [outgoing]);
+      const call =
+        span === undefined
+          ? new SingleSendCall(outgoing, clock.monotonicMs(), resolve, reject)
+          : new SingleSendCall(span.inject(outgoing), clock.monotonicMs(), span.onSent<RecordMetadata>(resolve), span.onFailed(reject));
+      this.#enqueueOrFail(name, call, options.signal, span);
     });
   }
 
@@ -120,14 +125,21 @@ export class Producer implements AsyncDisposable {
   ): Promise<RecordMetadata[]> {
     return new Promise((resolve, reject) => {
       const { clock } = this.#cluster.host;
+      checkSendArguments(topic, records);
       for (const record of records) warnOfQueueOptions(this.#cluster, record, options);
       const outgoing = serializeRecords(topic, records, clock.wallMs());
       if (outgoing.length === 0) return resolve([]);
-      this.#enqueue(
-        topicName(topic),
-        new SendAllCall(topicName(topic), outgoing, options.ignoresMetadata === true, clock.monotonicMs(), resolve, reject),
-        options.signal,
+      const name = topicName(topic);
+      const span = this.#cluster.telemetry?.startSend(name, outgoing);
+      const call = new SendAllCall(
+        name,
+        span === undefined ? outgoing : outgoing.map((record) => span.inject(record)),
+        options.ignoresMetadata === true,
+        clock.monotonicMs(),
+        span?.onSent<RecordMetadata[]>(resolve) ?? resolve,
+        span?.onFailed(reject) ?? reject,
       );
+      this.#enqueueOrFail(name, call, options.signal, span);
     });
   }
 
@@ -190,6 +202,15 @@ export class Producer implements AsyncDisposable {
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed after ${timeoutMs} ms of flushing`);
       this.#topicQueues.close();
       this.#onClosed();
+    }
+  }
+
+  #enqueueOrFail(topic: string, call: SendCall, signal: AbortSignal | undefined, span: SendSpan | undefined): void {
+    try {
+      this.#enqueue(topic, call, signal);
+    } catch (error) {
+      span?.fail(error);
+      throw error;
     }
   }
 

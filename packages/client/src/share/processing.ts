@@ -83,7 +83,10 @@ export class RecordProcessor {
       // would discard the record without a dead letter.
       if (this.mayBePoisonPill(held) && held.isLast)
         throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
-      await this.#call(decodeRecord({ codecs }, record), held);
+      const decoded = decodeRecord({ codecs }, record);
+      const { telemetry } = this.#cluster;
+      if (telemetry === null) await this.#call(decoded, held);
+      else await telemetry.process(record, { group: this.#subscription.group, attempt, isJob: true }, () => this.#call(decoded, held));
       this.#finish(held, ACCEPT);
     } catch (error) {
       await this.#handleFailure(held, error);

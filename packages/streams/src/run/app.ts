@@ -1,4 +1,4 @@
-import { type Ottla, ProtocolError } from "@ottla/client";
+import { type Ottla, ProtocolError, type Telemetry } from "@ottla/client";
 import { type Clock, delay, type Host, type Logger, messageOf } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { Windowed } from "../program/record.ts";
@@ -48,6 +48,7 @@ interface AppDependencies {
   readonly globals: GlobalTables;
   /** The HTTP server for queries; null without the option `listen`. */
   readonly listener: QueryListener | null;
+  readonly telemetry: Telemetry | null;
 }
 
 export interface AppStatus {

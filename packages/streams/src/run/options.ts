@@ -9,7 +9,10 @@ import { parseListen } from "../queries/address.ts";
  */
 export type OnError = "stop" | "skip" | { readonly deadLetterTopic: string };
 
-export interface RunOptions extends Pick<OttlaOptions, "bootstrap" | "host" | "logger" | "requestTimeoutMs" | keyof SecurityOptions> {
+export interface RunOptions extends Pick<
+  OttlaOptions,
+  "bootstrap" | "host" | "logger" | "requestTimeoutMs" | "opentelemetry" | keyof SecurityOptions
+> {
   /**
    * Names the program. Processes with the same id share its work, and continue after the last commit of a process that has ended. The names
    * of internal topics and changelogs begin with it.
@@ -61,6 +64,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   host: true,
   logger: true,
   requestTimeoutMs: true,
+  opentelemetry: true,
   tls: true,
   user: true,
   password: true,

@@ -1,4 +1,4 @@
-import { Ottla } from "@ottla/client";
+import { Ottla, Telemetry } from "@ottla/client";
 import { errorLogger, type Host, nodeHost, silentLogger } from "@ottla/host";
 import { planOf, type Program } from "../program/plan.ts";
 import { warnOfUnknownOptions } from "../program/unknown-options.ts";
@@ -36,6 +36,8 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     // consumer group.
     listener = listen && (await QueryListener.open(listen, host.network.hostName));
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
+    // The client itself is not traced: it also writes changelogs and notes, and sends the output of many records in one call.
+    const telemetry = options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, host.clock, id);
     ottla = new Ottla({ bootstrap, tls, user, password, token, host, logger, clientId, requestTimeoutMs });
     await ottla.connect();
     const layout = await prepareTopics(ottla.admin(), plan, id);
@@ -47,7 +49,19 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     await checkCompatibility(ottla, plan, layout, id, logger);
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const globals = await GlobalTables.open(ottla, plan.globalTables);
-    const app = new App({ ottla, host, ownsHost: options.host === undefined, logger, settings, plan, layout, state, globals, listener });
+    const app = new App({
+      ottla,
+      host,
+      ownsHost: options.host === undefined,
+      logger,
+      settings,
+      plan,
+      layout,
+      state,
+      globals,
+      listener,
+      telemetry,
+    });
     await app.begin(options.signal);
     return app;
   } catch (error) {

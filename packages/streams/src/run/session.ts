@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { Consumer, Ottla, TopicPartitionOffset, UnreadBatch } from "@ottla/client";
+import type { Consumer, Ottla, TopicPartitionOffset, UnreadBatch, Telemetry } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { GlobalValues } from "../state/global-values.ts";
@@ -60,6 +60,7 @@ export interface SessionOptions {
   readonly dropped: DroppedRecords;
   readonly counts: StepCounts;
   readonly limits: RecordLimits;
+  readonly telemetry: Telemetry | null;
 }
 
 /**
@@ -124,6 +125,7 @@ export class Session implements AsyncDisposable {
     // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a
     // second time.
     this.#consumer.keepOffsets();
+    if (options.telemetry !== null) this.#consumer.reportLag(options.telemetry);
     this.#tasks = new Tasks({ layout, open: (stage, partition) => this.#openTask(stage, partition) });
     this.#paused = new PausedInputs(this.#consumer, this.#tasks);
     this.#standbys = new Standbys({

@@ -1,4 +1,4 @@
-import type { ConsumerRecord, Ottla } from "@ottla/client";
+import type { ConsumerRecord, Ottla, Telemetry } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { GlobalValues } from "../state/global-values.ts";
@@ -10,6 +10,7 @@ import type { TopicLayout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
 import type { RecordLimits } from "./record-limits.ts";
+import { RecordSpans } from "./record-spans.ts";
 import { restore } from "./restore.ts";
 import type { StepCounts } from "./step-counts.ts";
 import type { Standbys } from "./standbys.ts";
@@ -31,6 +32,7 @@ export interface TaskOpenerOptions {
   readonly limits: RecordLimits;
   readonly dropped: DroppedRecords;
   readonly counts: StepCounts;
+  readonly telemetry: Telemetry | null;
   /** The standby copies of stores. `release` stops copying the stores of a task, because the task is about to run in this process. */
   readonly standbys: Pick<Standbys, "release">;
   /** Buffers the records that tasks have written until they are sent. */
@@ -65,7 +67,7 @@ export class TaskOpener {
   }
 
   async open(stage: Task["stage"], partition: number): Promise<Task> {
-    const { clock, plan, state, globals, settings, dropped, counts, standbys, outbox, heldTopics } = this.#options;
+    const { clock, plan, state, globals, settings, dropped, counts, standbys, outbox, heldTopics, telemetry } = this.#options;
     await standbys.release({ stage, partition });
     for (const { name } of stage.stores) await this.#restore(name, partition);
     await globals.loaded;
@@ -78,6 +80,7 @@ export class TaskOpener {
       topicNames: plan.topicNames,
       heldTopics,
       counts,
+      spans: telemetry === null ? undefined : new RecordSpans(telemetry, settings.id),
       onDropped: (why) => dropped.add(why),
       onFutureTime: (timeMs) => dropped.warnOfFuture(timeMs),
       skipsFailed: settings.onError !== "stop",

@@ -11,6 +11,7 @@ import { carriedSourceTime, withoutSourceTime, withSourceTime } from "../time/so
 import { TaskTime } from "../time/task-time.ts";
 import { ProcessError } from "./errors.ts";
 import type { Outbox } from "./outbox.ts";
+import type { RecordSpans } from "./record-spans.ts";
 import { StepCounts } from "./step-counts.ts";
 
 export interface TaskOptions {
@@ -31,6 +32,8 @@ export interface TaskOptions {
   readonly heldTopics?: ReadonlySet<string>;
   /** Counts what each step does. */
   readonly counts?: StepCounts;
+  /** Only with the option `opentelemetry`. */
+  readonly spans?: RecordSpans | undefined;
   /** Returns the committed content of the store with this name. */
   committedEntries(store: string): CommittedEntries;
   onDropped(why: DropReason): void;
@@ -111,6 +114,12 @@ export class Task implements Stores {
   /** Runs the steps for one record.
    * @throws ProcessError if it fails and the program has to stop */
   process(topic: string, record: ConsumerRecord): void {
+    const { spans } = this.#options;
+    if (spans === undefined) this.#process(topic, record);
+    else spans.process(record, () => this.#process(topic, record));
+  }
+
+  #process(topic: string, record: ConsumerRecord): void {
     const sources = this.#sources.get(topic) ?? [];
     this.#attempt(sources[0]?.step ?? null, record, () => {
       // If the topic is also read as a global table, which may lag behind, the record is applied to that table first.
@@ -257,7 +266,8 @@ export class Task implements Stores {
     if (isLatest && !isDoubtful) sources.advance(step, sourceMs);
     this.#sourceMs = timeOf !== null && decoded.value === null ? reachedMs : sourceMs;
     this.#isSourceTimeUsed = false;
-    worker.take({ key: decoded.key, value: decoded.value, timestamp, headers: decoded.headers }, 0);
+    const headers = this.#options.spans?.inject(record, decoded.headers) ?? decoded.headers;
+    worker.take({ key: decoded.key, value: decoded.value, timestamp, headers }, 0);
     if (isDoubtful && this.#isSourceTimeUsed) sources.advance(step, sourceMs);
   }
 
@@ -393,10 +403,12 @@ export class Task implements Stores {
       .catch((error: unknown) => void (this.#failure ??= { error }))
       .finally(() => this.#calls.delete(done));
     this.#calls.add(done);
+    if (record !== null) this.#options.spans?.extendUntil(record, done);
     return done;
   }
 
   #fail(step: Step | null, cause: unknown, record: ConsumerRecord | null): void {
+    if (record !== null) this.#options.spans?.fail(record, cause);
     if (cause instanceof DamagedStateError) throw cause; // not the fault of the record: it is processed again after the state is restored
     const error = new ProcessError(record, cause);
     if (!this.#options.onFailed(error, record))

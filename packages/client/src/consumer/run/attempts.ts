@@ -3,16 +3,23 @@ import { onAbort } from "../../connection/abortable.ts";
 import { withJitter } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { isUnrecoverable } from "../../errors.ts";
+import type { Delivered } from "../../telemetry/telemetry.ts";
 import type { DeadLetterWriter } from "./dead-letters.ts";
 import { backoffAfter, isCausedByClose, withTimeout } from "./retry.ts";
 import type { RunSettings } from "./settings.ts";
 import type { Task } from "./task.ts";
 
+type AttemptFunction = (next: unknown, attempt: number) => void | Promise<void>;
+
 /** Returns the function that makes one attempt with the callback of `Consumer.run`. */
-export function attemptFunction(
-  { host, callbacks }: Cluster,
-  { callback, timeoutMs }: RunSettings,
-): (next: unknown, attempt: number) => void | Promise<void> {
+export function attemptFunction(cluster: Cluster, settings: RunSettings, group: string | null): AttemptFunction {
+  const { telemetry } = cluster;
+  const untraced = untracedAttemptFunction(cluster, settings);
+  if (telemetry === null) return untraced;
+  return (next, attempt) => telemetry.process(next as Delivered, { group, attempt }, () => untraced(next, attempt));
+}
+
+function untracedAttemptFunction({ host, callbacks }: Cluster, { callback, timeoutMs }: RunSettings): AttemptFunction {
   if (timeoutMs !== null)
     return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.track(callback(next, { attempt, signal })));
   // A function such as `console.log`, or one with a default for its second parameter, must get only the record.
@@ -45,14 +52,14 @@ export class TaskRetrier {
   readonly #cluster: Cluster;
   readonly #settings: RunSettings;
   readonly #deadLetters: DeadLetterWriter | null;
-  readonly #attempt: ReturnType<typeof attemptFunction>;
+  readonly #attempt: AttemptFunction;
 
   /** @param deadLetters null: a record that fails every time ends the run */
-  constructor(cluster: Cluster, settings: RunSettings, deadLetters: DeadLetterWriter | null) {
+  constructor(cluster: Cluster, settings: RunSettings, group: string | null, deadLetters: DeadLetterWriter | null) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#deadLetters = deadLetters;
-    this.#attempt = attemptFunction(cluster, settings);
+    this.#attempt = attemptFunction(cluster, settings, group);
   }
 
   /** Runs the callback for the task, with retries.

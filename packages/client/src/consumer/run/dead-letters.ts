@@ -91,13 +91,17 @@ export class DeadLetterWriter {
   async #send({ key, value, headers }: RawRecord, added: readonly Header[]): Promise<void> {
     // A record with nearly as many headers as a broker accepts loses its last ones; the added ones say where the original is.
     const own = headers.slice(0, limits.recordHeaders - added.length).map((header) => [header.key, header.value] as const);
+    const write = (kept: typeof own): Promise<unknown> => {
+      const send = (): Promise<unknown> => this.#producer.send(this.#topic, { key, value, headers: [...kept, ...added] });
+      return this.#cluster.telemetry?.inTraceOf(headers, send) ?? send();
+    };
     try {
-      await this.#producer.send(this.#topic, { key, value, headers: [...own, ...added] });
+      await write(own);
     } catch (failure) {
       // A delayed job may be due after the retention of the dead-letter topic, which then rejects it.
       const undelayed = own.filter(([name]) => name !== DELIVER_AT);
       if (!(failure instanceof ProtocolError) || failure.error !== "INVALID_TIMESTAMP" || undelayed.length === own.length) throw failure;
-      await this.#producer.send(this.#topic, { key, value, headers: [...undelayed, ...added] });
+      await write(undelayed);
     }
   }
 }
