@@ -14,7 +14,10 @@ export type CallOf<K extends CallName> = Call & { readonly case: K; readonly val
 export type CallValue<K extends CallName> = Values[K];
 export type AnswerTo<K extends CallName> = Answers[K];
 
-export type ProduceRequest = Omit<pb.ProduceRequest, "correlationId">;
+export interface ProduceRequest extends Omit<pb.ProduceRequest, "correlationId"> {
+  /** Whether the leaders add the partitions to the producer's transaction (KIP-890). Over gRPC they always do. */
+  readonly addsPartitions: boolean;
+}
 export type FetchRequest = Omit<pb.FetchRequest, "correlationId">;
 
 /** The limits of one attempt of a call. */

@@ -3,6 +3,7 @@ import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type 
 import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, type Failure } from "../errors.ts";
+import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
 import { detailsOf } from "../response-error.ts";
@@ -78,9 +79,9 @@ export class Commits {
   /** Adds offsets to the producer's transaction; they take effect when it commits. Nothing else may commit for these partitions meanwhile.
    * @returns a function to call once the transaction is committed
    * @throws like {@link commitOffsets} */
-  async storeInTransaction(producer: pb.TransactionalProducer, offsets: readonly OffsetToStore[]): Promise<() => void> {
+  async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
-    await this.#store(withEpochs, {}, producer);
+    await this.#store(withEpochs, {}, transaction);
     return () => {
       for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);
     };
@@ -200,13 +201,12 @@ export class Commits {
     if (this.#committer !== null) this.#rollback.onCommitted(partition, offset);
   }
 
-  async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: pb.TransactionalProducer): Promise<void> {
+  async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
     if (offsets.length === 0) return;
     for (const { partition, offset } of offsets) this.#rollback.onCommitting(partition, offset);
     const commit = {
       group: this.#group,
       retentionMs: this.retentionMs,
-      transaction,
       offsets: offsets.map(({ partition, offset, leaderEpoch, metadata = "" }) => ({
         topicId: partition.topic.idBytes,
         partition: partition.partition,
@@ -215,7 +215,7 @@ export class Commits {
         metadata,
       })),
     };
-    const answer = await this.#commit(commit, limits);
+    const answer = await this.#commit(commit, limits, transaction);
     const failures: Failure[] = [];
     for (const outcome of answer.offsets) {
       const { topicId, partition: number, errorCode, errorMessage } = outcome;
@@ -235,7 +235,11 @@ export class Commits {
   }
 
   /** Sends a commit, and retries it with the new member epoch after STALE_MEMBER_EPOCH. */
-  async #commit(commit: Omit<pb.CommitOffsetsCall, "member">, limits: CallLimits): Promise<pb.CommitOffsetsAnswer> {
+  async #commit(
+    commit: Omit<OffsetsToCommit, "member">,
+    limits: CallLimits,
+    transaction?: OffsetTransaction,
+  ): Promise<pb.CommitOffsetsAnswer> {
     const committer = this.#committer;
     const removalsAtStart = committer?.removalCount;
     for (;;) {
@@ -244,8 +248,11 @@ export class Commits {
         throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
       const isStale = (error: ErrorName): boolean => member !== undefined && error === "STALE_MEMBER_EPOCH";
       try {
-        const answer = await this.#rollback.guard(limits, (guarded) =>
-          this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member } }, guarded),
+        const answer = await this.#rollback.guard(
+          limits,
+          (guarded) =>
+            transaction?.commitOffsets(this.#cluster, { ...commit, member }, guarded) ??
+            this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded),
         );
         if (!answer.offsets.some(({ errorCode }) => isStale(errorName(errorCode)))) return answer;
       } catch (error) {

@@ -2,6 +2,7 @@ import { deadline, messageOf } from "@ottla/runtime";
 import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { Cluster } from "../connection/cluster.ts";
+import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
@@ -275,7 +276,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Commits as {@link commit} does, with a transaction.
    * @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  async commitWithin(producer: pb.TransactionalProducer, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
+  async commitWithin(transaction: OffsetTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
     const commits = this.#requireCommits("commit in a transaction");
     if (this.#settings.autoCommit)
       throw new OptionError(
@@ -283,7 +284,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
     const offsetsToStore = await this.#offsetsToStore(offsets);
-    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(producer, offsetsToStore);
+    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {

@@ -1,7 +1,7 @@
-import type { pb } from "@ottla/protocol";
 import type { TopicPartitionOffset } from "../consumer/api.ts";
 import type { HeadersInput } from "../topic/headers.ts";
 import type { Topic } from "../topic/topic.ts";
+import type { OffsetTransaction } from "./transactions/coordinator.ts";
 
 /**
  * A record for `Producer.send`. With a plain topic name, keys and values are text or bytes. The record and its buffers may be reused as
@@ -99,7 +99,7 @@ export interface ProducerOptions {
 export interface OffsetSource {
   /** @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  commitWithin(producer: pb.TransactionalProducer, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
+  commitWithin(transaction: OffsetTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
 }
 
 /**

@@ -48,6 +48,8 @@ export class Batch {
   waitsFor: Batch | null = null;
   /** Whether the batch may already be in the log, because the outcome of an attempt is unknown. */
   maybeAppended = false;
+  /** Whether the batch was split from one that may be in the log. */
+  isPartOfUnconfirmed = false;
   lastError: ProtocolError | null = null;
   acknowledged = false;
   settled = false;
@@ -127,6 +129,8 @@ export class Batch {
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);
     part.queueOrder = this.queueOrder;
     part.maybeAppended = this.maybeAppended;
+    part.isPartOfUnconfirmed = this.maybeAppended;
+    part.wasSent = this.maybeAppended; // so that it keeps its sequence
     part.lastError = this.lastError;
     return part;
   }

@@ -28,6 +28,8 @@ export interface SerializedRecord extends RecordToEncode {
   readonly headers: readonly Header[];
   /** The partition that the caller chose, or null. */
   readonly partition: number | null;
+  /** Whether the caller has set `deliverAt`. */
+  readonly isDelayed: boolean;
   /** An upper bound of its size in a batch, before compression. */
   readonly bytes: number;
 }
@@ -57,14 +59,15 @@ export function serializeRecord(
   const key = typeof keptKey === "string" && keptKey.length > MAX_TEXT_KEY_LENGTH ? Buffer.from(keptKey) : keptKey;
   const value = encodeField(name, "value", typeof topic === "string" ? null : topic.value, input.value);
   const bytes = RECORD_OVERHEAD_BYTES + maxBytesOf(key) + maxBytesOf(value);
+  const isDelayed = input.deliverAt !== undefined;
   const inputHeaders =
     input.deliverAt === undefined
       ? (input.headers ?? NO_HEADERS)
       : withDeliveryTime(name, input.headers ?? NO_HEADERS, input.deliverAt, nowMs);
   if (Array.isArray(inputHeaders) && inputHeaders.length === 0)
-    return checkSize(name, { key, value, headers: NO_HEADERS, timestamp, partition, bytes });
+    return checkSize(name, { key, value, headers: NO_HEADERS, timestamp, partition, isDelayed, bytes });
   const headers = encodeOrThrow(name, "headers", () => checkedCount(toHeaders(inputHeaders)));
-  return checkSize(name, { key, value, headers, timestamp, partition, bytes: bytes + bytesOfHeaders(headers) });
+  return checkSize(name, { key, value, headers, timestamp, partition, isDelayed, bytes: bytes + bytesOfHeaders(headers) });
 }
 
 /** {@link serializeRecord} for each record of a `sendAll` call. */
@@ -75,19 +78,19 @@ export function serializeRecords(
 ): SerializedRecord[] {
   return inputs.map((input) => {
     const record = serializeRecord(topic, input, nowMs);
-    const { key, value, headers, timestamp, partition, bytes } = record;
+    const { key, value, headers, timestamp, partition, isDelayed, bytes } = record;
     if (typeof value === "string" || value === input.value) return record;
     // The codec may write the next value into the same buffer.
-    return { key, value: copyOfField(value), headers, timestamp, partition, bytes };
+    return { key, value: copyOfField(value), headers, timestamp, partition, isDelayed, bytes };
   });
 }
 
 /** Returns the record with these headers in place of its own of the same names; unchanged if that would exceed the limits of a record. */
 export function withHeaders(record: SerializedRecord, added: readonly Header[]): SerializedRecord {
-  const { key, value, timestamp, partition } = record;
+  const { key, value, timestamp, partition, isDelayed } = record;
   const headers = replaceHeaders(record.headers, added);
   const bytes = record.bytes - bytesOfHeaders(record.headers) + bytesOfHeaders(headers);
-  return bytes > MAX_RECORD_BYTES ? record : { key, value, headers, timestamp, partition, bytes };
+  return bytes > MAX_RECORD_BYTES ? record : { key, value, headers, timestamp, partition, isDelayed, bytes };
 }
 
 function bytesOfHeaders(headers: readonly Header[]): number {
@@ -109,9 +112,9 @@ export function checkSendArguments(topic: unknown, records: unknown): void {
 }
 
 /** Returns a record that shares no memory with the original. */
-export function copyOfRecord({ key, value, headers, timestamp, partition, bytes }: SerializedRecord): SerializedRecord {
+export function copyOfRecord({ key, value, headers, timestamp, partition, isDelayed, bytes }: SerializedRecord): SerializedRecord {
   const copies = headers.length === 0 ? NO_HEADERS : headers.map((header) => ({ key: header.key, value: copyOfField(header.value) }));
-  return { key: copyOfField(key), value: copyOfField(value), headers: copies, timestamp, partition, bytes };
+  return { key: copyOfField(key), value: copyOfField(value), headers: copies, timestamp, partition, isDelayed, bytes };
 }
 
 function copyOfField<T extends Uint8Array | string | null>(field: T): T | Uint8Array {

@@ -31,6 +31,8 @@ export class PartitionQueue {
   openBatch: Batch | null = null;
   /** The size of the previous batch: the next one will probably need as much memory. */
   lastBatchBytes = 0;
+  /** A limit for new batches, learned from one that was too large, where the metadata does not have the topic's limit. */
+  maxBatchBytes = Number.POSITIVE_INFINITY;
   producerId: ProducerId | null = null;
   /** The node that the last batch was sent to. */
   sentTo: number | null = null;
@@ -76,6 +78,11 @@ export class PartitionQueue {
     if (this.openBatch !== null) yield this.openBatch;
   }
 
+  /** Whether every batch that was sent before this one has its outcome. */
+  isOldest(batch: Batch): boolean {
+    return this.#sent[0] === batch;
+  }
+
   /** Whether nothing can be sent before {@link useProducerId}. */
   get needsProducerId(): boolean {
     return this.idempotent && this.#sent.length === 0 && (this.#sequenceGap || this.producerId === null) && !this.idle;
@@ -90,7 +97,7 @@ export class PartitionQueue {
     this.#toResequence = [];
   }
 
-  /** Called when a transaction begins: sequences restart at 0 in each transaction. */
+  /** Called when a transaction begins with a new epoch, in which sequences restart at 0. */
   forgetProducerId(): void {
     this.producerId = null;
     this.#sequenceGap = false;
@@ -183,9 +190,18 @@ export class PartitionQueue {
     if (index >= 0) this.#sent.splice(index, 1, ...parts);
   }
 
-  /** The topic was deleted and created again: batches that were sent to the old one are sent to the new one with new sequences. */
-  onTopicRecreated(topic: TopicInfo): void {
+  /**
+   * The topic was deleted and created again: batches that were sent to the old one are sent to the new one with new sequences.
+   * @param options.isSentByName whether requests name the topic instead of its id. A batch may then be in the new topic already, so it
+   *   keeps its sequence, by which the broker recognizes it
+   */
+  onTopicRecreated(topic: TopicInfo, { isSentByName }: { isSentByName: boolean }): void {
     this.topic = topic;
+    this.maxBatchBytes = Number.POSITIVE_INFINITY;
+    if (isSentByName) {
+      this.#producerIdKnown = false;
+      return;
+    }
     for (const batch of [...this.#sent]) if (!batch.acknowledged) this.#resequence(batch);
     // A transaction cannot get another producer id. If the old topic acknowledged none of its records, it starts again at sequence 0 with
     // the same id.

@@ -13,6 +13,9 @@ import { Sender } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
 import type { TransactionalId } from "./transactions/transactional-id.ts";
 
+/** A cluster of Kafka is often far away. */
+const RESPONSE_SLACK_MS = { grpc: 1_000, kafka: 5_000 };
+
 export interface PipelineOptions {
   readonly cluster: Cluster;
   readonly settings: ProducerSettings;
@@ -147,7 +150,9 @@ export class Pipeline {
       connection: () => this.#cluster.connection(nodeId),
       acks: this.#settings.acks,
       transactionalId: this.#settings.transactionalId ?? "",
+      addsPartitions: () => this.#options.transactionalId?.partitions === null,
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
+      responseSlackMs: RESPONSE_SLACK_MS[this.#cluster.knownProtocol ?? "grpc"],
       nextBatch: (queue) => this.#nextBatch(queue, nodeId),
       onRequestSent: () => this.accumulator.onRequestSent(),
       onRequestEnded: () => this.accumulator.onRequestEnded(),
@@ -159,10 +164,15 @@ export class Pipeline {
     return sender;
   }
 
-  /** The next encoded batch of the queue for this broker; null if none is ready, or if the broker is no longer the leader. */
+  /** The next encoded batch of the queue for this broker; null if none may be sent to it now. */
   #nextBatch(queue: PartitionQueue, nodeId: number): Batch | null {
     if (this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader !== nodeId) {
       this.wake(queue);
+      return null;
+    }
+    const partitions = this.#options.transactionalId?.partitions ?? null;
+    if (partitions !== null && !partitions.has(queue)) {
+      if (!queue.idle) partitions.add(queue, (error) => (error === null ? this.wake(queue) : this.fail(queue, error)));
       return null;
     }
     for (;;) {

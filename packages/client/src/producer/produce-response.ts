@@ -32,7 +32,7 @@ const fencing: ReadonlySet<ErrorName> = new Set<ErrorName>(["INVALID_PRODUCER_EP
 const outOfOrder: ReadonlySet<ErrorName> = new Set<ErrorName>(["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID", ...fencing]);
 
 /**
- * A batch that is rejected for the time of a record is split, so that only that record fails. After this many failures in a row, whole
+ * A batch that is rejected for one of its records is split, so that only that record fails. After this many failures in a row, whole
  * batches fail: probably all records are at fault, and thousands of them would take minutes to fail one by one.
  */
 const MAX_FAILED_ALONE = 16;
@@ -41,19 +41,29 @@ export function isFencing(error: unknown): boolean {
   return error instanceof ProtocolError && fencing.has(error.error);
 }
 
-/** Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent. */
-export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue): ProduceAction {
+/**
+ * Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent.
+ * @param knowsTopicSettings whether the metadata has the topic's size limit and cleanup policy, so that batches normally obey them
+ */
+export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue, knowsTopicSettings: boolean): ProduceAction {
   if (answer.errorCode === 0) return "acknowledged";
   const error = errorName(answer.errorCode);
   if (error === "DUPLICATE_SEQUENCE_NUMBER") return "duplicate";
   if (queue.producerId?.isTransactional === true && fencing.has(error)) return "fail";
+  // The sequence may be wrong because the whole batch is in the log, so a new one could duplicate the records.
+  if (outOfOrder.has(error) && batch.isPartOfUnconfirmed && queue.isOldest(batch)) return "fail";
   if (batch.sequence !== -1 && outOfOrder.has(error)) return "out-of-order";
-  // If an earlier attempt is in the log, the broker would not recognize its halves as duplicates.
-  const canSplit = batch.recordCount > 1 && !batch.maybeAppended;
-  if ((error === "MESSAGE_TOO_LARGE" || error === "RECORD_LIST_TOO_LARGE") && canSplit) return "split";
-  if (error === "INVALID_TIMESTAMP" && canSplit && queue.failedBatches < MAX_FAILED_ALONE) return "split";
+  // If an earlier attempt is in the log, the broker does not recognize its halves as duplicates, but with idempotence it rejects them.
+  const canSplit = batch.recordCount > 1 && (!batch.maybeAppended || (!knowsTopicSettings && batch.sequence !== -1));
+  if (isTooLarge(error) && canSplit) return "split";
+  const isFaultOfRecord = error === "INVALID_TIMESTAMP" || (error === "INVALID_RECORD" && !knowsTopicSettings);
+  if (isFaultOfRecord && canSplit && queue.failedBatches < MAX_FAILED_ALONE) return "split";
   if (wrongLeader.has(error)) return "find-leader";
   return errors[error].retriable ? "retry" : "fail";
+}
+
+export function isTooLarge(error: ErrorName): boolean {
+  return error === "MESSAGE_TOO_LARGE" || error === "RECORD_LIST_TOO_LARGE";
 }
 
 export function responseError(answer: pb.ProducedPartition, broker: string): ProtocolError {

@@ -3,7 +3,8 @@ import type { SendOptions } from "./api.ts";
 
 /** Options of other job queues that `send` does not have, and what to use in their place. */
 const alternatives = {
-  delay: "the job is delivered immediately. To delay it, set deliverAt in the record: { value, deliverAt: Date.now() + 60_000 }",
+  delay:
+    "the job is delivered immediately. To delay it on an Ottla cluster, set deliverAt in the record: { value, deliverAt: Date.now() + 60_000 }",
   priority: "a topic has no priorities. Use a topic for each priority, with its own workers",
   jobId:
     "a second job with the same id is stored too. Put the id into the record's key or a header, and let the worker skip ids that it has finished",

@@ -55,7 +55,9 @@ export class RecordAccumulator {
   /** Adds the next record of a `send` or `sendAll` call. A full batch is sealed: it accepts no more records and is ready to be sent.
    * @param outgoing the record; `call.nextIndex` is its index among the records of the call */
   append(queue: PartitionQueue, outgoing: SerializedRecord, call: SendCall): void {
-    const maxBytes = Math.min(this.#batchBytes, queue.topic.maxBatchBytes, maxBatchBytesIn(this.#maxRequestBytes())) - BATCH_HEADER_BYTES;
+    const maxBytes =
+      Math.min(this.#batchBytes, queue.topic.maxBatchBytes, queue.maxBatchBytes, maxBatchBytesIn(this.#maxRequestBytes())) -
+      BATCH_HEADER_BYTES;
     if (queue.openBatch?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);
     const batch =
       queue.openBatch ?? new Batch(call.startedMs, memory, Math.max(outgoing.bytes, Math.min(queue.lastBatchBytes, MAX_EXPECTED_BYTES)));

@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/runtime";
 import type { ErrorName, pb } from "@ottla/protocol";
-import { ProtocolError } from "@ottla/protocol";
+import { BATCH_HEADER_BYTES, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { type ConnectionError } from "../errors.ts";
@@ -9,7 +9,7 @@ import type { PartitionQueue } from "./partition-queue.ts";
 import type { PendingRecords } from "./pending-records.ts";
 import type { SentBatch } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
-import { actionFor, responseError } from "./produce-response.ts";
+import { actionFor, isTooLarge, responseError } from "./produce-response.ts";
 
 /** A batch above this size is suspected of exceeding the broker's grpc.max.message.bytes, which an older broker does not report. */
 const LARGE_BATCH_BYTES = 1024 * 1024;
@@ -36,21 +36,23 @@ export class ResponseHandler {
     // Ignore a late response: the batch is already acknowledged or failed (`settled`), or a newer attempt has replaced this one.
     if (batch.settled || batch.attempt !== attempt) return;
     batch.inFlight = false;
-    const action = actionFor(answer, batch, queue);
+    const knowsTopicSettings = this.#options.cluster.knownProtocol !== "kafka";
+    const action = actionFor(answer, batch, queue, knowsTopicSettings);
     if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
     // An earlier attempt is in the log. Its offset and append time are unknown (-1).
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);
     const error = responseError(answer, connection.label);
     // Perhaps the topic has become compacted and a record has no key. Once the producer knows that from fresh metadata, it rejects such a
     // record by itself, so that the record no longer fails a whole batch.
-    if (error.error === "INVALID_RECORD") this.#options.cluster.metadata.requestRefresh();
+    if (error.error === "INVALID_RECORD" && knowsTopicSettings) this.#options.cluster.metadata.requestRefresh();
     if (action === "fail") return this.fail(queue, batch, error.error, error.message, { maybeAppended: !answer.notAppended, cause: error });
     if (action === "split") {
       queue.replace(batch, batch.split());
       // The two halves carry the records from now on, so this batch is finished.
       batch.settled = true;
       // If the batch was too large for the topic, the max.message.bytes in the producer's metadata is outdated.
-      if (error.error !== "INVALID_TIMESTAMP") this.#options.cluster.metadata.requestRefresh();
+      if (isTooLarge(error.error) && knowsTopicSettings) this.#options.cluster.metadata.requestRefresh();
+      else if (isTooLarge(error.error)) queue.maxBatchBytes = Math.min(queue.maxBatchBytes, (BATCH_HEADER_BYTES + batch.bytes) >> 1);
     } else if (action === "out-of-order") {
       // The queue prepares the retry. It knows the cause if an earlier batch is still unacknowledged, or if it has already seen a gap in
       // the sequences.

@@ -20,6 +20,8 @@ test("a batch that fills a request by itself is sent although another partition 
     connection: () => neverAnswers,
     acks: -1,
     transactionalId: "",
+    addsPartitions: () => false,
+    responseSlackMs: 1_000,
     timeoutMs: 1000,
     nextBatch: (queue) => (queue === busy ? batchOf(100) : largeBatch.inFlight ? null : largeBatch),
     onRequestSent: () => {},

@@ -13,8 +13,6 @@ const REQUEST_BYTES = 1024 * 1024;
 const MAX_REQUESTS = 8;
 /** The most requests that may be waiting to be written to the connection. */
 const MAX_WRITING = 2;
-/** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
-const RESPONSE_SLACK_MS = 1_000;
 
 /** One attempt to send a batch. */
 export interface SentBatch {
@@ -31,7 +29,11 @@ export interface SenderOptions {
   readonly acks: -1 | 0 | 1;
   /** Empty without transactions. */
   readonly transactionalId: string;
+  /** Whether the leaders add the partitions to the open transaction. */
+  readonly addsPartitions: () => boolean;
   readonly timeoutMs: number;
+  /** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
+  readonly responseSlackMs: number;
   /** Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is. */
   readonly nextBatch: (queue: PartitionQueue) => Batch | null;
   readonly onRequestSent: () => void;
@@ -154,13 +156,13 @@ export class Sender {
   }
 
   #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[]): void {
-    const { acks, timeoutMs, transactionalId } = this.#options;
+    const { acks, timeoutMs, responseSlackMs, transactionalId } = this.#options;
     const partitions = batches.map(({ queue, batch }) => ({
       topicId: queue.topic.idBytes,
       partition: queue.partition,
       records: batch.encoded ?? new Uint8Array(0),
     }));
-    const request = { acks, timeoutMs, transactionalId, partitions };
+    const request = { acks, timeoutMs, transactionalId, addsPartitions: this.#options.addsPartitions(), partitions };
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
     this.#options.onRequestSent();
@@ -174,7 +176,7 @@ export class Sender {
     const response =
       acks === 0
         ? connection.produce.post(request).then(() => null)
-        : connection.produce.request(request, { timeoutMs: timeoutMs + RESPONSE_SLACK_MS, what: "Produce", onWritten: written });
+        : connection.produce.request(request, { timeoutMs: timeoutMs + responseSlackMs, what: "Produce", onWritten: written });
     const ended = (): void => {
       this.#requestsInFlight--;
       this.#options.onRequestEnded();

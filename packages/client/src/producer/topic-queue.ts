@@ -1,15 +1,18 @@
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import { Fifo } from "@ottla/runtime";
+import { notOnKafka } from "../kafka/unsupported.ts";
 import { PartitionQueue } from "./partition-queue.ts";
 import type { SerializedRecord } from "./outgoing.ts";
 import type { TopicPartitioner } from "./partitioner.ts";
 import type { SendCall } from "./send-call.ts";
-import { missingKey } from "./unsent-errors.ts";
+import { missingKey, unusableTopicError } from "./unsent-errors.ts";
 
 export interface TopicQueueOptions {
   readonly partitioner: TopicPartitioner;
   readonly idempotent: boolean;
+  /** Whether the cluster speaks the Kafka protocol. That is known once there is metadata. */
+  readonly isKafka: () => boolean;
   /** Whether the buffer has room for this many more bytes. */
   readonly hasRoom: (bytes: number) => boolean;
   /** Adds the next record of a call to the buffer. */
@@ -67,7 +70,7 @@ export class TopicQueue {
     const recreated = this.#info !== null && this.#info.id !== info.id;
     this.#info = info;
     for (const queue of this.#queues) {
-      if (recreated) queue.onTopicRecreated(info);
+      if (recreated) queue.onTopicRecreated(info, { isSentByName: this.#options.isKafka() });
       else queue.topic = info;
     }
     this.admitWaitingCalls();
@@ -109,6 +112,10 @@ export class TopicQueue {
     for (; call.nextIndex < call.count; call.nextIndex++) {
       const outgoing = call.record(call.nextIndex);
       if (!this.#options.hasRoom(outgoing.bytes)) return false;
+      if (outgoing.isDelayed && this.#options.isKafka()) {
+        call.failed(unusableTopicError(this.name, notOnKafka("deliverAt")), call.nextIndex);
+        continue;
+      }
       if (info.isCompacted && outgoing.key === null) {
         if (this.#refreshBeforeRefusing()) return false;
         call.failed(missingKey(this.name), call.nextIndex);

@@ -137,8 +137,9 @@ export class ExactlyOnceRun {
     }
     // Add the offset after the processed records to the transaction.
     await tx.commitOffsets({
-      commitWithin: (producer) => {
-        if (partition.generation === generation) return commits.storeInTransaction(producer, [{ partition, offset: partition.position }]);
+      commitWithin: (transaction) => {
+        if (partition.generation === generation)
+          return commits.storeInTransaction(transaction, [{ partition, offset: partition.position }]);
         const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
         throw new ConsumeError("UNKNOWN_MEMBER_ID", partition.topic.name, partition.partition, why);
       },
@@ -191,7 +192,13 @@ export class ExactlyOnceRun {
 }
 
 /** Errors that the next heartbeat resolves: the group has taken the partition, or has given its members a new generation. */
-const membershipErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH", "STALE_MEMBER_EPOCH"]);
+const membershipErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_MEMBER_EPOCH",
+  "STALE_MEMBER_EPOCH",
+  "ILLEGAL_GENERATION",
+  "REBALANCE_IN_PROGRESS",
+]);
 
 /** Whether running the transaction again cannot help. */
 function isPermanent(error: unknown): boolean {

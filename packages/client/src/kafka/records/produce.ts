@@ -1,4 +1,4 @@
-import { kafka, pb } from "@ottla/protocol";
+import { type ErrorName, errorName, kafka, pb } from "@ottla/protocol";
 import type { RequestOptions } from "../../connection/pending-requests.ts";
 import type { ProduceChannel, ProduceRequest } from "../../connection/transport.ts";
 import { byTopic, type TopicGroup, UNKNOWN_TOPIC } from "../by-topic.ts";
@@ -8,6 +8,35 @@ import { leaderHint } from "./leader-hint.ts";
 
 /** Version 3 brought record batches. From version 12 on, a request adds its partitions to the transaction (KIP-890). */
 const VERSIONS = { minVersion: 3, maxVersion: 11 };
+const VERSIONS_THAT_ADD_PARTITIONS = { minVersion: 12, maxVersion: 12 };
+
+/**
+ * The errors that a broker finds before it appends. Any other may also come while it waits for the replicas, even NOT_LEADER_OR_FOLLOWER
+ * and UNKNOWN_TOPIC_OR_PARTITION.
+ */
+const beforeAppend: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "CLUSTER_AUTHORIZATION_FAILED",
+  "CONCURRENT_TRANSACTIONS",
+  "CORRUPT_MESSAGE",
+  "INVALID_PRODUCER_EPOCH",
+  "INVALID_PRODUCER_ID_MAPPING",
+  "INVALID_RECORD",
+  "INVALID_REQUIRED_ACKS",
+  "INVALID_TIMESTAMP",
+  "INVALID_TOPIC_EXCEPTION",
+  "INVALID_TXN_STATE",
+  "MESSAGE_TOO_LARGE",
+  "NOT_ENOUGH_REPLICAS",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "PRODUCER_FENCED",
+  "RECORD_LIST_TOO_LARGE",
+  "TOPIC_AUTHORIZATION_FAILED",
+  "TRANSACTION_ABORTABLE",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  "UNKNOWN_PRODUCER_ID",
+  "UNSUPPORTED_COMPRESSION_TYPE",
+  "UNSUPPORTED_FOR_MESSAGE_FORMAT",
+]);
 
 export class KafkaProduceChannel implements ProduceChannel {
   readonly maxRequestBytes = Number.POSITIVE_INFINITY;
@@ -29,21 +58,33 @@ export class KafkaProduceChannel implements ProduceChannel {
 
   async request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse> {
     const { topics, unknown } = byTopic(this.#cluster.topicIds, request.partitions);
-    const response = await this.#stream.request(kafka.apis.produce, toKafka(request, topics.values()), { ...options, ...VERSIONS });
+    const versions = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;
+    const response = await this.#stream.request(kafka.apis.produce, toKafka(request, topics.values()), { ...options, ...versions });
+    for (const { nodeId, host, port } of response.nodeEndpoints) this.#cluster.onBroker(nodeId, { host, port });
     const partitions = unknown.map(({ topicId, partition }) =>
       pb.ProducedPartition.create({ topicId, partition, ...UNKNOWN_TOPIC, notAppended: true }),
     );
     for (const { name, partitionResponses } of response.responses) {
       const topicId = topics.get(name)?.topicId;
       if (topicId === undefined) continue;
-      for (const { index, errorCode, errorMessage, baseOffset, logAppendTimeMs, logStartOffset, currentLeader } of partitionResponses)
+      for (const {
+        index,
+        errorCode,
+        errorMessage,
+        recordErrors,
+        baseOffset,
+        logAppendTimeMs,
+        logStartOffset,
+        currentLeader,
+      } of partitionResponses)
         partitions.push({
           topicId,
           partition: index,
           errorCode,
-          errorMessage: errorMessage ?? "",
+          // The message of a batch says only that records were rejected; that of a record says why.
+          errorMessage: recordErrors[0]?.batchIndexErrorMessage ?? errorMessage ?? "",
           errorDetails: undefined,
-          notAppended: false,
+          notAppended: errorCode !== 0 && beforeAppend.has(errorName(errorCode)),
           baseOffset,
           logAppendTimeMs,
           logStartOffset,

@@ -1,8 +1,8 @@
-import type { pb } from "@ottla/protocol";
 import { ClosedError } from "../../errors.ts";
 import type { TopicPartitionOffset } from "../../consumer/api.ts";
 import type { Topic } from "../../topic/topic.ts";
 import type { OffsetSource, OutgoingRecord, RecordMetadata, SendOptions, Transaction } from "../api.ts";
+import type { OffsetTransaction } from "./coordinator.ts";
 
 type AnyTopic = string | Topic<unknown, unknown>;
 type AnyRecord = OutgoingRecord<unknown, unknown>;
@@ -15,13 +15,12 @@ export interface RecordSender {
   flush(): Promise<void>;
   /** Fails all records that are still pending. */
   discard(reason: unknown): void;
-  /** Called before each transaction, because it has a new producer epoch, in which the sequences of all partitions begin at 0. */
+  /** Called before a transaction with a new producer epoch, in which the sequences of all partitions begin at 0. */
   resetSequences(): void;
 }
 
 export interface OpenTransactionOptions {
-  /** The producer id and epoch of this transaction. The next transaction has a new epoch. */
-  readonly producer: pb.TransactionalProducer;
+  readonly offsets: OffsetTransaction;
   readonly recordSender: RecordSender;
 }
 
@@ -68,7 +67,7 @@ export class OpenTransaction implements Transaction {
   commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
     const committed = this.#runOperation("commit offsets", async () => {
       this.#operations++;
-      const afterCommit = await consumer.commitWithin(this.#options.producer, offsets);
+      const afterCommit = await consumer.commitWithin(this.#options.offsets, offsets);
       // null means that there were no offsets to commit, so nothing was sent to the cluster.
       if (afterCommit === null) this.#operations--;
       else this.#afterCommit.push(afterCommit);

@@ -1,15 +1,12 @@
 import { messageOf } from "@ottla/runtime";
 import { ProtocolError, type pb } from "@ottla/protocol";
-import type { Cluster } from "../../connection/cluster.ts";
+import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { TransactionError } from "../../errors.ts";
 import type { ProducerId } from "../partition-queue.ts";
 import { isFencing } from "../produce-response.ts";
+import { chooseCoordinator } from "./choose-coordinator.ts";
+import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
 
-/**
- * The timeout of one attempt. The cluster usually answers within milliseconds. If it takes longer, as while a partition has no leader, the
- * call is retried.
- */
-const ATTEMPT_MS = 3_000;
 /**
  * After this time without a transaction, the producer checks that the cluster still knows the id, because ids that are unused for days
  * expire.
@@ -25,12 +22,12 @@ export interface TransactionalIdOptions {
   readonly timeoutMs: number;
 }
 
-/**
- * The id of a transactional producer, and the epoch in which it writes. The epoch is bumped at the end of each transaction, so that a
- * record that arrives late cannot become part of the next one (KIP-890).
- */
+/** The id of a transactional producer, the epoch in which it writes, and what it knows of the outcome of its last transaction. */
 export class TransactionalId {
   readonly #options: TransactionalIdOptions;
+  /** null until the protocol of the cluster is known. */
+  #chosenCoordinator: Coordinator | null = null;
+  /** The same object for as long as the epoch lasts. */
   #identity: ProducerId | null = null;
   /** The commit or abort of the last transaction, if the cluster has not confirmed it yet. */
   #unconfirmedEnd: "nothing" | "abort" | "commit" = "nothing";
@@ -48,9 +45,25 @@ export class TransactionalId {
     return this.#identity;
   }
 
-  get producer(): pb.TransactionalProducer {
+  /** null if a partition's leader adds it to the transaction. */
+  get partitions(): TransactionPartitions | null {
+    return this.#coordinator.partitions;
+  }
+
+  /** Commits offsets in the current transaction. */
+  get offsetTransaction(): OffsetTransaction {
+    const producer = this.#producer;
+    return { commitOffsets: (cluster, offsets, limits) => this.#coordinator.commitOffsets(producer, cluster, offsets, limits) };
+  }
+
+  get #producer(): pb.TransactionalProducer {
     const { producerId, epoch } = this.identity;
     return { transactionalId: this.#options.name, producerId, producerEpoch: epoch };
+  }
+
+  get #coordinator(): Coordinator {
+    if (this.#chosenCoordinator === null) throw new Error(`Invariant broken: "${this.#options.name}" has no coordinator yet`);
+    return this.#chosenCoordinator;
   }
 
   /**
@@ -60,23 +73,21 @@ export class TransactionalId {
    */
   async begin(signal: AbortSignal | undefined): Promise<void> {
     if (this.#fenced !== null) throw this.#fenced;
-    const { cluster, name, timeoutMs, transactionTimeoutMs } = this.#options;
+    const { cluster, timeoutMs } = this.#options;
     const isIdle = cluster.host.clock.monotonicMs() - this.#lastUsedMs > IDLE_MS;
-    // An abort serves two purposes here: it ends the last transaction if that end is unconfirmed, and after a long idle time it tests
-    // whether the id has expired. If the id has expired, `#abort` sets `#identity` to null, and a new producer id is requested below.
-    if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing")) await this.#abort(timeoutMs, signal);
-    if (this.#identity !== null) return;
-    const value = { transactionalId: name, transactionTimeoutMs };
-    // `suspectAfterMs`: a broker that sends nothing for this long is suspected to be down.
-    const limits = { timeoutMs, signal, attemptMs: ATTEMPT_MS, suspectAfterMs: ATTEMPT_MS };
+    // An abort ends the last transaction if that end is unconfirmed, and starts a new epoch. After a long idle time it tests whether the id
+    // has expired. If it has, `#abort` sets `#identity` to null.
+    if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing" || this.#coordinator.needsNewEpoch))
+      await this.#abort(timeoutMs, signal);
+    if (this.#identity === null) await this.#initialize({ timeoutMs, signal });
+    this.#coordinator.onBegin(this.#producer);
+  }
+
+  async #initialize(limits: CallLimits): Promise<void> {
+    const { cluster, name, transactionTimeoutMs, timeoutMs } = this.#options;
     try {
-      const answer = await cluster.call("initProducerId", { case: "initProducerId", value }, limits);
-      if (!answer.transactional)
-        throw new ProtocolError(
-          "UNSUPPORTED_VERSION",
-          "the brokers run a version without transactions; upgrade them, then run ottla feature upgrade",
-        );
-      this.#setIdentity(answer);
+      this.#chosenCoordinator = await chooseCoordinator({ cluster, transactionalId: name, transactionTimeoutMs, timeoutMs }, limits);
+      this.#setIdentity(await this.#coordinator.initialize(limits));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       throw new TransactionError(error.error, name, "aborted", `Cannot begin a transaction of "${name}": ${error.message}`, error);
@@ -93,7 +104,7 @@ export class TransactionalId {
     };
     this.#unconfirmedEnd = "commit";
     try {
-      await this.#end(true, { timeoutMs, onRetry });
+      this.#setIdentity(await this.#coordinator.commit(this.#producer, { timeoutMs, onRetry }));
     } catch (error) {
       if (isFencing(error)) {
         // The epoch is stale: either the cluster has aborted the transaction, or another instance has fenced this producer. An abort tells
@@ -101,10 +112,10 @@ export class TransactionalId {
         // so that a refused abort reports "aborted" instead of "unknown".
         if (!mayBeCommitted) this.#unconfirmedEnd = "abort";
         await this.#abort(timeoutMs);
-        throw this.#abortedByClusterError(error);
+        if (!mayBeCommitted || this.#coordinator.abortDisprovesCommit) throw this.#abortedByClusterError(error);
       }
-      const isRefused = error instanceof ProtocolError && !error.retriable && !mayBeCommitted;
-      const code = error instanceof ProtocolError ? error.error : "REQUEST_TIMED_OUT";
+      const isRefused = error instanceof ProtocolError && !error.retriable && error.error !== "UNKNOWN_SERVER_ERROR" && !mayBeCommitted;
+      const code = error instanceof ProtocolError && !isFencing(error) ? error.error : "REQUEST_TIMED_OUT";
       const what = isRefused ? "was not committed" : "may or may not be committed, because the cluster did not confirm it";
       const outcome = isRefused ? "aborted" : "unknown";
       throw new TransactionError(code, name, outcome, `The transaction of "${name}" ${what}: ${messageOf(error)}`, error);
@@ -138,12 +149,12 @@ export class TransactionalId {
    * @throws TransactionError if another instance has fenced this producer */
   async #abort(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     try {
-      await this.#end(false, { timeoutMs, signal });
+      this.#setIdentity(await this.#coordinator.abort(this.#producer, { timeoutMs, signal }));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       // INVALID_PRODUCER_ID_MAPPING means that the transactional id has expired or, if the cluster still knows it, that it has another
       // producer id now.
-      if (error.error === "INVALID_PRODUCER_ID_MAPPING" && (await this.#describe(signal)) === undefined) {
+      if (error.error === "INVALID_PRODUCER_ID_MAPPING" && (await this.#coordinator.describe({ signal })) === undefined) {
         this.#identity = null;
         this.#unconfirmedEnd = "nothing";
       } else if (isFencing(error) || error.error === "INVALID_PRODUCER_ID_MAPPING") await this.#onAbortRefused(timeoutMs, error);
@@ -161,7 +172,7 @@ export class TransactionalId {
     const mayBeCommitted = this.#unconfirmedEnd === "commit";
     if (mayBeCommitted) {
       try {
-        return await this.#end(true, { timeoutMs });
+        return this.#setIdentity(await this.#coordinator.commit(this.#producer, { timeoutMs }));
       } catch (error) {
         if (!isFencing(error)) throw error;
       }
@@ -189,33 +200,16 @@ export class TransactionalId {
     return new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, cause);
   }
 
-  /** Asks the cluster to commit or abort the transaction, and adopts the producer id and epoch that it returns for the next one. */
-  async #end(
-    commit: boolean,
-    limits: { timeoutMs: number; signal?: AbortSignal | undefined; onRetry?: (error: ProtocolError) => void },
-  ): Promise<void> {
-    const call = { case: "endTransaction" as const, value: { producer: this.producer, commit } };
-    const attemptLimits = { attemptMs: ATTEMPT_MS, suspectAfterMs: ATTEMPT_MS };
-    this.#setIdentity(await this.#options.cluster.call("endTransaction", call, { ...limits, ...attemptLimits }));
-  }
-
-  #setIdentity({ producerId, producerEpoch }: Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">): void {
-    this.#identity = { producerId, epoch: producerEpoch, isTransactional: true };
+  #setIdentity({ producerId, producerEpoch }: Identity): void {
+    if (this.#identity?.producerId !== producerId || this.#identity.epoch !== producerEpoch)
+      this.#identity = { producerId, epoch: producerEpoch, isTransactional: true };
     this.#unconfirmedEnd = "nothing";
     this.#lastUsedMs = this.#options.cluster.host.clock.monotonicMs();
   }
 
-  /** Whether the cluster has an earlier identity for the transactional id than this producer. Producer ids and epochs only rise. */
+  /** Whether the cluster has an earlier identity for the transactional id than this producer. */
   async #isRolledBack(): Promise<boolean> {
-    const { producerId, epoch } = this.identity;
-    const stored = await this.#describe(undefined).catch(() => undefined); // the producer is fenced either way
-    return stored !== undefined && (stored.producerId === producerId ? stored.producerEpoch < epoch : stored.producerId < producerId);
-  }
-
-  /** @returns undefined if the transactional id has expired, as it does after some days without a transaction */
-  async #describe(signal: AbortSignal | undefined): Promise<pb.TransactionDescription | undefined> {
-    const { cluster, name } = this.#options;
-    const call = { case: "describeTransactions" as const, value: { transactionalIds: [name], onlyUnfinished: false } };
-    return (await cluster.call("describeTransactions", call, { signal })).transactions[0];
+    const stored = await this.#coordinator.describe({}).catch(() => undefined); // the producer is fenced either way
+    return stored !== undefined && this.#coordinator.isOlder(stored, this.#producer);
   }
 }

@@ -4,6 +4,7 @@ import { abortable, onAbort } from "../../connection/abortable.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Transaction } from "../api.ts";
+import type { ProducerId } from "../partition-queue.ts";
 import { OpenTransaction, type RecordSender } from "./open-transaction.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
@@ -27,6 +28,8 @@ export class Transactions {
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
   #open: OpenTransaction | null = null;
+  /** The producer id and epoch of the last transaction. */
+  #lastIdentity: ProducerId | null = null;
   #isClosing = false;
 
   constructor(options: TransactionsOptions) {
@@ -93,9 +96,9 @@ export class Transactions {
 
   async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { cluster, id, recordSender } = this.#options;
-    // Each transaction has a new producer epoch, in which the sequence numbers begin at 0.
-    recordSender.resetSequences();
-    const transaction = new OpenTransaction({ producer: id.producer, recordSender });
+    if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
+    this.#lastIdentity = id.identity;
+    const transaction = new OpenTransaction({ offsets: id.offsetTransaction, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;

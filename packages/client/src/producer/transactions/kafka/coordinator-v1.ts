@@ -1,0 +1,168 @@
+import { errors, kafka, ProtocolError, type pb } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
+import type { PartitionQueue } from "../../partition-queue.ts";
+import { isFencing } from "../../produce-response.ts";
+import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "../coordinator.ts";
+import { AddedPartitions } from "./added-partitions.ts";
+import { CoordinatorCalls } from "./coordinator-calls.ts";
+import { EpochBump, epochsSkippedByAbort, mayHaveTimedOut } from "./epoch-bump.ts";
+import { txnOffsetCommit } from "./txn-offset-commit.ts";
+
+/** Later versions of AddPartitionsToTxn are for brokers, and those of the others mean transactions v2. */
+const VERSIONS = {
+  addPartitionsToTxn: { maxVersion: 3 },
+  endTxn: { maxVersion: 4 },
+  // Version 3 brought the member's id and generation.
+  txnOffsetCommit: { minVersion: 3, maxVersion: 4 },
+};
+
+/**
+ * Kafka's transactions before `transaction.version` 2 (KIP-98). The producer adds each partition and group itself, and its epoch outlasts a
+ * transaction, so a broker cannot tell a delayed request of one transaction from a request of the next. The epoch is therefore bumped
+ * whenever such a request may exist: after an abort, and after a request that had to be repeated.
+ */
+export class CoordinatorV1 implements Coordinator {
+  /** The epoch of a committed transaction may also have been ended by the abort of a later one. */
+  readonly abortDisprovesCommit = false;
+  readonly #options: CoordinatorOptions;
+  readonly #calls: CoordinatorCalls;
+  readonly #bump: EpochBump;
+  #partitions: AddedPartitions | null = null;
+  readonly #groups = new Set<string>();
+  /** The monotonic time of the first request that may have opened the transaction. */
+  #openedMs = Number.POSITIVE_INFINITY;
+  #hasRepeatedRequest = false;
+
+  constructor(options: CoordinatorOptions) {
+    this.#options = options;
+    this.#calls = new CoordinatorCalls(options);
+    this.#bump = new EpochBump(this.#calls);
+  }
+
+  get partitions(): AddedPartitions | null {
+    return this.#partitions;
+  }
+
+  get needsNewEpoch(): boolean {
+    return this.#hasRepeatedRequest;
+  }
+
+  async initialize(limits: CallLimits): Promise<Identity> {
+    return this.#inNewEpoch(await this.#calls.initProducerId(null, limits));
+  }
+
+  onBegin(producer: pb.TransactionalProducer): void {
+    this.#partitions?.close();
+    this.#partitions = new AddedPartitions(this.#options.cluster.host.clock, (queues, signal) =>
+      this.#addPartitions(producer, queues, signal),
+    );
+    this.#groups.clear();
+  }
+
+  async commitOffsets(
+    producer: pb.TransactionalProducer,
+    cluster: Cluster,
+    offsets: OffsetsToCommit,
+    limits: CallLimits,
+  ): Promise<pb.CommitOffsetsAnswer> {
+    if (!this.#groups.has(offsets.group)) await this.#addGroup(producer, offsets.group, limits);
+    return txnOffsetCommit({ calls: this.#calls, producer, versions: VERSIONS.txnOffsetCommit }, cluster, offsets, this.#watched(limits));
+  }
+
+  async commit(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
+    await this.#calls.endTxn(producer, true, VERSIONS.endTxn, this.#watched(limits));
+    if (!this.#hasRepeatedRequest) this.#openedMs = Number.POSITIVE_INFINITY;
+    return producer;
+  }
+
+  async abort(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
+    this.#partitions?.close();
+    const current = this.#bump.unconfirmed ?? producer;
+    let hasEnded = false;
+    try {
+      if (this.#bump.unconfirmed === null) {
+        await this.#abortIfOpen(producer, limits);
+        hasEnded = true;
+      }
+      return this.#inNewEpoch(await this.#bump.from(current, limits));
+    } catch (error) {
+      const { cluster, transactionTimeoutMs } = this.#options;
+      // If a delayed request opens a transaction just before the bump, the coordinator aborts it as it does at a timeout.
+      const mayBeOwnAbort = hasEnded || mayHaveTimedOut(cluster.host.clock.monotonicMs() - this.#openedMs, transactionTimeoutMs);
+      if (!isFencing(error) || !mayBeOwnAbort) throw error;
+      // Another instance takes one more epoch after it has aborted the transaction.
+      const stored = await this.#calls.describe(limits);
+      if (stored === undefined || epochsSkippedByAbort(stored, current) !== 1) throw error;
+      return this.#inNewEpoch(await this.#bump.from(stored, limits));
+    }
+  }
+
+  describe(limits: CallLimits): Promise<Identity | undefined> {
+    return this.#calls.describe(limits);
+  }
+
+  isOlder(identity: Identity, other: Identity): boolean {
+    return identity.producerId === other.producerId && identity.producerEpoch < other.producerEpoch;
+  }
+
+  async #abortIfOpen(producer: pb.TransactionalProducer, limits: CallLimits): Promise<void> {
+    try {
+      await this.#calls.endTxn(producer, false, VERSIONS.endTxn, limits);
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.error !== "INVALID_TXN_STATE") throw error;
+    }
+  }
+
+  #addPartitions(producer: pb.TransactionalProducer, queues: readonly PartitionQueue[], signal: AbortSignal): Promise<void> {
+    const byName = new Map<string, number[]>();
+    for (const { topic, partition } of queues) {
+      const partitions = byName.get(topic.name) ?? [];
+      partitions.push(partition);
+      byName.set(topic.name, partitions);
+    }
+    const request = { ...producer, topics: Array.from(byName, ([name, partitions]) => ({ name, partitions })) };
+    const route = { to: { transactionalId: producer.transactionalId }, ...VERSIONS.addPartitionsToTxn };
+    this.#noteOpened();
+    return this.#calls.call("AddPartitionsToTxn", this.#watched({ timeoutMs: this.#options.timeoutMs, signal }), async (attempt) => {
+      const { resultsByTopic } = await attempt.request(kafka.apis.addPartitionsToTxn, request, route);
+      const results = resultsByTopic.flatMap(({ name, resultsByPartition }) =>
+        resultsByPartition.map(({ partitionIndex, partitionErrorCode: code }) => ({ label: `${name}-${partitionIndex}`, code })),
+      );
+      const failures = results.filter(({ code }) => code !== 0);
+      // All partitions are added or none: those that are not at fault get OPERATION_NOT_ATTEMPTED.
+      const failure = failures.find(({ code }) => code !== errors.OPERATION_NOT_ATTEMPTED.code) ?? failures[0];
+      if (failure !== undefined) this.#calls.check(attempt, failure.code, `Cannot add ${failure.label} to the transaction`);
+    });
+  }
+
+  async #addGroup(producer: pb.TransactionalProducer, groupId: string, limits: CallLimits): Promise<void> {
+    const partitions = this.#partitions;
+    this.#noteOpened();
+    await this.#calls.call("AddOffsetsToTxn", this.#watched(limits), async (attempt) => {
+      const to = { transactionalId: producer.transactionalId };
+      const { errorCode } = await attempt.request(kafka.apis.addOffsetsToTxn, { ...producer, groupId }, { to });
+      this.#calls.check(attempt, errorCode, `Cannot add group "${groupId}" to the transaction`);
+    });
+    // The next transaction may have begun meanwhile.
+    if (partitions === this.#partitions) this.#groups.add(groupId);
+  }
+
+  #inNewEpoch(identity: Identity): Identity {
+    this.#openedMs = Number.POSITIVE_INFINITY;
+    this.#hasRepeatedRequest = false;
+    return identity;
+  }
+
+  #noteOpened(): void {
+    this.#openedMs = Math.min(this.#openedMs, this.#options.cluster.host.clock.monotonicMs());
+  }
+
+  /** Adds to the limits of a call that a repeated request is noted. */
+  #watched(limits: CallLimits): CallLimits {
+    const onRetry = (error: ProtocolError): void => {
+      this.#hasRepeatedRequest ||= !error.notAppended;
+      limits.onRetry?.(error);
+    };
+    return { ...limits, onRetry };
+  }
+}

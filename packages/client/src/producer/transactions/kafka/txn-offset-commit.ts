@@ -1,0 +1,57 @@
+import { errorName, errors, kafka, pb } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
+import { errorText } from "../../../kafka/attempt.ts";
+import { byTopic, UNKNOWN_TOPIC } from "../../../kafka/by-topic.ts";
+import type { VersionLimits } from "../../../kafka/kafka-stream.ts";
+import type { OffsetsToCommit } from "../coordinator.ts";
+import type { CoordinatorCalls } from "./coordinator-calls.ts";
+
+/**
+ * Sends offsets to the coordinator of their group, as part of a transaction. It rejects those of a member that the group has removed, or
+ * whose generation is over (KIP-447).
+ * @param consumerCluster knows the names of the topics
+ */
+export function txnOffsetCommit(
+  { calls, producer, versions }: { calls: CoordinatorCalls; producer: pb.TransactionalProducer; versions: VersionLimits },
+  consumerCluster: Cluster,
+  { group, member, offsets }: OffsetsToCommit,
+  limits: CallLimits,
+): Promise<pb.CommitOffsetsAnswer> {
+  const { topics, unknown } = byTopic(consumerCluster.kafka.topicIds, offsets);
+  const request = {
+    ...producer,
+    groupId: group,
+    generationId: member?.generation ?? -1,
+    memberId: member?.memberId ?? "",
+    groupInstanceId: member?.instanceId ?? null,
+    topics: Array.from(topics.values(), ({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partition, offset, leaderEpoch, metadata }) => ({
+        partitionIndex: partition,
+        committedOffset: offset,
+        committedLeaderEpoch: leaderEpoch,
+        committedMetadata: metadata,
+      })),
+    })),
+  };
+  return calls.call("TxnOffsetCommit", limits, async (attempt) => {
+    const response = await attempt.request(kafka.apis.txnOffsetCommit, request, { to: { group }, lane: "group", ...versions });
+    const outcomes = unknown.map(({ topicId, partition }) => pb.OffsetOutcome.create({ topicId, partition, ...UNKNOWN_TOPIC }));
+    for (const { name, partitions } of response.topics) {
+      const topicId = topics.get(name)?.topicId;
+      if (topicId === undefined) continue;
+      for (const { partitionIndex: partition, errorCode } of partitions) {
+        // Kafka repeats an error of the coordinator for each partition.
+        if (isWorthRetrying(errorCode)) attempt.check(errorCode, `Cannot commit offsets of group "${group}"`, { from: { group } });
+        outcomes.push(pb.OffsetOutcome.create({ topicId, partition, errorCode, errorMessage: errorText(errorCode) }));
+      }
+    }
+    return { offsets: outcomes };
+  });
+}
+
+/** The consumer has read from the partition, so one that is unknown has been deleted. */
+function isWorthRetrying(errorCode: number): boolean {
+  const error = errorName(errorCode);
+  return errors[error].retriable && error !== "UNKNOWN_TOPIC_OR_PARTITION";
+}
