@@ -1,6 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../consumer/api.ts";
+import { requireGrpc } from "./require-grpc.ts";
 import { wholeNumberOption } from "../options.ts";
 import { createAcls, deleteAcls, describeAcls, explainAccess } from "./access/acls.ts";
 import type {
@@ -79,6 +80,9 @@ import { abortTransaction, describeTransactions, listTransactions } from "./tran
  * Retriable errors are retried until `timeoutMs`. If a response was lost, the retry may find that the call already had its effect:
  * `createTopic` then reports that the topic exists, unless `ifNotExists` allows it. If some items of a call fail, the others succeed, and
  * an `AdminError` names each failure.
+ *
+ * Over the Kafka protocol, a number that Kafka does not tell is -1, and such a text or list is empty. Methods that only Ottla has reject
+ * with UNSUPPORTED_VERSION.
  */
 export class Admin {
   // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work.
@@ -245,6 +249,7 @@ export class Admin {
   /** Returns the progress of share groups in each partition.
    * @throws ProtocolError GROUP_ID_NOT_FOUND if there is no such share group */
   async shareProgress(groups: string | readonly string[], options: CallOptions = {}): Promise<ShareProgress[]> {
+    await requireGrpc(this.#cluster, "shareProgress", callLimits(options));
     return await fetchShareProgress(this.#cluster, typeof groups === "string" ? [groups] : groups, callLimits(options));
   }
 
@@ -254,6 +259,7 @@ export class Admin {
    * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
    */
   async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions = {}): Promise<void> {
+    await requireGrpc(this.#cluster, "resetShareGroup", callLimits(options));
     await resetShareGroup(this.#cluster, group, offsets, callLimits(options));
   }
 
@@ -358,12 +364,15 @@ export class Admin {
    */
   async *drainingBroker(nodeId: number, options: MoveOptions & { intervalMs?: number } = {}): AsyncGenerator<DrainProgress, void> {
     const intervalMs = wholeNumberOption("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
+    await requireGrpc(this.#cluster, "drainingBroker", callLimits(options));
     yield* drainUntilDone(this.#cluster, checkNode(nodeId), rateOf(options), intervalMs, callLimits(options));
   }
 
   /** Lets the broker receive new replicas again. Replicas that have moved stay where they are. */
   async cancelDrain(nodeId: number, options: CallOptions = {}): Promise<DrainProgress> {
-    return await drain(this.#cluster, { nodeId: checkNode(nodeId), rate: 0, cancel: true }, callLimits(options));
+    checkNode(nodeId);
+    await requireGrpc(this.#cluster, "cancelDrain", callLimits(options));
+    return await drain(this.#cluster, { nodeId, rate: 0, cancel: true }, callLimits(options));
   }
 
   /** Removes the registration of a broker that is stopped and holds no replicas.

@@ -1,4 +1,5 @@
 import { errorName, errors, ProtocolError, type ErrorFields } from "@ottla/protocol";
+import type { Cluster } from "../connection/cluster.ts";
 import { AdminError, type Failure } from "../errors.ts";
 import { detailsOf } from "../response-error.ts";
 
@@ -51,12 +52,13 @@ export function throwFailures(action: string, failures: readonly Failure[]): voi
 }
 
 /**
- * Handles the error of a call that older brokers do not know and refuse as INVALID_REQUEST: `.catch(olderBrokerCannot("describe groups"))`.
+ * Handles the error of a call that older gRPC brokers do not know and refuse as INVALID_REQUEST:
+ * `.catch(olderBrokerCannot(cluster, "describe groups"))`.
  * @throws ProtocolError UNSUPPORTED_VERSION in that case, otherwise the error itself
  */
-export function olderBrokerCannot(what: string): (error: unknown) => never {
+export function olderBrokerCannot(cluster: Cluster, what: string): (error: unknown) => never {
   return (error) => {
-    if (!(error instanceof ProtocolError) || error.error !== "INVALID_REQUEST") throw error;
+    if (!(error instanceof ProtocolError) || error.error !== "INVALID_REQUEST" || cluster.knownProtocol === "kafka") throw error;
     throw new ProtocolError("UNSUPPORTED_VERSION", `The broker runs an older version, which cannot ${what}; upgrade every node first`, {
       cause: error,
     });

@@ -3,6 +3,7 @@ import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protoc
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
+import { notOnKafka } from "../kafka/unsupported.ts";
 import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
@@ -78,6 +79,8 @@ export class Membership {
 
   #joinError(cause: ProtocolError): GroupError {
     const { group } = this.#settings;
+    if (this.#cluster.knownProtocol === "kafka" && cause.error === "UNSUPPORTED_VERSION")
+      return new GroupError(cause.error, group, notOnKafka(`shareGroup "${group}"`).message, cause);
     // Only a broker of an older version, which does not know this call, refuses it as invalid.
     const hint =
       cause.error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";

@@ -10,6 +10,7 @@ import {
 } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { enumOption } from "../../options.ts";
+import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { AccessExplanation, AccessQuestion, Acl, AclDescription, AclFilter } from "./api.ts";
 import { callerInReleasedReason } from "../../released-messages.ts";
@@ -20,12 +21,9 @@ const operationNames = new Map(
 );
 const typeNames = new Map(Object.entries(resourceTypes).map(([name, number]): [number, ResourceType] => [number, name as ResourceType]));
 
-/** Turns the error of a broker that is too old for these calls into UNSUPPORTED_VERSION. */
-const tooOld = olderBrokerCannot("store ACLs");
-
 export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: CallLimits): Promise<AclDescription> {
   const call = { case: "describeAcls", value: { filter: filterOf(filter) } } as const;
-  const { enabled, superUsers, acls } = await cluster.call("describeAcls", call, limits).catch(tooOld);
+  const { enabled, superUsers, acls } = await cluster.call("describeAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   return { enabled, superUsers, acls: acls.map(fromWire) };
 }
 
@@ -34,9 +32,10 @@ export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: 
 export async function createAcls(cluster: Cluster, acls: readonly Acl[], force: boolean, limits: CallLimits): Promise<void> {
   // With `withIneffective: false`, the cluster refuses rules that can never match, such as one with a host name instead of an IP address.
   const call = { case: "createAcls", value: { acls: acls.map(toWire), force, withIneffective: false } } as const;
-  const { outcomes } = await cluster.call("createAcls", call, limits).catch(tooOld);
+  const { outcomes } = await cluster.call("createAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${principalAndResource(acls[at])}` }));
   requireSuccess("create", named, ({ item }) => item);
+  await waitForAcl(cluster, acls.at(-1), true, limits);
 }
 
 /** @throws AdminError naming each filter whose rules could not be deleted */
@@ -47,9 +46,21 @@ export async function deleteAcls(
   limits: CallLimits,
 ): Promise<Required<Acl>[]> {
   const call = { case: "deleteAcls", value: { ...options, filters: filters.map(filterOf) } } as const;
-  const { results } = await cluster.call("deleteAcls", call, limits).catch(tooOld);
+  const { results } = await cluster.call("deleteAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   const named = results.map((result, at) => ({ ...result, item: `the rules for ${principalAndResource(filters[at])}` }));
-  return requireSuccess("delete", named, ({ item }) => item).flatMap(({ acls }) => acls.map(fromWire));
+  const deleted = requireSuccess("delete", named, ({ item }) => item).flatMap(({ acls }) => acls.map(fromWire));
+  if (!options.validateOnly) await waitForAcl(cluster, deleted.at(-1), false, limits);
+  return deleted;
+}
+
+/** Brokers replay the changes of one call together, so one rule stands for all. */
+async function waitForAcl(cluster: Cluster, acl: Acl | undefined, exists: boolean, limits: CallLimits): Promise<void> {
+  if (acl === undefined) return;
+  const filter = { ...acl, prefixed: acl.prefixed ?? false, host: acl.host ?? "*", deny: acl.deny ?? false };
+  await waitForBrokers(cluster, limits, async (atBroker) => {
+    const { enabled, acls } = await describeAcls(cluster, filter, atBroker);
+    return !enabled || acls.length > 0 === exists;
+  });
 }
 
 export async function explainAccess(cluster: Cluster, question: AccessQuestion, limits: CallLimits): Promise<AccessExplanation> {
@@ -57,7 +68,12 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
   const operation = numberOf("operation", accessOperations, question.operation);
   const resourceType = numberOf("resourceType", resourceTypes, question.resourceType);
   const call = { case: "explainAccess", value: { principal, host, operation, resourceType, resource } } as const;
-  const { allowed, reason, acl, caller: reported } = await cluster.call("explainAccess", call, limits).catch(tooOld);
+  const {
+    allowed,
+    reason,
+    acl,
+    caller: reported,
+  } = await cluster.call("explainAccess", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   const caller = principal === "" ? (reported ?? callerInReleasedReason(reason)) : undefined;
   return { allowed, reason, acl: acl === undefined ? null : fromWire(acl), ...(caller === undefined ? {} : { caller }) };
 }

@@ -1,5 +1,6 @@
 import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { Quota, QuotaChange, QuotaTarget } from "./api.ts";
 
@@ -15,7 +16,7 @@ const types = [
 export async function listQuotas(cluster: Cluster, callLimits: CallLimits): Promise<Quota[]> {
   const { quotas } = await cluster
     .call("describeQuotas", { case: "describeQuotas", value: {} }, callLimits)
-    .catch(olderBrokerCannot("store quotas"));
+    .catch(olderBrokerCannot(cluster, "store quotas"));
   return quotas.map(({ entity, values }) => ({
     ...targetOf(entity),
     limits: Object.fromEntries(values.map(({ key, value }) => [key, Number(value)])),
@@ -40,10 +41,21 @@ export async function alterQuotas(
   };
   const { outcomes } = await cluster
     .call("alterQuotas", { case: "alterQuotas", value }, callLimits)
-    .catch(olderBrokerCannot("store quotas"));
+    .catch(olderBrokerCannot(cluster, "store quotas"));
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describe(value.changes[at]?.entity ?? [])}` }));
   // "change" is the verb of the error message.
   requireSuccess("change", named, ({ item }) => item);
+  if (validateOnly) return;
+  await waitForBrokers(cluster, callLimits, async (atBroker) => {
+    const quotas = await listQuotas(cluster, atBroker);
+    return changes.every((change) => isApplied(change, quotas));
+  });
+}
+
+function isApplied(change: QuotaChange, quotas: readonly Quota[]): boolean {
+  const quota = quotas.find((one) => types.every(([, key]) => one[key] === change[key]));
+  const present = new Map(Object.entries(quota?.limits ?? {}));
+  return Object.entries(change.limits).every(([kind, limit]) => limit === undefined || (present.get(kind) ?? null) === limit);
 }
 
 /** A null name in the target stands for the default of that entity type, which the request expresses by leaving the name out. */

@@ -1,5 +1,6 @@
 import { credentialChanges, type pb, scramMechanisms } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
 import type { User, UserPassword } from "./api.ts";
 
@@ -44,7 +45,7 @@ export async function deleteUsers(cluster: Cluster, names: readonly string[], li
 async function describe(cluster: Cluster, users: readonly string[], limits: CallLimits): Promise<pb.UserDescription[]> {
   const answer = await cluster
     .call("describeUsers", { case: "describeUsers", value: { users: [...users] } }, limits)
-    .catch(olderBrokerCannot("store users"));
+    .catch(olderBrokerCannot(cluster, "store users"));
   return answer.users;
 }
 
@@ -54,7 +55,7 @@ async function describe(cluster: Cluster, users: readonly string[], limits: Call
 async function alter(cluster: Cluster, action: string, changes: pb.CredentialChange[], limits: CallLimits): Promise<void> {
   const { outcomes } = await cluster
     .call("alterUsers", { case: "alterUsers", value: { changes } }, limits)
-    .catch(olderBrokerCannot("store users"));
+    .catch(olderBrokerCannot(cluster, "store users"));
   const byUser = new Map<string, pb.Outcome>();
   for (const [at, { user }] of changes.entries()) {
     const outcome = outcomes[at];
@@ -66,4 +67,11 @@ async function alter(cluster: Cluster, action: string, changes: pb.CredentialCha
     [...byUser].map(([user, outcome]) => ({ ...outcome, user })),
     ({ user }) => `user "${user}"`,
   );
+  await waitForBrokers(cluster, limits, async (atBroker) => {
+    const users = new Map((await describe(cluster, [...byUser.keys()], atBroker)).map(({ name, credentials }) => [name, credentials]));
+    return changes.every(({ user, mechanism, remove, iterations }) => {
+      const stored = users.get(user)?.find((credential) => credential.mechanism === mechanism);
+      return stored?.iterations === (remove ? undefined : iterations);
+    });
+  });
 }

@@ -1,5 +1,6 @@
 import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { describeLogDirs as describeKafkaLogDirs } from "../../kafka/calls/admin/cluster.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { ClusterDescription, LogDirDescription } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
@@ -24,7 +25,7 @@ export async function describeLogDirs(
   const found =
     nodes === undefined
       ? await directoriesOfLive(cluster, await describeCluster(cluster, remainingLimits()), remainingLimits())
-      : await Promise.all(nodes.map((nodeId) => directoryOf(cluster, nodeId, remainingLimits())));
+      : (await Promise.all(nodes.map((nodeId) => directoriesOf(cluster, nodeId, remainingLimits())))).flat();
   const ids = found.flatMap(({ partitions }) => partitions.map(({ topicId }) => uuidFromBytes(topicId)));
   const names = await topicNames(cluster, ids, remainingLimits());
   return found.map(({ partitions, ...directory }) => ({
@@ -47,7 +48,7 @@ async function directoriesOfLive(
   const found = await Promise.all(
     live.map(async ({ nodeId }) => {
       try {
-        return [await directoryOf(cluster, nodeId, limits)];
+        return await directoriesOf(cluster, nodeId, limits);
       } catch (error) {
         if (!(error instanceof ProtocolError) || !unreachable.has(error.error)) throw error;
         cluster.logger.warn({ nodeId, error: error.message }, "a broker did not describe its log directory and is left out");
@@ -58,7 +59,11 @@ async function directoriesOfLive(
   return found.flat();
 }
 
-async function directoryOf(cluster: Cluster, nodeId: number, limits: CallLimits): Promise<NodeDirectory> {
+async function directoriesOf(cluster: Cluster, nodeId: number, limits: CallLimits): Promise<NodeDirectory[]> {
+  if ((await cluster.protocol(limits)) === "kafka") {
+    const directories = await cluster.callKafka("describeLogDirs", describeKafkaLogDirs, { ...limits, node: nodeId });
+    return directories.map((directory) => ({ nodeId, ...directory }));
+  }
   const answer = await cluster.call("describeLogDirs", { case: "describeLogDirs", value: { partitions: [] } }, { ...limits, node: nodeId });
-  return { nodeId, ...answer };
+  return [{ nodeId, ...answer }];
 }

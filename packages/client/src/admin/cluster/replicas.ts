@@ -1,11 +1,11 @@
 import { errorName, errors, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
-import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
 import type { Failure } from "../../errors.ts";
+import { listReassignments as listKafkaReassignments } from "../../kafka/calls/admin/replicas.ts";
 import { detailsOf } from "../../response-error.ts";
 import { requireSuccess, throwFailures } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
-import { describeTopics } from "../topics/topics.ts";
 import type { DrainProgress, ElectedPartition, Move, Reassignment } from "./api.ts";
 import { type MovingPartition, withHindrances } from "./hindrances.ts";
 
@@ -49,25 +49,35 @@ export async function cancelReassignments(
  * Lists the moves in progress, each with its hindrances: the reasons, such as a full disk, why a new replica cannot catch up at present.
  */
 export async function listReassignments(cluster: Cluster, limits: CallLimits): Promise<Reassignment[]> {
-  return await withHindrances(cluster, await listMoves(cluster, limits), limits);
+  const moves = await listMoves(cluster, limits);
+  if (cluster.knownProtocol === "kafka") return moves.map(({ topicId: _, ...move }) => ({ ...move, hindered: [] }));
+  return await withHindrances(cluster, moves, limits);
 }
 
 async function listMoves(cluster: Cluster, limits: CallLimits): Promise<MovingPartition[]> {
-  const topics = await describeTopics(cluster, null, limits);
-  return topics.flatMap(({ name, id, partitions }) =>
+  const topics =
+    (await cluster.protocol(limits)) === "kafka"
+      ? await cluster.callKafka("listReassignments", listKafkaReassignments, limits)
+      : await allTopics(cluster, limits);
+  return topics.flatMap(({ name, topicId, partitions }) =>
     partitions
       .filter(({ adding, removing }) => adding.length + removing.length > 0)
-      .map(({ partition, replicas, inSyncReplicas, offlineReplicas, adding, removing }) => ({
+      .map(({ partition, replicas, isr, offline, adding, removing }) => ({
         topic: name,
-        topicId: id,
+        topicId: uuidToText(uuidFromBytes(topicId)),
         partition,
         replicas,
-        inSyncReplicas,
+        inSyncReplicas: isr,
         adding,
         removing,
-        waitingFor: adding.filter((nodeId) => offlineReplicas.includes(nodeId)),
+        waitingFor: adding.filter((nodeId) => offline.includes(nodeId)),
       })),
   );
+}
+
+async function allTopics(cluster: Cluster, limits: CallLimits): Promise<pb.TopicMetadata[]> {
+  const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
+  return (await cluster.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS })).topics;
 }
 
 /** @param chosen the partitions that get an election; if empty, all partitions whose preferred replica is not the leader */

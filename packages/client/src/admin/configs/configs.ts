@@ -3,6 +3,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { requireSuccess } from "../results.ts";
 import type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./api.ts";
+import { waitForConfigs } from "./propagation.ts";
 
 const sources = new Map<number, ConfigEntry["source"]>([
   [pb.ConfigSource.SOURCE_TOPIC, "topic"],
@@ -11,14 +12,16 @@ const sources = new Map<number, ConfigEntry["source"]>([
   [pb.ConfigSource.SOURCE_DEFAULT, "default"],
 ]);
 
-/** The numbers of the types in Kafka's DescribeConfigs. */
+/** The numbers of the types in Kafka's DescribeConfigs, where 4 is a short and 8 the name of a class. */
 const types = new Map<number, ConfigEntry["type"]>([
   [1, "boolean"],
   [2, "string"],
   [3, "int"],
+  [4, "int"],
   [5, "long"],
   [6, "double"],
   [7, "list"],
+  [8, "string"],
   [9, "password"],
 ]);
 
@@ -53,6 +56,7 @@ export async function alterConfigs(
   }));
   const answer = await cluster.call("alterConfigs", { case: "alterConfigs", value: { resources, validateOnly } }, limits);
   requireSuccess("alter the settings of", answer.resources, label);
+  if (!validateOnly) await waitForConfigs(cluster, resources, limits);
 }
 
 /**

@@ -40,7 +40,7 @@ export async function describeGroups(cluster: Cluster, groups: readonly string[]
   // `olderBrokerCannot` turns the refusal of a broker that does not know this call into UNSUPPORTED_VERSION.
   const answer = await cluster
     .call("describeGroups", { case: "describeGroups", value: { groups: wanted } }, limits)
-    .catch(olderBrokerCannot("describe groups"));
+    .catch(olderBrokerCannot(cluster, "describe groups"));
   const found = new Map(answer.groups.map((each) => [each.group, each]));
   throwFailures(
     "describe",
@@ -84,7 +84,7 @@ export async function describeGroups(cluster: Cluster, groups: readonly string[]
 export async function groupHistory(cluster: Cluster, group: string, limits: CallLimits): Promise<GroupEvent[]> {
   const { events } = await cluster
     .call("groupHistory", { case: "groupHistory", value: { group } }, limits)
-    .catch(olderBrokerCannot("report the history of a group"));
+    .catch(olderBrokerCannot(cluster, "report the history of a group"));
   return events.map(({ kind, instanceId, ...event }) => ({ ...event, kind: kinds[kind] ?? "unknown", instanceId: instanceId ?? null }));
 }
 

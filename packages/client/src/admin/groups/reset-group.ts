@@ -114,7 +114,9 @@ async function findOffsets(
 async function currentOffsets(cluster: Cluster, group: string, limits: CallLimits): Promise<TopicPartitionOffset[]> {
   const committed = await fetchGroupOffsets(cluster, group, [], limits);
   const isShareGroup =
-    committed.length === 0 && (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
+    committed.length === 0 &&
+    cluster.knownProtocol === "grpc" &&
+    (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
   if (!isShareGroup) return committed;
   return (await fetchShareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
 }

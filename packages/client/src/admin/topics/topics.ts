@@ -1,9 +1,13 @@
 import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { checkedName } from "../../topic/topic.ts";
+import { waitForBrokers } from "../propagation.ts";
 import { requireSuccess } from "../results.ts";
 import type { CreatedTopic, CreateOptions, NewTopic, TopicDescription } from "./api.ts";
 import { withTopics } from "./resolve.ts";
+
+/** Kafka keeps the state of groups and transactions in these topics. They are described only on request. */
+const KAFKA_INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
 export async function createTopics(
   cluster: Cluster,
@@ -17,6 +21,9 @@ export async function createTopics(
     { case: "createTopics", value: { topics: topics.map(toNewTopic), validateOnly } },
     limits,
   );
+  const present = answer.topics.filter(({ errorCode }) => errorCode === 0 || errorName(errorCode) === "TOPIC_ALREADY_EXISTS");
+  if (!validateOnly)
+    await waitForTopics(cluster, present, limits, (topic, { topicId }) => topic.errorCode === 0 && !isAnother(topic, topicId));
   const existed = ifNotExists ? answer.topics.filter(({ errorCode }) => errorName(errorCode) === "TOPIC_ALREADY_EXISTS") : [];
   const existedSet = new Set(existed);
   const others = answer.topics.filter((topic) => !existedSet.has(topic));
@@ -60,6 +67,8 @@ export async function deleteTopics(cluster: Cluster, names: readonly string[], l
     { case: "deleteTopics", value: { names: names.map(checkedName), topicIds: [] } },
     limits,
   );
+  const deleted = answer.topics.filter(({ errorCode }) => errorCode === 0);
+  await waitForTopics(cluster, deleted, limits, (topic, { topicId }) => topic.errorCode !== 0 || isAnother(topic, topicId));
   requireSuccess("delete", answer.topics, ({ name }) => `topic "${name}"`);
 }
 
@@ -77,6 +86,32 @@ export async function createPartitions(
   };
   const answer = await cluster.call("createPartitions", { case: "createPartitions", value }, limits);
   requireSuccess("add partitions to", answer.topics, (outcome) => `topic "${outcome.name}"`);
+  if (!validateOnly) await waitForTopics(cluster, answer.topics, limits, (topic) => topic.partitions.length >= total);
+}
+
+/** Waits until the metadata of every broker shows the changes of these topics. */
+async function waitForTopics(
+  cluster: Cluster,
+  changed: readonly pb.TopicOutcome[],
+  limits: CallLimits,
+  isShown: (topic: pb.TopicMetadata, change: pb.TopicOutcome) => boolean,
+): Promise<void> {
+  const changes = new Map(changed.map((change) => [change.name, change]));
+  if (changes.size === 0) return;
+  const value = { names: [...changes.keys()], topicIds: [], allTopics: false, allowAutoCreation: false };
+  await waitForBrokers(cluster, limits, async (atBroker) => {
+    const { topics } = await cluster.call("metadata", { case: "metadata", value }, atBroker);
+    return topics.every((topic) => {
+      const change = changes.get(topic.name);
+      return change === undefined || errorName(topic.errorCode) === "TOPIC_AUTHORIZATION_FAILED" || isShown(topic, change);
+    });
+  });
+}
+
+/** Whether the metadata is of another topic with the same name.
+ * @param id empty if it is unknown */
+function isAnother({ topicId }: pb.TopicMetadata, id: Uint8Array): boolean {
+  return id.length > 0 && Buffer.compare(topicId, id) !== 0;
 }
 
 /** @param names null: all topics */
@@ -88,9 +123,10 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
     allowAutoCreation: false,
   };
   const answer = await cluster.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS });
+  const isKafka = cluster.knownProtocol === "kafka";
   const topics = requireSuccess(
     "describe",
-    answer.topics,
+    isKafka && names === null ? answer.topics.filter(({ name }) => !KAFKA_INTERNAL_TOPICS.has(name)) : answer.topics,
     ({ name }) => `topic "${name}"`,
     ({ name }) => name,
   );
@@ -108,7 +144,7 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
         eligibleReplicas: elr,
         adding,
         removing,
-        minInSync,
+        minInSync: isKafka ? -1 : minInSync,
       }))
       .toSorted((one, other) => one.partition - other.partition),
   }));

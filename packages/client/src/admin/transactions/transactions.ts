@@ -45,13 +45,13 @@ export async function describeTransactions(
 export async function abortTransaction(cluster: Cluster, transactionalId: string, limits: CallLimits): Promise<void> {
   await cluster
     .call("abortTransaction", { case: "abortTransaction", value: { transactionalId } }, limits)
-    .catch(olderBrokerCannot("abort transactions"));
+    .catch(olderBrokerCannot(cluster, "abort transactions"));
 }
 
 async function describe(cluster: Cluster, value: pb.DescribeTransactionsCall, limits: CallLimits): Promise<pb.TransactionDescription[]> {
   const answer = await cluster
     .call("describeTransactions", { case: "describeTransactions", value }, limits)
-    .catch(olderBrokerCannot("describe transactions"));
+    .catch(olderBrokerCannot(cluster, "describe transactions"));
   return answer.transactions;
 }
 

@@ -1,0 +1,37 @@
+import { delay } from "@ottla/runtime";
+import { pb, ProtocolError } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../connection/cluster.ts";
+
+/** The change has been made, so a broker that is down or lags for longer only ends the wait. */
+const MAX_WAIT_MS = 5_000;
+const FIRST_PAUSE_MS = 5;
+const MAX_PAUSE_MS = 250;
+
+/**
+ * Kafka responds to a change before its brokers have replayed it, so the next call could find the state before it. This waits until every
+ * live broker shows the change. Over gRPC it does nothing, because those brokers catch up before they respond.
+ * @param isShown asks one broker, with the limits that it is given
+ */
+export async function waitForBrokers(
+  cluster: Cluster,
+  { timeoutMs = cluster.requestTimeoutMs, signal }: CallLimits,
+  isShown: (atBroker: CallLimits) => Promise<boolean>,
+): Promise<void> {
+  if (cluster.knownProtocol !== "kafka") return;
+  const { clock } = cluster.host;
+  const untilMs = clock.monotonicMs() + Math.min(timeoutMs, MAX_WAIT_MS);
+  const leftMs = (): number => untilMs - clock.monotonicMs();
+  const giveUp = (error: unknown): void => {
+    if (!(error instanceof ProtocolError) || signal?.aborted) throw error;
+  };
+  const waitFor = async (node: number): Promise<void> => {
+    for (let pauseMs = FIRST_PAUSE_MS; leftMs() > pauseMs; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+      if (await isShown({ node, once: true, timeoutMs: leftMs(), signal })) return;
+      await delay(clock, pauseMs, signal);
+    }
+  };
+  const answer = await cluster
+    .call("metadata", { case: "metadata", value: pb.MetadataCall.create() }, { timeoutMs: leftMs(), signal })
+    .catch(giveUp);
+  await Promise.all((answer?.brokers ?? []).map(({ nodeId }) => waitFor(nodeId).catch(giveUp)));
+}

@@ -1,0 +1,89 @@
+import { kafka, type pb, type Uuid, uuidToBytes } from "@ottla/protocol";
+import type { KafkaAttempt } from "../../attempt.ts";
+import { byTopic, UNKNOWN_TOPIC } from "../../by-topic.ts";
+import { NO_TOPIC_ID } from "../../topic-ids.ts";
+import { toController } from "./lookups.ts";
+import { changeEach, outcomeOf } from "./outcomes.ts";
+
+export async function createTopics(attempt: KafkaAttempt, { topics, validateOnly }: pb.CreateTopicsCall): Promise<pb.CreateTopicsAnswer> {
+  const wanted = new Map(topics.map((topic) => [topic.name, topic]));
+  const created = await changeEach(attempt, [...wanted.keys()], async (left) => {
+    // Version 4 brought the cluster's defaults for partitions and replicas.
+    const route = { ...(await toController(attempt)), minVersion: 4 };
+    const request = {
+      topics: topics.filter(({ name }) => left.has(name)).map(toCreatable),
+      timeoutMs: attempt.brokerTimeoutMs,
+      validateOnly,
+    };
+    return (await attempt.request(kafka.apis.createTopics, request, route)).topics.map((topic) => [topic.name, topic] as const);
+  });
+  return {
+    topics: created.map((topic) => ({
+      name: topic.name,
+      topicId: idBytes(validateOnly ? NO_TOPIC_ID : topic.topicId),
+      ...outcomeOf(topic),
+      // Kafka withholds both numbers from a client that may not describe the topic's settings.
+      partitions: topic.numPartitions > 0 ? topic.numPartitions : (wanted.get(topic.name)?.partitions ?? -1),
+      replicationFactor: topic.replicationFactor > 0 ? topic.replicationFactor : (wanted.get(topic.name)?.replicationFactor ?? -1),
+    })),
+  };
+}
+
+function toCreatable({ name, partitions, replicationFactor, assignments, configs }: pb.NewTopic): kafka.CreateTopicsRequest["topics"][0] {
+  return {
+    name,
+    numPartitions: partitions,
+    replicationFactor,
+    assignments: assignments.map(({ nodes }, partitionIndex) => ({ partitionIndex, brokerIds: nodes })),
+    configs: configs.map((config) => ({ name: config.name, value: config.value ?? null })),
+  };
+}
+
+export async function deleteTopics(attempt: KafkaAttempt, { names }: pb.DeleteTopicsCall): Promise<pb.DeleteTopicsAnswer> {
+  const deleted = await changeEach(attempt, names, async (left) => {
+    const route = await toController(attempt);
+    const topicNames = [...left];
+    const request = { topicNames, topics: topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID })), timeoutMs: attempt.brokerTimeoutMs };
+    return (await attempt.request(kafka.apis.deleteTopics, request, route)).responses.map((topic) => [topic.name ?? "", topic] as const);
+  });
+  return { topics: deleted.map((topic) => ({ name: topic.name ?? "", topicId: idBytes(topic.topicId), ...outcomeOf(topic) })) };
+}
+
+export async function createPartitions(attempt: KafkaAttempt, call: pb.CreatePartitionsCall): Promise<pb.CreatePartitionsAnswer> {
+  const topics = call.topics.map(({ name, total, assignments }) => ({
+    name,
+    count: total,
+    assignments: assignments.length === 0 ? null : assignments.map(({ nodes }) => ({ brokerIds: nodes })),
+  }));
+  const names = topics.map(({ name }) => name);
+  const changed = await changeEach(attempt, names, async (left) => {
+    const route = await toController(attempt);
+    const request = { ...call, topics: topics.filter(({ name }) => left.has(name)), timeoutMs: attempt.brokerTimeoutMs };
+    return (await attempt.request(kafka.apis.createPartitions, request, route)).results.map((topic) => [topic.name, topic] as const);
+  });
+  return { topics: changed.map((topic) => ({ name: topic.name, topicId: idBytes(NO_TOPIC_ID), ...outcomeOf(topic) })) };
+}
+
+export async function deleteRecords(attempt: KafkaAttempt, call: pb.DeleteRecordsCall): Promise<pb.DeleteRecordsAnswer> {
+  const { topics, unknown } = byTopic(attempt.cluster.topicIds, call.partitions);
+  const request = {
+    topics: Array.from(topics.values(), ({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partition, beforeOffset }) => ({ partitionIndex: partition, offset: beforeOffset })),
+    })),
+    timeoutMs: attempt.brokerTimeoutMs,
+  };
+  // The leader holds the request until its followers have deleted the records too.
+  const response = await attempt.request(kafka.apis.deleteRecords, request, { lane: "parked" });
+  const deleted = response.topics.flatMap(({ name, partitions }) => {
+    const topicId = topics.get(name)?.topicId;
+    if (topicId === undefined) return [];
+    return partitions.map((one) => ({ topicId, partition: one.partitionIndex, ...outcomeOf(one), logStartOffset: one.lowWatermark }));
+  });
+  const missing = unknown.map(({ topicId, partition }) => ({ topicId, partition, ...UNKNOWN_TOPIC, logStartOffset: -1 }));
+  return { partitions: [...deleted, ...missing].map((one) => ({ ...one, leader: undefined })) };
+}
+
+function idBytes(id: Uuid): Uint8Array {
+  return id === NO_TOPIC_ID ? new Uint8Array() : uuidToBytes(id);
+}
