@@ -2,7 +2,7 @@ import { deadline, type Timer } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
 import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
-import { AdminError, type Failure } from "../errors.ts";
+import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
@@ -35,6 +35,8 @@ export interface Committer {
   /** Returns the member id and epoch for a commit request.
    * @throws GroupError while the consumer is not a member */
   identity(): pb.GroupMember;
+  /** Whether a commit that was refused with this error may be repeated in the next epoch or generation. */
+  isStale(error: ErrorName): boolean;
   /** Resolves once the member has an epoch other than `epoch`. */
   waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void>;
 }
@@ -49,6 +51,7 @@ export class Commits {
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
   #lastCommit: Promise<unknown> = Promise.resolve();
+  readonly #released = new WeakSet<Partition>();
   #timer: Timer | null = null;
   #inTransaction = false;
   /** When it was last logged that the group waits for a transaction. */
@@ -63,6 +66,11 @@ export class Commits {
   set committer(member: Committer) {
     this.#committer = member;
     member.afterHeartbeat = (limits) => this.#rollback.check(limits);
+  }
+
+  /** Called when the member has given up partitions. Commits that still wait must not overwrite the offsets of their next owner. */
+  onReleased(partitions: readonly Partition[]): void {
+    for (const partition of partitions) this.#released.add(partition);
   }
 
   /** Commits the offsets, after all earlier commits.
@@ -154,7 +162,10 @@ export class Commits {
     const isStuck = nowMs - sinceMs > MAX_UNSTABLE_MS;
     const labels = unstable.map(({ label }) => label).join(", ");
     const why = `a transaction that commits offsets of group "${this.#group}" for ${labels} is still open`;
-    const advice = "ottla transaction list --open shows it, and ottla transaction abort ends it";
+    const advice =
+      this.#cluster.knownProtocol === "kafka"
+        ? "if its process has died, it ends after its transactionTimeoutMs"
+        : "ottla transaction list --open shows it, and ottla transaction abort ends it";
     if (!isStuck && nowMs - this.#waitLoggedMs >= LOG_INTERVAL_MS) {
       this.#waitLoggedMs = nowMs;
       const text = `group "${this.#group}" waits for the end of a transaction that commits its offsets; ${advice}`;
@@ -204,18 +215,13 @@ export class Commits {
   async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
     if (offsets.length === 0) return;
     for (const { partition, offset } of offsets) this.#rollback.onCommitting(partition, offset);
-    const commit = {
-      group: this.#group,
-      retentionMs: this.retentionMs,
-      offsets: offsets.map(({ partition, offset, leaderEpoch, metadata = "" }) => ({
-        topicId: partition.topic.idBytes,
-        partition: partition.partition,
-        offset,
-        leaderEpoch,
-        metadata,
-      })),
+    let sent = offsets;
+    const nextCommit = () => {
+      sent = offsets.filter(({ partition }) => !this.#released.has(partition));
+      if (sent.length === 0 || (sent.length < offsets.length && transaction !== undefined)) throw this.#releasedError(offsets);
+      return { group: this.#group, retentionMs: this.retentionMs, offsets: sent.map(toOffsetCommit) };
     };
-    const answer = await this.#commit(commit, limits, transaction);
+    const answer = await this.#commit(nextCommit, limits, transaction);
     const failures: Failure[] = [];
     for (const outcome of answer.offsets) {
       const { topicId, partition: number, errorCode, errorMessage } = outcome;
@@ -232,11 +238,18 @@ export class Commits {
     }
     const [first, ...rest] = failures;
     if (first !== undefined) throw new AdminError(`commit for group "${this.#group}":`, [first, ...rest]);
+    if (sent.length < offsets.length) throw this.#releasedError(offsets);
   }
 
-  /** Sends a commit, and retries it with the new member epoch after STALE_MEMBER_EPOCH. */
+  #releasedError(offsets: readonly OffsetToStore[]): GroupError {
+    const labels = offsets.flatMap(({ partition }) => (this.#released.has(partition) ? partition.label : [])).join(", ");
+    const why = "this consumer gave the partition up before the commit could be sent";
+    return new GroupError("UNKNOWN_MEMBER_ID", this.#group, `Cannot commit ${labels} for group "${this.#group}": ${why}`);
+  }
+
+  /** Sends a commit, and retries it in the next epoch or generation if a rebalance has overtaken it. */
   async #commit(
-    commit: Omit<OffsetsToCommit, "member">,
+    nextCommit: () => Omit<OffsetsToCommit, "member">,
     limits: CallLimits,
     transaction?: OffsetTransaction,
   ): Promise<pb.CommitOffsetsAnswer> {
@@ -246,7 +259,8 @@ export class Commits {
       const member = committer?.identity();
       if (committer?.removalCount !== removalsAtStart)
         throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
-      const isStale = (error: ErrorName): boolean => member !== undefined && error === "STALE_MEMBER_EPOCH";
+      const commit = nextCommit();
+      const isStale = (error: ErrorName): boolean => committer?.isStale(error) === true;
       try {
         const answer = await this.#rollback.guard(
           limits,
@@ -271,6 +285,10 @@ export class Commits {
 
 function withEpoch({ partition, offset, metadata }: OffsetToStore): OffsetWithEpoch {
   return { partition, offset, metadata, leaderEpoch: partition.epochBefore(offset) };
+}
+
+function toOffsetCommit({ partition, offset, leaderEpoch, metadata = "" }: OffsetWithEpoch): pb.OffsetCommit {
+  return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata };
 }
 
 function keyOf(topic: Uuid, partition: number): string {

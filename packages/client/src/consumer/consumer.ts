@@ -8,6 +8,7 @@ import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import { measureLag } from "../telemetry/lag.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
+import type { ClassicAssignor } from "../kafka/groups/assignor.ts";
 import type { Topic } from "../topic/topic.ts";
 import type {
   ConsumerBatch,
@@ -196,6 +197,18 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    */
   setTasks(tasks: pb.Tasks): void {
     if (this.#groupPartitions !== null) this.#groupPartitions.tasks = tasks;
+  }
+
+  /** Over the Kafka protocol, makes the consumer join with the classic protocol and only this assignor. Called before it joins.
+   * @internal */
+  setClassicAssignor(assignor: ClassicAssignor): void {
+    if (this.#groupPartitions !== null) this.#groupPartitions.classicAssignor = assignor;
+  }
+
+  /** Starts a rebalance if the consumer is a member of a classic group, so that the assignor gets its current user data.
+   * @internal */
+  rejoin(): void {
+    this.#groupPartitions?.rejoin();
   }
 
   /** Makes the cluster keep the offsets that are committed from now on until the group is deleted, even if it has no members for long.

@@ -1,8 +1,8 @@
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import type { Partition } from "./partition.ts";
 
-type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, { readonly offset: number }>>;
+type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
 
 /**
  * Notices that the committed offsets of a group member have gone back, as they do when the cluster is restored from a backup. Whatever the
@@ -44,7 +44,9 @@ export class OffsetRollback {
     if (!this.#isDue) return;
     // Commits go on meanwhile, so only what holds both before and after the request is certain.
     const before = new Map(this.#lowest);
-    for (const [partition, { offset }] of await this.#fetchOffsets([...before.keys()], limits)) {
+    for (const [partition, { offset, pending }] of await this.#fetchOffsets([...before.keys()], limits)) {
+      // Kafka confirms the commit of a transaction while its offsets are still pending.
+      if (pending && this.#cluster.knownProtocol === "kafka") continue;
       const expected = Math.min(before.get(partition) ?? -1, this.#lowest.get(partition) ?? -1);
       // A missing offset proves nothing: it is deleted with its topic.
       if (offset < 0 || offset >= expected) continue;

@@ -71,7 +71,7 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   readonly group: string;
   /**
    * The topics to read; those that do not exist yet are read once they do. A regular expression subscribes to every topic whose name
-   * contains a match; the cluster evaluates it, in RE2's syntax.
+   * contains a match. The cluster evaluates it, in RE2's syntax; in a classic group the consumer does.
    */
   readonly topics: readonly T[] | RegExp;
   /**
@@ -93,8 +93,22 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
    * default; false gives them to others at once.
    */
   readonly returns?: boolean;
-  /** How the cluster assigns the partitions: evenly with few moves (`uniform`, the default), or neighbouring ones together (`range`). */
-  readonly assignor?: "uniform" | "range";
+  /**
+   * On Kafka: `consumer` (KIP-848, from Kafka 4.0 on), or `classic`, in which one member assigns the partitions. By default `consumer`,
+   * unless the cluster lacks it, the group has running classic members, or another option needs `classic`. Over gRPC always `consumer`.
+   */
+  readonly groupProtocol?: "classic" | "consumer";
+  /**
+   * How the partitions are assigned. The consumer protocol has `uniform` (evenly with few moves, the default) and `range` (neighboring ones
+   * together). The classic protocol has `cooperative-sticky`, `range` and kafkajs's `RoundRobinAssigner`; by default the consumer offers
+   * all three in this order, and the group uses one that all members have.
+   */
+  readonly assignor?: "uniform" | "range" | "cooperative-sticky" | "RoundRobinAssigner";
+  /**
+   * For the classic protocol, which it selects on Kafka: how long the heartbeats of this member may be missing before others get its
+   * partitions. 45 000 ms by default; Kafka's default minimum is 6 000 ms.
+   */
+  readonly sessionTimeoutMs?: number;
   /**
    * The longest time to finish the records in progress when partitions go to another member. 300 000 ms by default. If it is exceeded, the
    * group takes all partitions from this consumer: `onLost`. While no partition has to move, processing a record has no time limit.
@@ -104,7 +118,7 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
    * How soon other members get the partitions of a killed consumer: once its connection has been broken for this long, and it has not
    * reconnected through any broker. 5 000 ms by default. With an `instanceId` the default is to wait for the session timeout, which also
    * applies whenever the machine or the network fails. At least 500 ms; 1 000 ms is enough for a consumer that never blocks the event loop
-   * for that long.
+   * for that long. It has no effect over the Kafka protocol.
    */
   readonly disconnectTimeoutMs?: number;
   /** Called when this consumer gets partitions, before it reads them. It may `seek`. */

@@ -51,7 +51,9 @@ const OPTIONS = [
 const OPTIONS_OF_MEMBERS = [
   "instanceId",
   "returns", // Whether the partitions of a static member stay reserved for it after `close`.
+  "groupProtocol",
   "assignor",
+  "sessionTimeoutMs",
   "rebalanceTimeoutMs",
   "disconnectTimeoutMs",
   "onAssigned",

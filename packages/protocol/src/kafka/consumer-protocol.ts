@@ -41,9 +41,18 @@ export function decodeAssignment(metadata: Uint8Array): ConsumerAssignment | nul
 
 /** Encodes an assignment in version 0, which every consumer can read. */
 export function encodeAssignment(assignedPartitions: ConsumerAssignment["assignedPartitions"]): Uint8Array {
+  return encode(assignmentMessage, 0, { assignedPartitions, userData: null });
+}
+
+/** Encodes a subscription in the newest version. An older group leader reads the fields that it knows. */
+export function encodeSubscription(value: ConsumerSubscription): Uint8Array {
+  return encode(subscriptionMessage, NEWEST_VERSION, value);
+}
+
+function encode<W>(message: Message<unknown, W>, version: number, value: W): Uint8Array {
   try {
-    writer.int16(0, "version");
-    assignmentMessage.write(0)(writer, { assignedPartitions, userData: null });
+    writer.int16(version, "version");
+    message.write(version)(writer, value);
     return Buffer.concat(writer.finish());
   } finally {
     writer.reset();

@@ -11,6 +11,7 @@ export {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
+  encodeSubscription,
 } from "./consumer-protocol.ts";
 export { MalformedFrame } from "./malformed-frame.ts";
 export type { KafkaAclCreation, KafkaAclFilter } from "./messages/acls.ts";

@@ -1,14 +1,19 @@
 import { deadline, messageOf } from "@ottla/runtime";
-import type { pb, ProtocolError } from "@ottla/protocol";
+import { ProtocolError, type pb } from "@ottla/protocol";
 import { abortable, onAbort } from "../../connection/abortable.ts";
 import { GroupError } from "../../errors.ts";
+import type { ClassicAssignor } from "../../kafka/groups/assignor.ts";
+import { chooseGroupProtocol, offeredAssignors } from "../../kafka/groups/choose-protocol.ts";
+import { ClassicMember } from "../../kafka/groups/classic-member.ts";
 import type { TopicPartition } from "../api.ts";
 import type { Cursor } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import { Partitions } from "../partitions.ts";
 import { GroupEndDetector } from "./group-end.ts";
 import { Handover, type HandoverOptions } from "./handover.ts";
-import { Member } from "./member.ts";
+import { HeartbeatMember } from "./heartbeat-member.ts";
+import { refusalError } from "./member-errors.ts";
+import type { MemberOptions } from "./member.ts";
 import { MissingTopicsWatch } from "./missing-watch.ts";
 import { ProgressWatch } from "./progress-watch.ts";
 import { NoPartitionsWatch } from "./waiting-watch.ts";
@@ -31,7 +36,13 @@ export class GroupPartitions implements PartitionSource {
   readonly partitions: Partitions;
   hasStarted = false;
   readonly #options: GroupPartitionsOptions;
-  readonly #member: Member;
+  readonly #memberOptions: MemberOptions;
+  /** Replaced before the first join if the group has the classic protocol. */
+  #member: HeartbeatMember | ClassicMember;
+  #isProtocolChosen = false;
+  /** For `@ottla/streams`: on Kafka, makes the consumer use the classic protocol with this assignor. */
+  classicAssignor: ClassicAssignor | null = null;
+  #hasTasks = false;
   readonly #handover: Handover;
   readonly #progressWatch: ProgressWatch;
   /** null unless the consumer has the option `until: "end"`. */
@@ -53,7 +64,7 @@ export class GroupPartitions implements PartitionSource {
     this.#options = options;
     const { cluster, group, commits, signal } = options;
     this.partitions = new Partitions(options);
-    this.#member = new Member({
+    this.#memberOptions = {
       cluster,
       settings: group,
       onAssignment: (topics) => {
@@ -61,9 +72,10 @@ export class GroupPartitions implements PartitionSource {
       },
       onLost: (reason) => this.#onLost(reason),
       onRefused: (reason) => this.#onRefused(reason),
-    });
+    };
+    this.#member = new HeartbeatMember(this.#memberOptions);
     const onReady = (): void => this.#joining?.joined();
-    this.#handover = new Handover({ ...options, partitions: this.partitions, member: this.#member, onReady });
+    this.#handover = new Handover({ ...options, partitions: this.partitions, member: () => this.#member, onReady });
     const { clock } = cluster.host;
     const { partitions } = this;
     this.#progressWatch = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onNoReader: () => this.#leaveWhileIdle() });
@@ -120,7 +132,7 @@ export class GroupPartitions implements PartitionSource {
     return this.#handover.callbacksEnded;
   }
 
-  /** See {@link Member.id}. */
+  /** The member id. It changes when the group answers that it no longer knows this member. */
   get memberId(): string {
     return this.#member.id;
   }
@@ -130,17 +142,24 @@ export class GroupPartitions implements PartitionSource {
    * once that process is fenced. `transactionalId` is that of this process; empty if it has none.
    */
   takeOver(transactionalId: string): void {
-    this.#member.takeOver(transactionalId);
+    // A static member of a classic group always replaces its former process.
+    if (this.#member instanceof HeartbeatMember) this.#member.takeOver(transactionalId);
   }
 
-  /** Resolves when the cluster has recently confirmed that this consumer is still a member. See {@link Member.confirmMembership}. */
+  /** Resolves when the cluster has recently confirmed that this consumer is still a member. */
   confirmMembership(): Promise<void> {
     return this.#member.confirmMembership();
   }
 
-  /** For `@ottla/streams`: makes the group assign partitions by stream task. See {@link Member.tasks}. */
+  /** For `@ottla/streams`: makes the group assign partitions by stream task. See {@link HeartbeatMember.tasks}. */
   set tasks(tasks: pb.Tasks) {
-    this.#member.tasks = tasks;
+    this.#hasTasks = true;
+    if (this.#member instanceof HeartbeatMember) this.#member.tasks = tasks;
+  }
+
+  /** For `@ottla/streams`: starts a rebalance of a classic group. */
+  rejoin(): void {
+    if (this.#member instanceof ClassicMember) this.#member.rejoin();
   }
 
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
@@ -164,13 +183,13 @@ export class GroupPartitions implements PartitionSource {
       await abortable(this.#leavingWhileIdle, limit.signal);
       await this.#endDetector?.captureEndOffsets(limit.signal);
       await this.#handover.prepare(limit.signal);
+      await this.#chooseProtocol(limit.signal);
       const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
       this.#member.join();
-      // A killed process with the same instance id blocks the join until its session expires, which may take longer than
-      // `requestTimeoutMs`. So a timeout only starts a new deadline while the member waits for that session. The member itself gives up if
-      // that takes too long.
+      // A killed process may block the join until its session expires, which may take longer than `requestTimeoutMs`. So a timeout only
+      // starts a new deadline while the member waits for others. The member or its coordinator limits that wait.
       const extendOrRethrow = (error: unknown): void => {
-        if (!hasTimedOut() || !this.#member.waitsForInstanceId) throw error;
+        if (!hasTimedOut() || !this.#member.waitsForOthers) throw error;
         limit = newLimit();
       };
       for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
@@ -189,6 +208,40 @@ export class GroupPartitions implements PartitionSource {
       limit.cancel();
       this.#joining = null;
     }
+  }
+
+  async #chooseProtocol(signal: AbortSignal): Promise<void> {
+    if (this.#isProtocolChosen) return;
+    const { cluster, group, commits } = this.#options;
+    // The signal ends the wait before this timeout does.
+    const limits = { signal, timeoutMs: 2 * cluster.requestTimeoutMs };
+    try {
+      const isOnKafka = (await cluster.protocol(limits)) === "kafka";
+      this.#warnOfIgnoredOptions(isOnKafka);
+      if (isOnKafka && (this.classicAssignor !== null || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
+        this.#member = new ClassicMember(
+          this.#memberOptions,
+          this.classicAssignor === null ? offeredAssignors(group) : [this.classicAssignor],
+        );
+        commits.committer = this.#member;
+      }
+    } catch (error) {
+      throw error instanceof ProtocolError && !signal.aborted ? refusalError(group, error) : error;
+    }
+    signal.throwIfAborted();
+    this.#isProtocolChosen = true;
+  }
+
+  #warnOfIgnoredOptions(isOnKafka: boolean): void {
+    const { cluster, group } = this.#options;
+    // `@ottla/streams` passes the options for both protocols.
+    if (this.#hasTasks || this.classicAssignor !== null) return;
+    const fields = { group: group.group };
+    if (!isOnKafka)
+      for (const option of group.classicOptions)
+        cluster.warnOnce(fields, `${option} has no effect over gRPC, where the cluster assigns the partitions, also to Kafka clients`);
+    else if (group.hasOwnDisconnectTimeout)
+      cluster.warnOnce(fields, "disconnectTimeoutMs has no effect over the Kafka protocol, where only the session timeout applies");
   }
 
   #onLost(reason: ProtocolError): void {

@@ -24,7 +24,8 @@ export interface HandoverOptions extends AssignmentOptions {
   readonly commits: Commits;
   readonly group: GroupSettings;
   readonly partitions: Partitions;
-  readonly member: Member;
+  /** A function, because the group protocol is chosen when the consumer joins. */
+  readonly member: () => Member;
   /** Passed to `onAssigned`, `onRevoked` and `onLost`. */
   readonly consumer: Consumer<unknown>;
   readonly rebalanceScope: CallbackScope;
@@ -33,7 +34,7 @@ export interface HandoverOptions extends AssignmentOptions {
 }
 
 /**
- * Reconciles a member's partitions with its target assignment (KIP-848): starts newly assigned partitions, and releases revoked ones once
+ * Reconciles a member's partitions with its target assignment: starts newly assigned partitions, and releases revoked ones once
  * their records in progress are finished.
  */
 export class Handover {
@@ -66,15 +67,15 @@ export class Handover {
 
   /** Starts to release and add partitions until the consumer holds exactly those in `topics`. */
   reconcile(topics: readonly pb.TopicPartitions[]): void {
-    const { member } = this.#options;
+    const member = this.#options.member();
     const { signal } = this.#membership;
     this.#held.setTarget(topics);
     this.#unfinished++;
-    member.isReconciling = true;
+    member.reportReconciling?.(true);
     this.#lastReconciliation = this.#lastReconciliation
       .then(() => this.#run(signal))
       .then(() => {
-        if (--this.#unfinished === 0) member.isReconciling = false;
+        if (--this.#unfinished === 0) member.reportReconciling?.(false);
       });
   }
 
@@ -248,12 +249,13 @@ export class Handover {
   }
 
   #forget(held: readonly HeldPartition[]): void {
+    this.#options.commits.onReleased(partitionsOf(held));
     this.#held.remove(held);
     this.#topics.unwatchAllExcept(new Set(this.#held.all.map(({ id }) => id)));
   }
 
   #reportHeld(): void {
-    this.#options.member.reportHeld(this.#held.toTopics());
+    this.#options.member().reportHeld(this.#held.toTopics());
   }
 }
 

@@ -1,5 +1,5 @@
-import type { pb } from "@ottla/protocol";
-import type { GroupSettings } from "./settings.ts";
+import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
+import { serverAssignor, type GroupSettings } from "./settings.ts";
 
 /** The member epochs with a special meaning (KIP-848). */
 export const JOIN_EPOCH = 0;
@@ -19,6 +19,8 @@ interface HeartbeatRequest {
 export class HeartbeatRequests {
   readonly #settings: GroupSettings;
   #held: readonly pb.TopicPartitions[] = [];
+  /** See {@link acknowledge}. */
+  #acknowledged: readonly pb.TopicPartitions[] = [];
   /**
    * Set by @ottla/streams: the stream tasks whose state this process has. The assignor named "tasks" prefers to assign these tasks to this
    * member.
@@ -44,6 +46,16 @@ export class HeartbeatRequests {
     this.#heldChanged = true;
   }
 
+  /**
+   * Reports the partitions of an assignment as held even before the consumer has started them. Kafka would otherwise give them to another
+   * member without revoking them. It also waits for a report after each revocation, even of a partition that was never started.
+   */
+  acknowledge(assignment: readonly pb.TopicPartitions[]): void {
+    const before = this.#acknowledged;
+    this.#acknowledged = assignment;
+    this.#heldChanged ||= countOf(before) !== countOf(assignment) || countOf(union(before, assignment)) !== countOf(before);
+  }
+
   set tasks(tasks: pb.Tasks) {
     this.#tasks = tasks;
     this.#tasksChanged = true;
@@ -67,6 +79,7 @@ export class HeartbeatRequests {
   /** Called when the membership has ended. */
   clearHeld(): void {
     this.#held = [];
+    this.#acknowledged = [];
     this.#heldChanged = false;
   }
 
@@ -74,8 +87,8 @@ export class HeartbeatRequests {
    * @param waitMs how long the broker may wait for a new assignment before it answers */
   next(memberId: string, memberEpoch: number, waitMs: number, isFull: boolean): HeartbeatRequest {
     const { names, pattern, rebalanceTimeoutMs } = this.#settings;
-    const assignor = this.usesTaskAssignor ? "tasks" : this.#settings.assignor;
-    const held = { topics: memberEpoch === JOIN_EPOCH ? [] : [...this.#held] };
+    const assignor = this.usesTaskAssignor ? "tasks" : serverAssignor(this.#settings);
+    const held = { topics: memberEpoch === JOIN_EPOCH ? [] : union(this.#held, this.#acknowledged) };
     const subscription = { topics: [...names], pattern, assignor };
     const allFields = { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: this.#tasks };
     const changedFields = { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: this.#tasks }) };
@@ -110,4 +123,17 @@ export class HeartbeatRequests {
     };
     return { case: "consumerHeartbeat", value: { group, memberId, instanceId, rack, ...defaults, ...fields } };
   }
+}
+
+function union(...lists: (readonly pb.TopicPartitions[])[]): pb.TopicPartitions[] {
+  const topics = new Map<Uuid, pb.TopicPartitions>();
+  for (const { topicId, partitions } of lists.flat()) {
+    const id = uuidFromBytes(topicId);
+    topics.set(id, { topicId, partitions: [...new Set([...(topics.get(id)?.partitions ?? []), ...partitions])] });
+  }
+  return [...topics.values()];
+}
+
+function countOf(topics: readonly pb.TopicPartitions[]): number {
+  return topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
 }

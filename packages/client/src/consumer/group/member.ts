@@ -1,31 +1,8 @@
-import { delay, messageOf } from "@ottla/runtime";
-import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } from "@ottla/protocol";
-import { abortable } from "../../connection/abortable.ts";
-import { backoffMs } from "../../connection/backoff.ts";
+import type { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import { SUSPECT_AFTER_MS } from "../../connection/pending-requests.ts";
-import { GroupError } from "../../errors.ts";
+import type { GroupError } from "../../errors.ts";
 import type { Committer } from "../commits.ts";
-import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
 import type { GroupSettings } from "./settings.ts";
-
-const RETRY = { firstMs: 50, maxMs: 1_000 };
-/** The timeout for a heartbeat response, on top of the time for which the broker may wait for a new assignment. */
-const RESPONSE_TIMEOUT_MS = 3_000;
-/** Heartbeats are long polls: the broker waits up to this long for a new assignment. A longer wait could delay the broker's shutdown. */
-const MAX_WAIT_MS = 5_000;
-const MIN_INTERVAL_MS = 100;
-const LEAVE_TIMEOUT_MS = 5_000;
-/** How long a member retries joining while a former process still holds its instance id. Longer than the default session timeout. */
-const INSTANCE_WAIT_MS = 60_000;
-const INSTANCE_RETRY_MS = 1_000;
-/** After this number of heartbeat intervals without an answer, the group may have given the partitions of the member to others. */
-const MAX_UNCONFIRMED_INTERVALS = 3;
-
-/** Errors that say that the group has removed the member: its partitions may have other owners. */
-const removedErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
-/** Errors that say that another process has the member's instance id. */
-const instanceErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNRELEASED_INSTANCE_ID", "FENCED_INSTANCE_ID"]);
 
 export interface MemberOptions {
   readonly cluster: Cluster;
@@ -38,267 +15,32 @@ export interface MemberOptions {
   readonly onRefused: (reason: GroupError) => void;
 }
 
-/** A member of a group (KIP-848). Its heartbeats tell the cluster which partitions it holds; the responses carry its target assignment. */
-export class Member implements Committer {
-  readonly #options: MemberOptions;
-  readonly #requests: HeartbeatRequests;
-  #id: string;
-  #epoch = JOIN_EPOCH;
-  #busy = false;
-  #intervalMs = MAX_WAIT_MS;
-  /** Ends the heartbeats; null while there are none. */
-  #heartbeats: AbortController | null = null;
-  /** Ends the pause before the next heartbeat. */
-  #wake: () => void = () => {};
-  /** The send time of the last successful heartbeat. */
-  #lastConfirmed = { monotonicMs: 0, wallMs: 0 };
-  /** Set by {@link confirmMembership}: the next heartbeat is sent without a pause, and asks for an answer at once. */
-  #isConfirming = false;
-  readonly #waitingForAnswer = new Set<() => void>();
-  /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
-  #instanceRefusals = 0;
-  /** How often the group has removed this member. */
-  removalCount = 0;
-  /** The last heartbeat error; cleared by the next successful heartbeat. */
-  failure: unknown = null;
-  afterHeartbeat: Committer["afterHeartbeat"] = () => Promise.resolve();
-
-  constructor(options: MemberOptions) {
-    this.#options = options;
-    this.#requests = new HeartbeatRequests(options.settings);
-    this.#id = this.#newId();
-  }
-
-  /** Whether the member waits until the session of a former process with the same instance id has expired. */
-  get waitsForInstanceId(): boolean {
-    return this.#instanceRefusals > 0;
-  }
-
-  /**
-   * Resolves at once if a heartbeat has succeeded recently. If none has, for example because the process was suspended, it waits until one
-   * succeeds.
-   * @throws GroupError when this consumer is no longer a member
-   */
-  async confirmMembership(): Promise<void> {
-    // `identity()` is always truthy. It is called because it throws once this consumer is no longer a member.
-    while (this.identity() && this.#sinceConfirmedMs > MAX_UNCONFIRMED_INTERVALS * this.#intervalMs) {
-      this.#isConfirming = true;
-      this.#wake();
-      await this.#nextAnswer();
-    }
-  }
-
-  /** Starts the heartbeats, unless they run already. */
-  join(): void {
-    if (this.#heartbeats !== null) return;
-    this.#heartbeats = new AbortController();
-    void this.#sendHeartbeats(this.#heartbeats.signal);
-  }
-
+/** The membership of a consumer in its group, by one of the group protocols. */
+export interface Member extends Committer {
   /** The member id. It changes when the group answers that it no longer knows this member. */
-  get id(): string {
-    return this.#id;
-  }
-
-  /** Lets the member join in place of a former process with the same instance id, without waiting for that process's session to expire.
-   * Call this once the former process is fenced.
-   * @param transactionalId the transactional id of this process; empty without one */
-  takeOver(transactionalId: string): void {
-    // Only a member that has not joined yet needs to replace the former process.
-    this.#requests.takesOver = this.#epoch === JOIN_EPOCH;
-    this.#requests.transactionalId = transactionalId;
-  }
-
-  /** For @ottla/streams: makes the group assign partitions by stream task, and reports the tasks whose state this process has. */
-  set tasks(tasks: pb.Tasks) {
-    this.#requests.tasks = tasks;
-    this.#wake();
-  }
-
-  /** Tells the cluster which partitions the member holds. Partitions that are no longer listed may be reassigned at once. */
-  reportHeld(held: readonly pb.TopicPartitions[]): void {
-    this.#requests.held = held;
-    this.#wake();
-  }
-
-  /**
-   * Whether the member is giving up or taking on partitions. Its heartbeats are then no long polls, because a pending long poll would delay
-   * the heartbeat that reports the change.
-   */
-  set isReconciling(busy: boolean) {
-    this.#busy = busy;
-    this.#wake();
-  }
-
-  /** The member's ids and epoch, as sent with a commit.
-   * @throws GroupError while this consumer is not a member */
-  identity(): pb.GroupMember {
-    const { group, instanceId } = this.#options.settings;
-    if (this.#epoch > 0) return { memberId: this.#id, instanceId, generation: this.#epoch };
-    const why = "this consumer is not a member at present, and its partitions go to other members";
-    throw new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit for group "${group}": ${why}`, this.failure);
-  }
-
-  async waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void> {
-    while (this.#epoch === epoch) await abortable(this.#nextAnswer(), signal);
-  }
-
+  readonly id: string;
+  /** The error of the last request to the group; null if that succeeded. */
+  readonly failure: unknown;
+  /** Whether the join waits for other processes, which may take longer than `requestTimeoutMs`. */
+  readonly waitsForOthers: boolean;
+  /** Starts to join, unless the member runs already. */
+  join(): void;
   /**
    * Ends the membership, so that other members get the partitions at once. A static member keeps them reserved, unless its option `returns`
    * is false.
    * @throws ProtocolError when no broker answers. Other members then get the partitions when the session expires
    */
-  async leave(): Promise<void> {
-    if (this.#heartbeats === null) return;
-    this.stop();
-    try {
-      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.#id), { timeoutMs: LEAVE_TIMEOUT_MS });
-    } catch (error) {
-      if (!(error instanceof ProtocolError) || !removedErrors.has(error.error)) throw error;
-    }
-  }
-
+  leave(): Promise<void>;
   /** Ends the heartbeats without telling the cluster. */
-  stop(): void {
-    this.#heartbeats?.abort();
-    this.#heartbeats = null;
-    this.#requests.clearHeld();
-    this.#instanceRefusals = 0;
-    this.#setEpoch(JOIN_EPOCH);
-    this.#wake();
-  }
-
-  async #sendHeartbeats(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#options.cluster.host;
-    // A full heartbeat has all fields; the others have only those that changed. The first heartbeat is full, and so is the one after an
-    // error: the cluster may not have got the last changes, or its answer with a new assignment was lost.
-    let isFull = true;
-    let secondFullAtMs = Number.POSITIVE_INFINITY;
-    let failures = 0;
-    let refusedSinceMs: number | null = null;
-    while (!signal.aborted) {
-      const startedMs = clock.monotonicMs();
-      if (startedMs >= secondFullAtMs) [isFull, secondFullAtMs] = [true, Number.POSITIVE_INFINITY];
-      const isUrgent = isFull || this.#requests.hasChanges || this.#busy || this.#isConfirming;
-      const waitMs = isUrgent ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
-      try {
-        const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
-        await this.afterHeartbeat({ signal, timeoutMs: RESPONSE_TIMEOUT_MS });
-        [isFull, failures, refusedSinceMs, this.#instanceRefusals] = [false, 0, null, 0];
-        // A busy member does not long-poll. It waits here instead, where a change can wake it.
-        if (this.#busy) await this.#pause(this.#intervalMs, signal);
-        // If a broker answers earlier than asked and nothing has changed, the next heartbeat waits for the rest of the time.
-        else if (waitMs > 0 && !hasChanged) await this.#pause(startedMs + waitMs - clock.monotonicMs(), signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        isFull = true;
-        // The failed heartbeat may still be waiting at a broker that has not noticed the broken connection. A new assignment could go out
-        // in the answer to that heartbeat, and be lost. So send a second full heartbeat when that wait is surely over: its answer repeats
-        // the assignment.
-        secondFullAtMs = clock.monotonicMs() + 2 * MAX_WAIT_MS;
-        this.failure = error;
-        if (error instanceof ProtocolError && removedErrors.has(error.error) && this.#epoch !== JOIN_EPOCH) this.#onRemoved(error);
-        else if (error instanceof ProtocolError && error.error === "UNRELEASED_INSTANCE_ID") {
-          // Log only the second refusal: at the first, the former process may just be leaving.
-          if (++this.#instanceRefusals === 2) this.#logInstanceInUse();
-          refusedSinceMs ??= startedMs;
-          if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
-          await this.#pause(INSTANCE_RETRY_MS, signal);
-        } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.usesTaskAssignor) {
-          this.#requests.disableTaskAssignor();
-        } else if (error instanceof ProtocolError && error.retriable) {
-          await this.#pause(backoffMs(this.#options.cluster.host.random, ++failures, RETRY), signal);
-        } else return this.#giveUp(error);
-      }
-    }
-  }
-
-  /** @param waitMs how long the broker may wait for a new assignment before it answers
-   * @returns whether the assignment or the epoch has changed */
-  async #sendHeartbeat(isFull: boolean, waitMs: number, signal: AbortSignal): Promise<boolean> {
-    const { cluster, settings, onAssignment } = this.#options;
-    const previousEpoch = this.#epoch;
-    const request = this.#requests.next(this.#id, previousEpoch, waitMs, isFull);
-    this.#isConfirming = false;
-    const { clock } = cluster.host;
-    const sent = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
-    const attemptMs = waitMs + RESPONSE_TIMEOUT_MS;
-    // `once` turns retries off, because the next attempt needs a new request. A broker that is silent for `suspectAfterMs` is suspected to
-    // be down.
-    const limits = { timeoutMs: attemptMs, attemptMs, suspectAfterMs: waitMs + SUSPECT_AFTER_MS, once: true, signal };
-    const { memberEpoch, heartbeatIntervalMs, assignment } = await cluster.call("consumerHeartbeat", request, limits);
-    signal.throwIfAborted();
-    this.failure = null;
-    this.#requests.takesOver = false;
-    // The group removes a member `disconnectTimeoutMs` after its connection broke (0: no such timeout). Send heartbeats at least twice in
-    // that time.
-    const maxIntervalMs = settings.disconnectTimeoutMs === 0 ? heartbeatIntervalMs : settings.disconnectTimeoutMs / 2;
-    this.#intervalMs = Math.max(MIN_INTERVAL_MS, Math.min(heartbeatIntervalMs, maxIntervalMs));
-    this.#lastConfirmed = sent;
-    this.#setEpoch(memberEpoch);
-    if (assignment !== undefined) onAssignment(assignment.topics);
-    return assignment !== undefined || memberEpoch !== previousEpoch;
-  }
-
-  #setEpoch(epoch: number): void {
-    this.#epoch = epoch;
-    for (const resolve of this.#waitingForAnswer) resolve();
-    this.#waitingForAnswer.clear();
-  }
-
-  /** Resolves with the next answer, or when the membership ends. */
-  #nextAnswer(): Promise<void> {
-    return new Promise((resolve) => this.#waitingForAnswer.add(resolve));
-  }
-
-  /** The time since the cluster last confirmed the membership. While a machine sleeps, only its wall clock goes on. */
-  get #sinceConfirmedMs(): number {
-    const { clock } = this.#options.cluster.host;
-    return Math.max(clock.monotonicMs() - this.#lastConfirmed.monotonicMs, clock.wallMs() - this.#lastConfirmed.wallMs);
-  }
-
-  #onRemoved(reason: ProtocolError): void {
-    this.removalCount++;
-    this.#setEpoch(JOIN_EPOCH);
-    this.#requests.clearHeld();
-    // Join again under a new id. A commit with the old id may still be in flight, and must not be accepted for partitions of the new
-    // membership.
-    if (reason.error === "UNKNOWN_MEMBER_ID") this.#id = this.#newId();
-    this.#options.onLost(reason);
-  }
-
-  #newId(): string {
-    return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid()));
-  }
-
-  #giveUp(cause: unknown): void {
-    const { settings, onRefused } = this.#options;
-    this.stop();
-    const error = cause instanceof ProtocolError ? cause.error : "UNKNOWN_SERVER_ERROR";
-    // The request is valid: only a broker of an older version, which does not know this call, refuses it as invalid.
-    const hint = error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
-    const { group, instanceId } = settings;
-    const why = instanceErrors.has(error) ? `another process has instanceId "${instanceId}"; give each process its own` : messageOf(cause);
-    onRefused(new GroupError(error, group, `Cannot join group "${group}": ${why}${hint}`, cause));
-  }
-
-  #logInstanceInUse(): void {
-    const { cluster, settings } = this.#options;
-    const { group, instanceId } = settings;
-    const why = `another process has instanceId "${instanceId}"`;
-    const advice = "if that process was killed, the wait ends when its session expires; otherwise give each process its own instanceId";
-    cluster.logger.error({ group, instanceId }, `the consumer waits to join group "${group}", because ${why}: ${advice}`);
-  }
-
+  stop(): void;
+  /** Reports which partitions the consumer holds. Partitions that are no longer listed may be reassigned at once. */
+  reportHeld(held: readonly pb.TopicPartitions[]): void;
+  /** Reports whether the consumer is giving up or taking on partitions. */
+  reportReconciling?(isReconciling: boolean): void;
   /**
-   * Waits before the next heartbeat, unless there is a change to report or {@link confirmMembership} needs an answer. `#wake` ends the wait
-   * early.
+   * Resolves at once if a heartbeat has succeeded recently. If none has, for example because the process was suspended, it waits until one
+   * succeeds.
+   * @throws GroupError when this consumer is no longer a member
    */
-  async #pause(ms: number, signal: AbortSignal): Promise<void> {
-    if (ms <= 0 || signal.aborted || this.#requests.hasChanges || this.#isConfirming) return;
-    const woken = new AbortController();
-    this.#wake = () => woken.abort();
-    await delay(this.#options.cluster.host.clock, ms, woken.signal).catch(() => {});
-    this.#wake = () => {};
-  }
+  confirmMembership(): Promise<void>;
 }

@@ -19,6 +19,8 @@ export class MissingTopicsWatch {
   /** The signals that stop the watch: those of the consumer and of the client. */
   readonly #stopSignals: readonly AbortSignal[];
   #running: AbortController | null = null;
+  /** The topics that the last check did not find. */
+  #missing: ReadonlySet<string> = new Set();
 
   constructor(cluster: Cluster, group: Subscription, closing: AbortSignal) {
     this.#cluster = cluster;
@@ -63,7 +65,10 @@ export class MissingTopicsWatch {
     }
     const missing = topics.filter(({ errorCode }) => errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION");
     // `current`: the broker's answer includes everything that the controllers had committed when it was asked.
-    if (missing.length > 0 && !current) return false;
+    // Kafka does not tell that, so there a topic must be missing twice.
+    const isCertain = current || (this.#cluster.knownProtocol === "kafka" && missing.every(({ name }) => this.#missing.has(name)));
+    this.#missing = new Set(missing.map(({ name }) => name));
+    if (missing.length > 0 && !isCertain) return false;
     for (const { name } of missing) logMissing(logger, name);
     return true;
   }

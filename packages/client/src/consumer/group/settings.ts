@@ -9,6 +9,18 @@ const MAX_TOPICS = 10_000;
 /** Short, so that other members soon get the partitions of a killed process, but long enough for a live process to reconnect. */
 const DEFAULT_DISCONNECT_TIMEOUT_MS = 5_000;
 
+/** Kafka's default. */
+const DEFAULT_SESSION_TIMEOUT_MS = 45_000;
+
+/** The assignors that only one of the group protocols has. Both have `range`. */
+const protocolOfAssignor: Readonly<Record<string, GroupProtocol>> = {
+  uniform: "consumer",
+  "cooperative-sticky": "classic",
+  RoundRobinAssigner: "classic",
+};
+
+export type GroupProtocol = NonNullable<GroupConsumerOptions["groupProtocol"]>;
+
 type Callbacks = Pick<GroupConsumerOptions, "onAssigned" | "onRevoked" | "onLost">;
 
 /** The options of a consumer that is a member of a group. */
@@ -29,11 +41,18 @@ export interface GroupSettings {
   /** Whether a static member expects to come back after `close`, so that its partitions stay reserved for it. */
   readonly returns: boolean;
   readonly rack: string;
-  /** Empty: the cluster chooses. */
+  /** The protocol that the options need; null if either will do. */
+  readonly groupProtocol: GroupProtocol | null;
+  /** The options that were given although only the classic protocol has them, as they are named in a message. */
+  readonly classicOptions: readonly string[];
+  /** Empty: the cluster or the group chooses. */
   readonly assignor: string;
   readonly rebalanceTimeoutMs: number;
   /** How long the member's connection may be broken before the group removes it. 0: only the session timeout applies. */
   readonly disconnectTimeoutMs: number;
+  readonly hasOwnDisconnectTimeout: boolean;
+  /** Only for the classic protocol. */
+  readonly sessionTimeoutMs: number;
   readonly callbacks: Callbacks;
 }
 
@@ -63,7 +82,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
     instanceId,
     rack: options.rack ?? "",
     returns: enumOption("returns", options.returns, true, [true, false]),
-    assignor: enumOption("assignor", options.assignor, "", ["uniform", "range"]),
+    ...protocolSettings(options),
     rebalanceTimeoutMs: wholeNumberOption("rebalanceTimeoutMs", options.rebalanceTimeoutMs, 300_000, {
       min: 1_000,
       max: 86_400_000,
@@ -78,8 +97,37 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
             max: 60_000,
             unit: "ms",
           }),
+    hasOwnDisconnectTimeout: options.disconnectTimeoutMs !== undefined,
     callbacks: { ...(onAssigned && { onAssigned }), ...(onRevoked && { onRevoked }), ...(onLost && { onLost }) },
   };
+}
+
+/** The assignor to ask the cluster for, in the consumer protocol. Empty: the cluster chooses. */
+export function serverAssignor({ assignor }: GroupSettings): string {
+  return protocolOfAssignor[assignor] === "classic" ? "" : assignor;
+}
+
+function protocolSettings(
+  options: Pick<GroupConsumerOptions, "groupProtocol" | "assignor" | "sessionTimeoutMs">,
+): Pick<GroupSettings, "groupProtocol" | "classicOptions" | "assignor" | "sessionTimeoutMs"> {
+  const groupProtocol = enumOption<GroupProtocol | "">("groupProtocol", options.groupProtocol, "", ["classic", "consumer"]);
+  const assignor = enumOption("assignor", options.assignor, "", ["uniform", "range", "cooperative-sticky", "RoundRobinAssigner"]);
+  const limits = { min: 1_000, max: 3_600_000, unit: "ms" } as const;
+  const sessionTimeoutMs = wholeNumberOption("sessionTimeoutMs", options.sessionTimeoutMs, DEFAULT_SESSION_TIMEOUT_MS, limits);
+  const needs = [
+    { name: "groupProtocol", label: `groupProtocol: "${groupProtocol}"`, protocol: groupProtocol || undefined },
+    { name: "assignor", label: `assignor: "${assignor}"`, protocol: protocolOfAssignor[assignor] },
+    { name: "sessionTimeoutMs", label: "sessionTimeoutMs", protocol: options.sessionTimeoutMs === undefined ? undefined : "classic" },
+  ].filter(({ protocol }) => protocol !== undefined);
+  const [first] = needs;
+  const conflict = needs.find(({ protocol }) => protocol !== first?.protocol);
+  if (conflict !== undefined)
+    throw new OptionError(
+      conflict.name,
+      `Cannot use ${conflict.label} with ${first?.label}: it needs groupProtocol: "${conflict.protocol}"`,
+    );
+  const classicOptions = needs.filter(({ protocol }) => protocol === "classic").map(({ label }) => label);
+  return { groupProtocol: classicOptions.length > 0 ? "classic" : groupProtocol || null, classicOptions, assignor, sessionTimeoutMs };
 }
 
 function checkedTopics(topics: readonly (string | Topic<unknown, unknown>)[]): readonly (string | Topic<unknown, unknown>)[] {

@@ -1,3 +1,6 @@
 import type { Translations } from "../translation.ts";
+import { commitOffsets } from "./commit-offsets.ts";
+import { consumerHeartbeat } from "./consumer-heartbeat.ts";
+import { fetchOffsets } from "./fetch-offsets.ts";
 
-export const groupCalls: Translations = {};
+export const groupCalls: Translations = { commitOffsets, consumerHeartbeat, fetchOffsets };
