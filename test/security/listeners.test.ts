@@ -116,7 +116,7 @@ test("a client is told at once that it has the wrong port or key", async () => {
   });
   const ca = files.authority.cert;
   for (const bootstrap of [...node.kafkaBootstrap, `127.0.0.1:${node.httpAddress?.port}`]) {
-    await using ottla = new Ottla({ bootstrap, tls: { ca } });
+    await using ottla = new Ottla({ bootstrap, protocol: "grpc", tls: { ca } });
     await expect(ottla.connect()).rejects.toMatchObject({
       error: "SSL_HANDSHAKE_FAILED",
       message: expect.stringContaining("it does not speak gRPC; use the port of grpc.listeners, 9093 by default"),

@@ -92,6 +92,8 @@ export async function withClientUnchecked<T>(
   await using ottla = new Ottla({
     ...security,
     bootstrap,
+    // Most commands need calls that Kafka's protocol does not have.
+    protocol: "grpc",
     clientId: "ottla-cli",
     requestTimeoutMs: timeoutMs,
     logger,

@@ -39,7 +39,7 @@ export async function checkPortsOf(config: NodeConfig): Promise<void> {
 /** Describes the node that answers at an address for clients; null if none does, or it requires authentication. */
 async function nodeAt(at: string): Promise<{ readonly at: string; readonly what: string } | null> {
   const { Ottla } = await import("@ottla/client");
-  await using ottla = new Ottla({ bootstrap: at, logger: false, requestTimeoutMs: PROBE_TIMEOUT_MS });
+  await using ottla = new Ottla({ bootstrap: at, protocol: "grpc", logger: false, requestTimeoutMs: PROBE_TIMEOUT_MS });
   try {
     const { nodes } = await ottla.admin().describeCluster();
     const port = Number(at.slice(at.lastIndexOf(":") + 1));

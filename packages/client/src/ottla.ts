@@ -86,8 +86,8 @@ export class Ottla implements AsyncDisposable {
     const { clientId = "ottla-client" } = options;
     if (typeof clientId !== "string" || !/^[\x21-\x7e]{1,200}$/.test(clientId))
       throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
-    const bootstrap = parseBootstrap(options.bootstrap);
     const named = options.protocol === undefined ? null : enumOption<Protocol>("protocol", options.protocol, "grpc", ["grpc", "kafka"]);
+    const bootstrap = parseBootstrap(options.bootstrap, named);
     // A host of an earlier release can only dial gRPC.
     const protocol = named ?? (options.host !== undefined && options.host.network.dialFramed === undefined ? "grpc" : null);
     const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
@@ -101,8 +101,14 @@ export class Ottla implements AsyncDisposable {
       unit: "ms",
     });
     const security = parseSecurity(options);
+    const kafkaOptions = (["saslMechanism", "saslExtensions"] as const).filter((option) => options[option] !== undefined);
+    if (named === "grpc" && kafkaOptions[0] !== undefined)
+      throw new OptionError(kafkaOptions[0], `Cannot use ${kafkaOptions[0]} with protocol: "grpc", which does not use SASL`);
+    if (named === "kafka" && options.host !== undefined && options.host.network.dialFramed === undefined)
+      throw new OptionError("protocol", 'Cannot use protocol: "kafka" with this host: its network has no method dialFramed');
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
-    const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null;
+    const usesScram = named === "kafka" && security.sasl?.mechanisms[0]?.startsWith("SCRAM") === true;
+    const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null && !usesScram;
     const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
       logger.warn(
@@ -116,6 +122,7 @@ export class Ottla implements AsyncDisposable {
       logger,
       bootstrap,
       protocol,
+      kafkaOptions,
       clientId,
       security,
       requestTimeoutMs,

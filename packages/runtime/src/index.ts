@@ -12,6 +12,7 @@ export { Fifo } from "./fifo.ts";
 export { Limiter } from "./limiter.ts";
 export { silentLogger, type Logger } from "./logger.ts";
 export {
+  DETECTION_CLIENT_ID,
   LARGE_FRAME_BYTES,
   NetworkError,
   type Address,

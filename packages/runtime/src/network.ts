@@ -290,6 +290,9 @@ export interface DialOptions {
 /** The dialling side of a {@link FramedConnection}. */
 export type DialledConnection = Pick<FramedConnection, "send" | "frames" | "closed" | "close">;
 
+/** The client id of the Kafka request with which a client finds out what an address speaks. A gRPC listener does not warn about it. */
+export const DETECTION_CLIENT_ID = "ottla-protocol-detection";
+
 export interface FramedDialOptions {
   /** A length prefix above this limit, or below 0, ends the connection with the code `MALFORMED` before any memory is allocated. */
   readonly maxFrameBytes: number;
@@ -301,11 +304,10 @@ export interface FramedDialOptions {
    * Called with the first bytes that the peer sends. If they belong to another protocol, returns the reason with which the connection ends.
    */
   readonly recognizeForeign?: (head: Uint8Array) => { readonly code: string; readonly message: string } | null;
-  /**
-   * For finding out whether the peer speaks HTTP/2. `offer` names it in the TLS handshake, and the dial fails with the code `HTTP2` if the
-   * peer chooses it. `greet` also sends the preface of an HTTP/2 client, for servers that wait for it.
-   */
-  readonly http2?: "offer" | "greet";
+  /** Offers HTTP/2 in the TLS handshake (ALPN). The dial fails with the code `HTTP2` if the peer chooses it. */
+  readonly offerHttp2?: boolean;
+  /** Sent first and without a length prefix, to find out which protocol the peer speaks. */
+  readonly greeting?: Uint8Array;
 }
 
 /**

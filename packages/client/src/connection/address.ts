@@ -1,14 +1,16 @@
 import type { Address } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { describeValue } from "../options.ts";
+import type { Protocol } from "./transport.ts";
 
 const DEFAULT_PORT = 9093;
+const DEFAULT_KAFKA_PORT = 9092;
 
 /**
- * Parses the client's `bootstrap` option. Each entry is `host:port`, `host` (port 9093) or `[::1]:port`.
+ * Parses the client's `bootstrap` option. Each entry is `host:port`, `host` (port 9093, with the protocol `kafka` 9092) or `[::1]:port`.
  * @throws OptionError for an invalid entry, and for a value that the types rule out, such as `undefined` from an unset environment variable
  */
-export function parseBootstrap(bootstrap: string | readonly string[]): readonly [Address, ...Address[]] {
+export function parseBootstrap(bootstrap: string | readonly string[], protocol: Protocol | null = null): readonly [Address, ...Address[]] {
   const given: unknown = bootstrap;
   if (given === undefined || given === null)
     throw new OptionError(
@@ -16,13 +18,13 @@ export function parseBootstrap(bootstrap: string | readonly string[]): readonly 
       `The option bootstrap is missing (it is ${describeValue(given)}): give the address of a broker, such as "localhost:${DEFAULT_PORT}". If it comes from an environment variable, set that variable`,
     );
   const entries = typeof given === "string" ? given.split(",") : Array.isArray(given) ? given : [given];
-  const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry));
+  const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry, protocol === "kafka" ? DEFAULT_KAFKA_PORT : DEFAULT_PORT));
   if (first === undefined)
     throw new OptionError("bootstrap", `Cannot use bootstrap: []: name at least one broker, such as "localhost:${DEFAULT_PORT}"`);
   return [first, ...rest];
 }
 
-function parseAddress(entry: unknown): Address {
+function parseAddress(entry: unknown, defaultPort: number): Address {
   const portOnly = /^\s*:?(\d{1,5})\s*$/.exec(String(entry))?.[1];
   if (portOnly !== undefined)
     throw new OptionError(
@@ -32,7 +34,7 @@ function parseAddress(entry: unknown): Address {
   // The groups: 1 an IPv6 address in brackets, or 2 a host name or IPv4 address; 3 the optional port.
   const parts = typeof entry === "string" ? /^\s*(?:\[([0-9a-fA-F:.]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?\s*$/.exec(entry) : null;
   const host = parts?.[1] ?? parts?.[2];
-  const port = parts?.[3] === undefined ? DEFAULT_PORT : Number(parts[3]);
+  const port = parts?.[3] === undefined ? defaultPort : Number(parts[3]);
   if (host === undefined || port < 1 || port > 65_535) {
     throw new OptionError(
       "bootstrap",

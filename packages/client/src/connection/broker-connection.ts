@@ -3,16 +3,14 @@ import { formatAddress, ProtocolError, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
 import { backoffMs } from "./backoff.ts";
 import { detectProtocol } from "./detect-protocol.ts";
+import { type Patience, patience } from "./patience.ts";
 import { MAX_FRAME_BYTES } from "./request-stream.ts";
 import type { BrokerLink, ProduceChannel, Protocol, Transport } from "./transport.ts";
 import type { Security } from "./security.ts";
 import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "./connect-errors.ts";
 
-const CONNECT_TIMEOUT_MS = 3_000;
 /** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
 const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
-/** A broker that takes longer to accept a connection is suspected to be down. */
-const DIAL_SUSPECT_MS = 500;
 /** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
 const NO_KEYS = {};
 
@@ -21,6 +19,9 @@ export interface BrokerConnectionOptions {
   readonly logger: Logger;
   /** Called at the first request, when the protocol of the cluster is known. */
   readonly createTransport: (link: BrokerLink) => Transport;
+  /** Null while it is not known. */
+  readonly protocol: () => Protocol | null;
+  readonly bootstrap: readonly Address[];
   readonly security: Security;
   /** null for a bootstrap address, where any node may answer. */
   readonly nodeId: number | null;
@@ -55,6 +56,7 @@ export class BrokerConnection {
   readonly #options: BrokerConnectionOptions;
   readonly #closing = new AbortController();
   #transport: Transport | null = null;
+  #detection: Promise<Protocol> | null = null;
   #failures = 0;
   /**
    * Whether a stream broke with requests in flight, and the broker has sent nothing since. A new connection alone does not prove that the
@@ -83,8 +85,20 @@ export class BrokerConnection {
 
   /** @throws ConnectionError */
   detectProtocol(): Promise<Protocol> {
-    const { host, security } = this.#options;
-    return this.#dial((signal) => detectProtocol(host, this.address, security.tls, signal));
+    const { host, security, bootstrap } = this.#options;
+    const { address, label } = this;
+    const others = bootstrap.filter((other) => other !== address);
+    // The first attempt is short, so that a dead address is soon reported. Later ones leave time for a distant Kafka.
+    const { connectMs } = patience[this.#failures === 0 ? "grpc" : "kafka"];
+    this.#detection ??= this.#dial(
+      (signal) => detectProtocol({ host, address, label, tls: security.tls, signal }, others),
+      connectMs,
+    ).finally(() => (this.#detection = null));
+    return this.#detection;
+  }
+
+  get patience(): Patience {
+    return patience[this.#options.protocol() ?? "grpc"];
   }
 
   /** How long the next attempt to connect waits after failures. */
@@ -103,9 +117,10 @@ export class BrokerConnection {
    */
   get suspect(): boolean {
     if (this.failure !== null || this.#lostResponses) return true;
+    const { dialSuspectMs, extraSilenceMs } = this.patience;
     const nowMs = this.#options.host.clock.monotonicMs();
-    if (this.#diallingSinceMs !== null && nowMs - this.#diallingSinceMs > DIAL_SUSPECT_MS) return true;
-    return (this.#overdueMs ?? 0) > 0;
+    if (this.#diallingSinceMs !== null && nowMs - this.#diallingSinceMs > dialSuspectMs) return true;
+    return (this.#overdueMs ?? 0) > extraSilenceMs;
   }
 
   /**
@@ -157,11 +172,11 @@ export class BrokerConnection {
     };
   }
 
-  async #dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #dial<T>(open: (signal: AbortSignal) => Promise<T>, timeoutMs = this.patience.connectMs): Promise<T> {
     const { clock } = this.#options.host;
     if (this.backoffMs > 0) await delay(clock, this.backoffMs, this.#closing.signal);
     this.#closing.signal.throwIfAborted();
-    const limit = deadline(clock, CONNECT_TIMEOUT_MS, `Connecting to ${this.label}`, this.#closing.signal);
+    const limit = deadline(clock, timeoutMs, `Connecting to ${this.label}`, this.#closing.signal);
     this.triedMs = clock.monotonicMs();
     this.#diallingSinceMs ??= this.triedMs;
     this.#options.onRequest();
@@ -183,7 +198,23 @@ export class BrokerConnection {
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(signal))) unusable = tlsRequiredError(this.label);
     if (unusable !== null) return connectionError(this.label, unusable.message, { sent: false, error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(cause) : messageOf(cause);
-    return connectionError(this.label, `Cannot connect to ${this.label}: ${why}`, { sent: false, reason, cause });
+    return connectionError(this.label, `Cannot connect to ${this.label}: ${why}${this.#advertisedHint(cause)}`, {
+      sent: false,
+      reason,
+      cause,
+    });
+  }
+
+  /** Whether this is an address that a Kafka broker advertises, and that has never worked. Often only its own network can reach it. */
+  get isUnprovenAdvertisement(): boolean {
+    const { protocol, bootstrap } = this.#options;
+    const { host, port } = this.address;
+    return protocol() === "kafka" && this.heardMs < 0 && !bootstrap.some((each) => each.host === host && each.port === port);
+  }
+
+  #advertisedHint(cause: unknown): string {
+    if (!(cause instanceof NetworkError) || !this.isUnprovenAdvertisement) return "";
+    return " (the broker advertises this address; if it is wrong, change the broker's advertised.listeners)";
   }
 
   /**

@@ -15,6 +15,7 @@ export interface BrokerConnectionsOptions {
   readonly logger: Logger;
   readonly bootstrap: readonly Address[];
   readonly createTransport: BrokerConnectionOptions["createTransport"];
+  readonly protocol: BrokerConnectionOptions["protocol"];
   readonly security: Security;
   /** The addresses of the brokers in the current metadata. */
   readonly brokers: () => ReadonlyMap<number, Address>;
@@ -48,7 +49,8 @@ export class BrokerConnections {
       clock: options.host.clock,
       logger: options.logger,
       hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
-      isAnyReachable: () => this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
+      isAnyReachable: () => !this.#advertisesWrongAddresses && this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
+      isOnlyBootstrapReachable: () => this.#advertisesWrongAddresses,
       connectionErrors: () => (this.anyUsable ? this.connectionErrors : null),
     });
     this.#bootstrap = options.bootstrap.map((address) => this.#create(null, address));
@@ -138,6 +140,16 @@ export class BrokerConnections {
     return [...this.#bootstrap, ...this.#known.values()];
   }
 
+  /** Whether a bootstrap address of a Kafka cluster works, and none of the addresses that its brokers advertise ever has. */
+  get #advertisesWrongAddresses(): boolean {
+    const known = [...this.#known.values()];
+    return (
+      known.length > 0 &&
+      known.every(({ isUnprovenAdvertisement, failure }) => isUnprovenAdvertisement && failure !== null) &&
+      this.#bootstrap.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect)
+    );
+  }
+
   /** Whether an unreachable broker has not been tried for a while. */
   #mayHaveRecovered(connection: BrokerConnection): boolean {
     return (
@@ -149,11 +161,13 @@ export class BrokerConnections {
   }
 
   #create(nodeId: number | null, address: Address): BrokerConnection {
-    const { host, logger, createTransport, security, onFailure, onRequest } = this.#options;
+    const { host, logger, createTransport, protocol, bootstrap, security, onFailure, onRequest } = this.#options;
     return new BrokerConnection({
       host,
       logger,
       createTransport,
+      protocol,
+      bootstrap,
       security,
       nodeId,
       address,

@@ -21,8 +21,6 @@ import { KafkaTransport } from "../kafka/kafka-transport.ts";
 const ATTEMPT_MS = 10_000;
 /** The time for a broker to answer a request that every broker can answer. After this time another broker is asked. */
 export const ANY_BROKER_ATTEMPT_MS = 1_000;
-/** If connecting takes longer, another broker is tried. */
-const CONNECT_ATTEMPT_MS = 1_000;
 /** The time for one metadata attempt. A broker that auto-creates a topic may have to wait for the brokers that get its replicas. */
 const METADATA_ATTEMPT_MS = { plain: 1_000, creating: 2_000 };
 const METADATA_TIMEOUT_MS = 10_000;
@@ -34,6 +32,8 @@ export interface ClusterOptions {
   readonly bootstrap: readonly [Address, ...Address[]];
   /** Null: detected at the first connection. */
   readonly protocol: Protocol | null;
+  /** The names of the given options that only Kafka's protocol uses. */
+  readonly kafkaOptions: readonly string[];
   readonly clientId: string;
   readonly security: Security;
   readonly requestTimeoutMs: number;
@@ -114,6 +114,7 @@ export class Cluster {
     );
     this.#connections = new BrokerConnections({
       ...options,
+      protocol: () => this.#protocol,
       createTransport: (link) => this.#createTransport(link),
       brokers: () => this.metadata.brokers,
       onFailure: () => !this.closing.aborted && this.metadata.requestRefresh(),
@@ -137,6 +138,7 @@ export class Cluster {
           { timeoutMs: METADATA_TIMEOUT_MS, attemptMs: METADATA_ATTEMPT_MS[value.allowAutoCreation ? "creating" : "plain"] },
         ),
     });
+    this.#warnOfKafkaOptions();
   }
 
   /** Aborts when the client is closed. */
@@ -213,7 +215,8 @@ export class Cluster {
           // If any broker can answer, connecting has a short timeout of its own, so that an unreachable broker is soon passed over.
           // Both timeouts are extended by the backoff.
           if (node === undefined)
-            await this.#connectTo(connection, name, Math.min(leftMs, CONNECT_ATTEMPT_MS + connection.backoffMs), signal);
+            await this.#connectTo(connection, name, Math.min(leftMs, connection.patience.connectAttemptMs + connection.backoffMs), signal);
+          nextAttemptMs = Math.max(nextAttemptMs, connection.patience.minAttemptMs);
           const answer = await attemptOn(connection.transport, {
             timeoutMs: Math.min(leftMs, nextAttemptMs + connection.backoffMs),
             signal,
@@ -306,8 +309,15 @@ export class Cluster {
     if (this.#protocol === null) {
       const detected = await connection.detectProtocol();
       this.#protocol ??= detected;
+      this.#warnOfKafkaOptions();
     }
     if (!this.closing.aborted) await connection.transport.calls.connect();
+  }
+
+  #warnOfKafkaOptions(): void {
+    if (this.#protocol !== "grpc") return;
+    for (const option of this.#options.kafkaOptions)
+      this.warnOnce({ option }, `the option ${option} has no effect, because this client speaks gRPC, which does not use SASL`);
   }
 
   #unusableError(name: string, cause: ConnectionError): ConnectionError {

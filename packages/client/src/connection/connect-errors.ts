@@ -8,6 +8,7 @@ interface Unusable {
 }
 
 const PORT_HINT = "use the port of grpc.listeners, 9093 by default";
+const NO_TLS_ADVICE = "it does not speak TLS; leave out the option tls, or use the port of a listener that does";
 
 /** Authentication and TLS errors. Once all brokers return one of them, even a client that is already running fails with it. */
 const securityErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED"]);
@@ -50,7 +51,7 @@ function tlsProblem(label: string, reason: Reason): Unusable | null {
 }
 
 function tlsAdvice({ code, message, tls }: Reason): string {
-  if (code === "NO_TLS") return "it does not speak TLS; leave out the option tls, or use the port of a listener that does";
+  if (code === "NO_TLS") return NO_TLS_ADVICE;
   if (tls === undefined) return message;
   if (tls.code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL") return `it does not speak gRPC; ${PORT_HINT}`;
   const why = explainTlsFailure(tls, {
@@ -65,6 +66,11 @@ function tlsAdvice({ code, message, tls }: Reason): string {
 export function tlsRequiredError(label: string): Unusable {
   const fix = "use the option tls (on the command line: --tls-ca or --tls)";
   return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: it accepts only encrypted connections; ${fix}` };
+}
+
+/** The error for an address that closes TLS connections and answers plain ones. */
+export function noTlsError(label: string): Unusable {
+  return { error: "SSL_HANDSHAKE_FAILED", message: `Cannot connect to ${label}: ${NO_TLS_ADVICE}` };
 }
 
 /** Whether an address accepts connections and closes them at once. */

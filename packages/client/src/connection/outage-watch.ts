@@ -13,6 +13,8 @@ export interface OutageWatchOptions {
   readonly hasEverAnswered: () => boolean;
   /** Whether any broker that has answered before still seems to be up. */
   readonly isAnyReachable: () => boolean;
+  /** Whether a bootstrap address answers, but the brokers cannot be reached at the addresses that they advertise. */
+  readonly isOnlyBootstrapReachable?: () => boolean;
   /**
    * The connection errors of the brokers, as text. Null if there are none, or if they are permanent: the calls themselves then reject with
    * them.
@@ -43,7 +45,7 @@ export class OutageWatch {
 
   /** Called with each frame from a broker. */
   onFrame(): void {
-    if (this.#reportedMs === null) return;
+    if (this.#reportedMs === null || this.#options.isOnlyBootstrapReachable?.() === true) return;
     const { clock, logger } = this.#options;
     const seconds = Math.round((clock.monotonicMs() - this.#reportedMs + REPORT_AFTER_MS) / 1000);
     this.#reportedMs = null;
@@ -64,8 +66,9 @@ export class OutageWatch {
     const error = connectionErrors();
     if (isAnyReachable() || error === null) return;
     this.#reportedMs = clock.monotonicMs();
+    const what = this.#options.isOnlyBootstrapReachable?.() === true ? "only the bootstrap address answers" : "no broker answers any more";
     const text = hasEverAnswered()
-      ? `no broker answers any more: ${error}. Trying again`
+      ? `${what}: ${error}. Trying again`
       : `no broker has answered yet: ${error}. Trying again; check the option bootstrap, or start a node with: ottla start`;
     logger.error({ error, code: "NO_BROKER_ANSWERS" }, text);
   }

@@ -35,6 +35,9 @@ export class PendingRequests<A> {
   readonly #clock: Clock;
   readonly #requests = new Map<number, PendingRequest<A>>();
   #correlationId = 0;
+  /** The monotonic time at which the last pause ends, and the sum of all pauses until then. */
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #pausesMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -56,7 +59,14 @@ export class PendingRequests<A> {
     this.#correlationId = this.#correlationId === MAX_CORRELATION_ID ? 1 : this.#correlationId + 1;
     const id = this.#correlationId;
     const request: PendingRequest<A> = { options, ...settle, startedMs: this.#clock.monotonicMs(), sent: false, cleanUp: () => {} };
-    const timer = this.#clock.after(options.timeoutMs, () => timedOut(id, request));
+    let countedPausesMs = this.#pausesMs - Math.max(0, this.#pausedUntilMs - request.startedMs);
+    const onTimer = (): void => {
+      const extraMs = this.#pausesMs - countedPausesMs;
+      if (extraMs <= 0) return timedOut(id, request);
+      countedPausesMs = this.#pausesMs;
+      timer = this.#clock.after(extraMs, onTimer);
+    };
+    let timer = this.#clock.after(options.timeoutMs, onTimer);
     const stopListening = signal === undefined ? null : onAbort(signal, () => this.fail(id, request, signal.reason));
     request.cleanUp = () => {
       timer.cancel();
@@ -64,6 +74,16 @@ export class PendingRequests<A> {
     };
     this.#requests.set(id, request);
     return id;
+  }
+
+  /** The broker does not read requests before this monotonic time. The wait counts neither against timeouts nor as silence. */
+  pauseUntil(untilMs: number): void {
+    this.#pausesMs += Math.max(0, untilMs - Math.max(this.#pausedUntilMs, this.#clock.monotonicMs()));
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, untilMs);
+  }
+
+  get isEmpty(): boolean {
+    return this.#requests.size === 0;
   }
 
   get(id: number): PendingRequest<A> | undefined {
@@ -96,7 +116,7 @@ export class PendingRequests<A> {
     let overdueMs: number | null = null;
     for (const { startedMs, options } of this.#requests.values()) {
       const { suspectAfterMs = SUSPECT_AFTER_MS } = options;
-      const silentMs = nowMs - Math.max(startedMs, lastFrameMs);
+      const silentMs = nowMs - Math.max(startedMs, lastFrameMs, this.#pausedUntilMs);
       overdueMs = Math.max(overdueMs ?? Number.NEGATIVE_INFINITY, silentMs - suspectAfterMs);
       // Stop at the first request with the default `suspectAfterMs`. No caller sets a shorter one, so no later request can be more overdue.
       if (suspectAfterMs <= SUSPECT_AFTER_MS) break;

@@ -1,4 +1,4 @@
-import { type Clock, type Frame, messageOf, type Session } from "@ottla/runtime";
+import { type Clock, type Frame, messageOf, type Session, type Timer } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { ClosedError, connectionError } from "../errors.ts";
 import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";
@@ -42,6 +42,8 @@ export class RequestStream<A extends { correlationId: number }> {
   readonly #onTimeout = (id: number, request: PendingRequest<A>): void => this.#timedOut(id, request);
   #lastFrameMs = Number.NEGATIVE_INFINITY;
   #closed = false;
+  /** The requests that wait for the end of a pause; null if there is none. */
+  #pause: { readonly untilMs: number; readonly timer: Timer; readonly held: (() => void)[] } | null = null;
   #maxRequestBytes = Number.POSITIVE_INFINITY;
 
   constructor(options: RequestStreamOptions<A>) {
@@ -109,8 +111,32 @@ export class RequestStream<A extends { correlationId: number }> {
     }
   }
 
+  /** Holds back new requests, and extends the timeouts of all. */
+  pause(durationMs: number): void {
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + durationMs;
+    if (this.#closed || untilMs <= (this.#pause?.untilMs ?? 0)) return;
+    this.#pending.pauseUntil(untilMs);
+    this.#pause?.timer.cancel();
+    const held = this.#pause?.held ?? [];
+    const timer = clock.after(durationMs, () => {
+      this.#pause = null;
+      for (const send of held) send();
+    });
+    this.#pause = { untilMs, timer, held };
+  }
+
+  /** Closes the stream unless a request waits. The next request opens it again. */
+  disconnectIfIdle(): void {
+    if (!this.#pending.isEmpty) return;
+    const session = this.#session;
+    this.#session = null;
+    session?.close();
+  }
+
   close(): void {
     this.#closed = true;
+    this.#pause?.timer.cancel();
     const session = this.#session;
     this.#session = null;
     session?.close();
@@ -183,6 +209,7 @@ export class RequestStream<A extends { correlationId: number }> {
     const { broker } = this.#options;
     const request = this.#pending.get(id);
     if (request === undefined) return;
+    if (this.#pause !== null) return void this.#pause.held.push(() => this.#transmit(id, encode));
     const { what, onWritten } = request.options;
     if (session === null) return this.#fail(id, connectionError(broker, `${what}: the stream to ${broker} broke again`, { sent: false }));
     try {

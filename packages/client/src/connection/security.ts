@@ -11,6 +11,7 @@ import {
 } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions, describeValue } from "../options.ts";
+import { checkSaslOptions, passwordMechanisms, type Sasl } from "./sasl-options.ts";
 
 export interface TlsOptions {
   /**
@@ -45,9 +46,23 @@ export interface SecurityOptions {
    * the old one expires.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * The SASL mechanism, with Kafka's protocol. By default `token` uses OAUTHBEARER, and `password` the first of SCRAM-SHA-512, SCRAM-SHA-256
+   * and PLAIN that the cluster accepts. PLAIN is chosen only with `tls`.
+   */
+  readonly saslMechanism?: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | undefined;
+  /** Sent with `token` over Kafka's protocol (KIP-342), such as `{ logicalCluster: "lkc-123", identityPoolId: "pool-abc" }`. */
+  readonly saslExtensions?: Readonly<Record<string, string>> | undefined;
 }
 
-export const securityOptionNames = ["tls", "user", "password", "token"] as const satisfies readonly (keyof SecurityOptions)[];
+export const securityOptionNames = [
+  "tls",
+  "user",
+  "password",
+  "token",
+  "saslMechanism",
+  "saslExtensions",
+] as const satisfies readonly (keyof SecurityOptions)[];
 
 /** The encryption and the credentials with which a client connects. */
 export interface Security {
@@ -57,11 +72,15 @@ export interface Security {
   readonly identityLabel: string | null;
   /** The attributes of a new session that authenticate the client. */
   credentials(): Promise<Attributes>;
+  /** The same credentials for Kafka's protocol; null without user and token. */
+  readonly sasl: Sasl | null;
 }
 
 /** Validates the TLS and authentication options of a client.
  * @throws OptionError naming the option, but never a secret value */
-export function parseSecurity({ tls, user, password, token }: SecurityOptions): Security {
+export function parseSecurity(options: SecurityOptions & { readonly protocol?: string | undefined }): Security {
+  const { tls, user, password, token } = options;
+  checkSaslOptions(options);
   const parsed = tls === undefined || tls === false ? null : parseTls(tls);
   if (token !== undefined) {
     if (user !== undefined || password !== undefined)
@@ -70,17 +89,20 @@ export function parseSecurity({ tls, user, password, token }: SecurityOptions): 
       throw new OptionError("token", "Cannot use token: it must be a string, or a function that returns one");
     if (typeof token === "string") checkToken(token);
     const current = typeof token === "string" ? () => token : token;
+    const checked = async (): Promise<string> => checkToken(await current());
     return {
       tls: parsed,
       identityLabel: "the token",
-      credentials: async () => ({ authorization: `Bearer ${checkToken(await current())}` }),
+      credentials: async () => ({ authorization: `Bearer ${await checked()}` }),
+      sasl: { mechanisms: ["OAUTHBEARER"], secret: { token: checked, extensions: { ...options.saslExtensions } } },
     };
   }
   if (user === undefined && password === undefined) {
     const who = parsed?.keys().cert === undefined ? null : "the certificate of this client";
-    return { tls: parsed, identityLabel: who, credentials: () => Promise.resolve({}) };
+    return { tls: parsed, identityLabel: who, credentials: () => Promise.resolve({}), sasl: null };
   }
-  if (typeof user !== "string" || user === "" || user.includes(":"))
+  // gRPC sends "user:password"; SASL has no such limit.
+  if (typeof user !== "string" || user === "" || (user.includes(":") && options.protocol !== "kafka"))
     throw new OptionError("user", `Cannot use user: ${describeValue(user)}: it must be the name of a user, without a colon`);
   if (typeof password !== "string")
     throw new OptionError(
@@ -88,7 +110,12 @@ export function parseSecurity({ tls, user, password, token }: SecurityOptions): 
       `The option password is missing for user ${describeValue(user)}. If it comes from an environment variable, set that variable`,
     );
   const authorization = `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
-  return { tls: parsed, identityLabel: `user ${describeValue(user)}`, credentials: () => Promise.resolve({ authorization }) };
+  return {
+    tls: parsed,
+    identityLabel: `user ${describeValue(user)}`,
+    credentials: () => Promise.resolve({ authorization }),
+    sasl: { mechanisms: passwordMechanisms(options, parsed), secret: { user, password } },
+  };
 }
 
 function checkToken(token: unknown): string {

@@ -66,5 +66,5 @@ export interface BrokerLink {
    * @throws ConnectionError */
   dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T>;
   /** @throws ConnectionError if the broker belongs to another cluster than those before it */
-  checkCluster(clusterId: string): void;
+  readonly checkCluster: (clusterId: string) => void;
 }

@@ -1,4 +1,4 @@
-import type { Frame, Logger, Runtime } from "@ottla/runtime";
+import type { Clock, Frame, Logger, Runtime } from "@ottla/runtime";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
 import type { RequestOptions } from "../connection/pending-requests.ts";
 import { RequestStream } from "../connection/request-stream.ts";
@@ -6,6 +6,15 @@ import type { Security } from "../connection/security.ts";
 import type { BrokerLink, Channel } from "../connection/transport.ts";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import { openKafkaConnection } from "./connection/open.ts";
+
+/** A broker's quota windows allow less by default. A longer time must not stall the client. */
+const MAX_THROTTLE_MS = 60_000;
+const THROTTLE_WARNING_EVERY_MS = 60_000;
+/**
+ * A connection that has been idle for this long is replaced, so that no request meets it just as the other side closes it. Kafka does that
+ * after ten minutes, and the load balancers of cloud providers after four or more.
+ */
+const MAX_IDLE_MS = 210_000;
 
 /** An API as a client uses it: it writes `W` and reads `R`. */
 export type ClientApi<W, R> = kafka.Api<unknown, never, W, R>;
@@ -39,21 +48,30 @@ export class KafkaStream implements Channel {
   readonly #requests: RequestStream<ResponseFrame>;
   readonly #label: string;
   readonly #clientId: string;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
   #versions: ApiVersions | null = null;
+  #usedMs = 0;
+  #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: BrokerLink, { host, logger, clientId, security, onVersions }: KafkaStreamOptions) {
-    const { address, label } = link;
+    const { address, label, checkCluster } = link;
+    this.#clock = host.clock;
+    this.#logger = logger;
     this.#label = label;
     this.#clientId = clientId;
     this.#requests = new RequestStream({
       ...link.streamOptions,
       dial: async () => {
-        const connection = await link.dial((signal) => openKafkaConnection({ host, logger, address, label, clientId, security, signal }));
+        const connection = await link.dial((signal) =>
+          openKafkaConnection({ host, logger, address, label, clientId, security, checkCluster, signal }),
+        );
+        this.#usedMs = host.clock.monotonicMs();
         this.#versions = connection.versions;
         onVersions(connection.versions);
         return connection;
       },
-      decode: (frame) => ({ correlationId: new DataView(frame.buffer, frame.byteOffset, frame.byteLength).getInt32(0), frame }),
+      decode: (frame) => ({ correlationId: correlationIdOf(frame), frame }),
     });
   }
 
@@ -71,13 +89,18 @@ export class KafkaStream implements Channel {
 
   /** @throws ConnectionError; ProtocolError UNSUPPORTED_VERSION, or CORRUPT_MESSAGE for a malformed response; or the signal's reason */
   async request<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#usedMs > MAX_IDLE_MS) this.#requests.disconnectIfIdle();
+    this.#usedMs = nowMs;
     let version = -1;
     const { frame } = await this.#requests.request((correlationId) => {
       version = this.#version(api, options);
       return this.#encode(api, version, correlationId, body);
     }, options);
     try {
-      return kafka.decodeResponse(api, version, frame).body;
+      const response = kafka.decodeResponse(api, version, frame).body;
+      this.#honorThrottling(api, response);
+      return response;
     } catch (cause) {
       if (!(cause instanceof kafka.MalformedFrame)) throw cause;
       throw new ProtocolError("CORRUPT_MESSAGE", `Cannot read the response of ${this.#label}: ${cause.message}`, { cause });
@@ -86,11 +109,23 @@ export class KafkaStream implements Channel {
 
   /** Sends a request that gets no response, on the open connection. */
   async post<W>(api: ClientApi<W, unknown>, body: Body<W>, limits: VersionLimits): Promise<void> {
+    this.#usedMs = this.#clock.monotonicMs();
     await this.#requests.post(this.#encode(api, this.#version(api, limits), 0, body));
   }
 
   close(): void {
     this.#requests.close();
+  }
+
+  /** A broker responds immediately to a client that exceeds its quota, and then reads nothing from the connection for a while (KIP-219). */
+  #honorThrottling(api: kafka.Api, response: unknown): void {
+    const throttleMs = typeof response === "object" && response !== null && "throttleTimeMs" in response ? response.throttleTimeMs : 0;
+    if (typeof throttleMs !== "number" || throttleMs <= 0) return;
+    this.#requests.pause(Math.min(throttleMs, MAX_THROTTLE_MS));
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#warnedMs < THROTTLE_WARNING_EVERY_MS) return;
+    this.#warnedMs = nowMs;
+    this.#logger.warn({ broker: this.#label, request: api.name, throttleMs }, "a broker throttles this client, which exceeds its quota");
   }
 
   #encode<W>(api: ClientApi<W, unknown>, version: number, correlationId: number, body: Body<W>): Frame {
@@ -110,4 +145,9 @@ export class KafkaStream implements Channel {
 
 function isBuilder<W>(body: Body<W>): body is (version: number) => W {
   return typeof body === "function";
+}
+
+function correlationIdOf(frame: Uint8Array): number {
+  if (frame.byteLength < 4) throw new kafka.MalformedFrame(`it sent a response of ${frame.byteLength} bytes, which is too short`);
+  return new DataView(frame.buffer, frame.byteOffset, frame.byteLength).getInt32(0);
 }

@@ -153,11 +153,12 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
-  async dialFramed(peer: Address, { maxFrameBytes, signal }: FramedDialOptions): Promise<DialledConnection> {
+  async dialFramed(peer: Address, { maxFrameBytes, signal, greeting }: FramedDialOptions): Promise<DialledConnection> {
     const session = await this.dialBytes(peer, signal).catch((error: unknown) => {
       // A listener for sessions stands for a gRPC server.
       throw error instanceof NetworkError && error.reason.code === "UNIMPLEMENTED" ? speaksHttp2Error(addressText(peer)) : error;
     });
+    if (greeting !== undefined) session.send([greeting]).catch(() => {});
     return new MemoryFramedConnection(
       session,
       { host: this.hostName, port: 0 },

@@ -69,6 +69,8 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   user: true,
   password: true,
   token: true,
+  saslMechanism: true,
+  saslExtensions: true,
   id: true,
   guarantee: true,
   onError: true,

@@ -30,8 +30,6 @@ const MAX_UNREAD_BYTES = 1 << 20;
 const LINGER_MS = 2000;
 /** Shorter than the time after which load balancers and NAT gateways forget a silent connection. */
 const KEEPALIVE_MS = 60_000;
-/** The preface of an HTTP/2 client, with an empty SETTINGS frame (RFC 9113 §3.4). */
-const HTTP2_PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
 /** An outgoing TCP or TLS connection that carries length-prefixed messages. */
 export class DialledSocket implements DialledConnection {
@@ -80,7 +78,7 @@ export class DialledSocket implements DialledConnection {
         this.#phase = "open";
         socket.setNoDelay(true);
         socket.setKeepAlive(true, KEEPALIVE_MS);
-        if (options.http2 === "greet") socket.write(HTTP2_PREFACE, "latin1");
+        if (options.greeting !== undefined) socket.write(options.greeting);
         resolve();
       };
     });
@@ -142,7 +140,7 @@ export class DialledSocket implements DialledConnection {
       ...(net.isIP(serverName) === 0 ? { servername: serverName } : {}),
       checkServerIdentity: (_host, certificate) => tls.checkServerIdentity(serverName, certificate),
       secureContext: secureContext(keys),
-      ...(this.#options.http2 === undefined ? {} : { ALPNProtocols: ["h2"] }),
+      ...(this.#options.offerHttp2 === true ? { ALPNProtocols: ["h2"] } : {}),
     });
     socket.once("connect", () => (this.#phase = "handshaking"));
     socket.once("secureConnect", () => {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { constants, type Http2Server, type ServerHttp2Session } from "node:http2";
 import net from "node:net";
 import type { ConnectionInjector, Server, ServerInterceptingCallInterface } from "@grpc/grpc-js";
-import type { Address, Listener, ListenOptions, PeerCertificate, Service } from "../../network.ts";
+import { type Address, DETECTION_CLIENT_ID, type Listener, type ListenOptions, type PeerCertificate, type Service } from "../../network.ts";
 import { acceptStream } from "./accepted-stream.ts";
 import { cannotListen } from "./cannot-listen.ts";
 import { type Listening, listenAt } from "./listen-at.ts";
@@ -129,6 +129,8 @@ export class GrpcListener implements Listener {
       const head: unknown = socket.read();
       // The client has closed the connection without sending anything, as a probe does.
       if (!(head instanceof Buffer)) return void socket.destroy();
+      // The client gets its answer on another connection, which this listener was slow to serve.
+      if (head[0] === 0 && head.includes(DETECTION_CLIENT_ID)) return void socket.destroy();
       if (HTTP_1.test(head.toString("latin1", 0, 8))) {
         this.#options.onForeignProtocol?.(peerAddressOf(socket));
         return void socket.end(WRONG_PORT_RESPONSE, () => socket.destroy());

@@ -1,0 +1,73 @@
+import { NetworkError } from "@ottla/runtime";
+import { ProtocolError } from "@ottla/protocol";
+import { noTlsError, tlsRequiredError } from "../../connection/connect-errors.ts";
+import { dial, negotiate, type Target } from "./dial.ts";
+
+/** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
+const NO_KEYS = {};
+
+/** Whether the peer has closed a connection without a word. */
+export function isClosedByPeer(error: unknown): error is NetworkError {
+  return error instanceof NetworkError && (error.reason.kind === "finished" || error.reason.kind === "reset");
+}
+
+/**
+ * Explains why an address has not answered ApiVersions. A broker closes the connection if the two sides disagree about TLS, but also when it
+ * shuts down, so the other way is tried, without credentials.
+ * @returns a ProtocolError if a retry cannot help
+ */
+export async function explainNoAnswer(target: Target, error: unknown): Promise<unknown> {
+  if (!(error instanceof NetworkError)) return error;
+  const { label, tls } = target;
+  const { code, message } = error.reason;
+  const wrongPort = (why: string): ProtocolError => new ProtocolError("UNSUPPORTED_PROTOCOL", `${label} ${why}`, { cause: error });
+  const ports = "use the port of a listener for Kafka's clients (9092 by default), or of Ottla's grpc.listeners (9093)";
+  // Without ALPN, a gRPC server of Node.js answers in HTTP/1.
+  if (code === "HTTP2" || (code === "HTTP1" && tls !== null && (await choosesHttp2(target))))
+    return wrongPort(
+      "speaks gRPC, not Kafka's protocol: leave out the option protocol, or use a listener for Kafka's clients (9092 by default)",
+    );
+  if (code === "HTTP1") return wrongPort(`speaks HTTP/1.1 (perhaps it is Ottla's http.listeners, 9094 by default): ${ports}`);
+  if (code === "NOT_KAFKA" || code === "MALFORMED") return wrongPort(`is not a broker (${message}): ${ports}`);
+  const isClosed = isClosedByPeer(error);
+  if (code === "TLS_REQUIRED" || (isClosed && tls === null && (await speaksTls(target)))) return unusable(tlsRequiredError(label));
+  if (code === "NO_TLS" && error.reason.tls?.code === "ECONNRESET" && (await speaksPlainKafka(target))) return unusable(noTlsError(label));
+  if (!isClosed) return error;
+  const symptom =
+    tls === null
+      ? "accepts connections and closes them at once"
+      : "closed the connection after the TLS handshake; perhaps it refuses the certificate of this client, or requires one (option tls.cert)";
+  return new NetworkError({ kind: "unreachable", symptom, message: `${label} ${symptom}` });
+}
+
+function unusable({ error, message }: ReturnType<typeof tlsRequiredError>): ProtocolError {
+  return new ProtocolError(error, message);
+}
+
+/** A failed handshake, as with an untrusted certificate, also counts as yes. */
+async function speaksTls(target: Target): Promise<boolean> {
+  try {
+    (await dial({ ...target, tls: { keys: () => NO_KEYS } })).close();
+    return true;
+  } catch (error) {
+    return error instanceof NetworkError && error.reason.code === "TLS_FAILED";
+  }
+}
+
+async function speaksPlainKafka(target: Target): Promise<boolean> {
+  try {
+    (await negotiate({ ...target, tls: null })).close();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function choosesHttp2(target: Target): Promise<boolean> {
+  try {
+    (await dial(target, { offerHttp2: true })).close();
+    return false;
+  } catch (error) {
+    return error instanceof NetworkError && error.reason.code === "HTTP2";
+  }
+}

@@ -1,0 +1,65 @@
+import { hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
+import { type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
+import type { Sasl, SaslMechanism } from "../../connection/sasl-options.ts";
+
+const NONCE_BYTES = 24;
+/** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */
+const MAX_ITERATIONS = 1_000_000;
+
+/** Sends one message of the mechanism, and resolves to the broker's. */
+type Send = (message: string) => Promise<string>;
+
+/** The client's side of one authentication. */
+export type Exchange = (send: Send) => Promise<void>;
+
+/** The broker's messages do not complete the exchange. The text follows the name of the broker. */
+export class ExchangeFailed extends Error {}
+
+/** Gets the credentials, which may take a while, before the connection is occupied with the exchange. */
+export async function prepareExchange(host: Runtime, mechanism: SaslMechanism, secret: Sasl["secret"]): Promise<Exchange> {
+  if ("token" in secret) return oauthBearer(await secret.token(), secret.extensions);
+  const scram = scramMechanisms.find(({ name }) => name === mechanism);
+  if (scram !== undefined) return (send) => scramExchange(host, scram, secret, send);
+  // RFC 4616
+  return async (send) => void (await send(`\0${secret.user}\0${secret.password}`));
+}
+
+/** RFC 7628 */
+function oauthBearer(token: string, extensions: Readonly<Record<string, string>>): Exchange {
+  const pairs = Object.entries({ auth: `Bearer ${token}`, ...extensions }).map(([name, value]) => `${name}=${value}\x01`);
+  return async (send) => {
+    // A broker that rejects the token answers with an error in JSON, and fails the authentication once that is acknowledged.
+    const answer = await send(`n,,\x01${pairs.join("")}\x01`);
+    if (!/"status"\s*:/.test(answer)) return;
+    await send("\x01");
+    throw new ExchangeFailed(`rejects the token: ${answer.slice(0, 500)}`);
+  };
+}
+
+/** RFC 5802, without channel binding. Like Kafka's clients, it takes passwords as they are, without SASLprep. */
+async function scramExchange(
+  { random, deriveKey }: Runtime,
+  { name, hash }: ScramMechanism,
+  { user, password }: { readonly user: string; readonly password: string },
+  send: Send,
+): Promise<void> {
+  const ownNonce = Buffer.from(random.bytes(NONCE_BYTES)).toString("hex");
+  const first = `n=${user.replaceAll("=", "=3D").replaceAll(",", "=2C")},r=${ownNonce}`;
+  const challenge = await send(`n,,${first}`);
+  const [, nonce = "", salt = "", count = ""] = /^r=([^,]+),s=([^,]+),i=(\d+)(?:,|$)/.exec(challenge) ?? [];
+  if (!nonce.startsWith(ownNonce)) throw new ExchangeFailed(`sends an invalid ${name} challenge`);
+  const iterations = Number(count);
+  // With few iterations, whoever imitates a broker could cheaply guess the password from the proof.
+  if (iterations < SCRAM_ITERATIONS.min || iterations > MAX_ITERATIONS)
+    throw new ExchangeFailed(`asks for ${iterations} iterations of ${name}; ${SCRAM_ITERATIONS.min} to ${MAX_ITERATIONS} are allowed`);
+  const saltedPassword = await deriveKey(hash, password, Buffer.from(salt, "base64"), iterations);
+  // "biws" is the header "n,," in base64.
+  const withoutProof = `c=biws,r=${nonce}`;
+  const signed = `${first},${challenge},${withoutProof}`;
+  const clientKey = hmacOf(hash, saltedPassword, "Client Key");
+  const proof = hmacOf(hash, hashOf(hash, clientKey), signed).map((byte, at) => byte ^ (clientKey[at] ?? 0));
+  const last = await send(`${withoutProof},p=${Buffer.from(proof).toString("base64")}`);
+  const signature = Buffer.from(/^v=([^,]+)/.exec(last)?.[1] ?? "", "base64");
+  if (!sameSecret(signature, hmacOf(hash, hmacOf(hash, saltedPassword, "Server Key"), signed)))
+    throw new ExchangeFailed(`does not prove that it knows the password (its ${name} signature is wrong), so it may be an impostor`);
+}
