@@ -51,14 +51,14 @@ export class GrpcTransport implements Transport {
       },
       connect: () => produce.connect(),
       request: (request, limits) =>
-        produce.request((correlationId) => produceFrame({ correlationId, ...request }, request.partitions), limits),
+        produce.request((correlationId) => produceFrame({ ...request, correlationId }, request.partitions), limits),
       // This request gets no response, so it needs no correlation id.
       post: (request) => produce.post(produceFrame({ correlationId: 0, ...request }, request.partitions)),
     };
   }
 
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse> {
-    return this.#fetches.request((correlationId) => [pb.FetchRequest.encode({ correlationId, ...request() })], options);
+    return this.#fetches.request((correlationId) => [pb.FetchRequest.encode({ ...request(), correlationId })], options);
   }
 
   async call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>> {
