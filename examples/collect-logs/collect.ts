@@ -19,6 +19,7 @@ if (paths.length === 0) fail(new Error("Name the log files: npx tsx examples/col
 
 const ottla = new Ottla({ bootstrap: process.env.OTTLA_BOOTSTRAP ?? "localhost:9093" });
 await ottla.connect({ timeoutMs: 5_000 }).catch(fail);
+await ottla.admin().createTopic({ name: topic }, { ifNotExists: true }).catch(fail);
 // While no broker answers, the lines wait in their files.
 const producer = ottla.producer({ deliveryTimeoutMs: 24 * 3_600_000 });
 await Promise.all(paths.map(collect)).catch(fail);

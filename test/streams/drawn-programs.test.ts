@@ -15,6 +15,10 @@ test.each([...seedsUpTo(Math.floor(160 / stride)), 924])(
   },
 );
 
+test.each(seedsUpTo(Math.ceil(16 / stride)))("a drawn program agrees with the reference on Kafka's protocol (seed %i)", async (seed) => {
+  expect(await runOnCluster(drawCase(seed), "kafka")).toEqual([]);
+});
+
 test("drawn programs agree with the reference in `testProgram`", async () => {
   for (const seed of seedsUpTo(1_000 / stride))
     expect({ seed, differences: await runLocally(drawCase(seed)) }).toEqual({ seed, differences: [] });

@@ -141,6 +141,12 @@ export class Ottla implements AsyncDisposable {
     await this.#cluster.connect(timeoutMs, signal);
   }
 
+  /** The protocol that this client speaks, whether it was named or detected.
+   * @internal */
+  protocol(): Promise<Protocol> {
+    return this.#cluster.protocol();
+  }
+
   producer(options: ProducerOptions = {}): Producer {
     this.#checkOpen("create a producer");
     const open = options.transactionalId === undefined ? this.#producers : this.#transactionalProducers;

@@ -1,4 +1,4 @@
-// npm run suite streams -- [--count N] [--first-seed N] [--local]: compares drawn stream programs with the reference for time.
+// npm run suite streams -- [--count N] [--first-seed N] [--local] [--kafka]: compares drawn stream programs with the reference for time.
 import { parseArgs } from "node:util";
 import { drawCase } from "./draw.ts";
 import { runLocally } from "./run-locally.ts";
@@ -12,6 +12,8 @@ const { values } = parseArgs({
     "first-seed": { type: "string", default: "1" },
     // Only with `testProgram`, which is much faster than on simulated machines.
     local: { type: "boolean", default: false },
+    // The processes speak Kafka's protocol.
+    kafka: { type: "boolean", default: false },
   },
 });
 const [count, firstSeed] = [Number(values.count), Number(values["first-seed"])];
@@ -23,7 +25,7 @@ let failed = 0;
 for (let seed = firstSeed; seed < firstSeed + count; seed++) {
   const drawn = drawCase(seed);
   const local = (await runLocally(drawn)).map((text) => `testProgram: ${text}`);
-  const found = [...local, ...(values.local ? [] : await runOnCluster(drawn))];
+  const found = [...local, ...(values.local ? [] : await runOnCluster(drawn, values.kafka ? "kafka" : "grpc"))];
   if (found.length > 0) {
     failed++;
     console.log(`seed ${seed}: ${JSON.stringify({ ...drawn, input: drawn.input.length })}`);

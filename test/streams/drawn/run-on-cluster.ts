@@ -7,6 +7,11 @@ import { checkerOf, type Written } from "./compare.ts";
 import { DrawnProgram } from "./program.ts";
 
 const BOOTSTRAP = "node:9093";
+const KAFKA_BOOTSTRAP = "node:9092";
+/** On Kafka, the partitions of a killed process wait this long. */
+const SESSION_TIMEOUT_MS = 6_000;
+
+export type Protocol = "grpc" | "kafka";
 const STATE_DIRECTORY = "/state";
 /**
  * The results must be right this long after the last record and restart. The transaction of a process that has lost its disk times out
@@ -17,16 +22,20 @@ const COMPLETE_WITHIN_MS = 40_000;
 const STABLE_MS = 2_000;
 
 /** Runs a case on simulated machines: one node, and a machine for each process.
+ * @param protocol what the processes speak
  * @returns how the results differ from the rule, and the errors that have ended a process */
-export async function runOnCluster(drawn: Case): Promise<string[]> {
+export async function runOnCluster(drawn: Case, protocol: Protocol = "grpc"): Promise<string[]> {
   const driver = memoryHost({ seed: drawn.seed, hostName: "driver" });
   const host = memoryHost({ seed: drawn.seed, beside: driver, hostName: "node" });
   const config = { "node.id": 1, "data.dir": "/data", "grpc.listeners": BOOTSTRAP, "http.listeners": "", "node.listeners": "node:9095" };
-  await driver.clock.run(Node.start({ host, config: { ...config, "controller.quorum.voters": "1@node:9095" }, logger: silentLogger }));
-  return await driver.clock.run(drive(drawn, driver));
+  const kafka = protocol === "kafka" && { listeners: KAFKA_BOOTSTRAP };
+  await driver.clock.run(
+    Node.start({ host, config: { ...config, ...kafka, "controller.quorum.voters": "1@node:9095" }, logger: silentLogger }),
+  );
+  return await driver.clock.run(drive(drawn, driver, protocol));
 }
 
-async function drive(drawn: Case, driver: MemoryHost): Promise<string[]> {
+async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promise<string[]> {
   const { clock, random } = driver;
   await using ottla = new Ottla({ bootstrap: BOOTSTRAP, host: driver, logger: silentLogger });
   const { sources, outputs } = new DrawnProgram(drawn.steps, () => Promise.resolve());
@@ -48,7 +57,7 @@ async function drive(drawn: Case, driver: MemoryHost): Promise<string[]> {
   while (sent < drawn.backlog) sent += await sendBatch(producer, batches.shift() ?? []);
 
   const errors: string[] = [];
-  const processes = Array.from({ length: drawn.processes }, (_, at) => new Process(drawn, driver, at, errors));
+  const processes = Array.from({ length: drawn.processes }, (_, at) => new Process(drawn, driver, at, errors, protocol));
   const starting = Promise.all(processes.map((process) => process.start()));
   if (drawn.backlog === 0) await starting;
   const restarting = (async () => {
@@ -100,10 +109,12 @@ class Process {
   readonly #case: Case;
   readonly #driver: MemoryHost;
   readonly #errors: string[];
+  readonly #protocol: Protocol;
   #host: MemoryHost;
   #app: App | null = null;
 
-  constructor(drawn: Case, driver: MemoryHost, number: number, errors: string[]) {
+  constructor(drawn: Case, driver: MemoryHost, number: number, errors: string[], protocol: Protocol) {
+    this.#protocol = protocol;
     this.#case = drawn;
     this.#driver = driver;
     this.#errors = errors;
@@ -118,7 +129,9 @@ class Process {
     host.network.setFault({ delayMs: [0, 1, 5, 20][random.below(4)] ?? 0 });
     const { parts } = new DrawnProgram(this.#case.steps, (ms) => delay(host.clock, ms));
     const options = { id: "drawn", stateDirectory: STATE_DIRECTORY, commitInterval: [1, 100, 300][random.below(3)] ?? 1 };
-    const app = await run(parts, { ...options, host, bootstrap: BOOTSTRAP, logger: silentLogger }).catch(report);
+    const cluster =
+      this.#protocol === "kafka" ? { bootstrap: KAFKA_BOOTSTRAP, sessionTimeoutMs: SESSION_TIMEOUT_MS } : { bootstrap: BOOTSTRAP };
+    const app = await run(parts, { ...options, ...cluster, host, logger: silentLogger }).catch(report);
     if (app === undefined || host.crashed) return;
     this.#app = app;
     app.finished.catch(report);

@@ -4,6 +4,7 @@ import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
+import type { TopicPartition, TopicPartitionOffset } from "./api.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
 import { detailsOf } from "../response-error.ts";
@@ -50,6 +51,8 @@ export class Commits {
   readonly #rollback: OffsetRollback;
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
+  /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
+  findUncommitted: ((partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>) | null = null;
   #lastCommit: Promise<unknown> = Promise.resolve();
   readonly #released = new WeakSet<Partition>();
   #timer: Timer | null = null;

@@ -217,6 +217,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     this.#requireCommits("keep committed offsets").retentionMs = CENTURY_MS;
   }
 
+  /** Lets a group member start where `find` says in partitions without a committed offset.
+   * @internal */
+  startUncommittedAt(find: NonNullable<Commits["findUncommitted"]>): void {
+    this.#requireCommits("find start offsets").findUncommitted = find;
+  }
+
   /**
    * Switches this consumer to lazy decoding and returns it: {@link batches} then contain {@link UnreadBatch}es instead of records, and the
    * caller decodes each record when it needs it. Must be called before reading begins; the topics must have no codecs.

@@ -1,4 +1,4 @@
-import type { Admin } from "@ottla/client";
+import type { Admin, GroupMember } from "@ottla/client";
 import { addressFromClientId } from "./address.ts";
 import type { StageTopic } from "./local-part.ts";
 import { RefusedError } from "./wire.ts";
@@ -21,6 +21,8 @@ export class PartitionOwners {
   readonly #program: string;
   /** The latest description of the group; null if it has to be fetched. */
   #group: ReturnType<Admin["describeGroups"]> | null = null;
+  /** The members of the latest description that had assignments. */
+  #lastOwners: readonly GroupMember[] = [];
 
   constructor(admin: Admin, program: string) {
     this.#admin = admin;
@@ -34,7 +36,10 @@ export class PartitionOwners {
     const topic = topics.find(({ partitions: partitionCount }) => partition < partitionCount)?.name;
     this.#group ??= this.#admin.describeGroups([this.#program], { signal });
     const members = (await this.#group).flatMap((group) => group.members);
-    const owner = members.find(({ assigned }) => assigned.some((each) => each.topic === topic && each.partition === partition));
+    // Kafka describes a group without assignments while it rebalances, but most tasks stay where they are.
+    if (members.some(({ assigned }) => assigned.length > 0)) this.#lastOwners = members;
+    const present = this.#lastOwners.filter(({ memberId }) => members.some((member) => member.memberId === memberId));
+    const owner = present.find(({ assigned }) => assigned.some((each) => each.topic === topic && each.partition === partition));
     if (owner === undefined) throw new Error("no process owns the partition at present");
     const address = addressFromClientId(owner.clientId);
     if (address === null)

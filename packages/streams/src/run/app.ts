@@ -103,7 +103,7 @@ export class App implements AsyncDisposable {
     this.finished = new Promise((resolve) => (this.#finish = resolve));
     this.#joined = new Promise((resolve) => (this.#resolveJoined = resolve));
     this.#layout = dependencies.layout;
-    this.#limits = new RecordLimits(dependencies.ottla.admin(), this.#clock);
+    this.#limits = new RecordLimits(dependencies.ottla.admin(), this.#clock, dependencies.layout.isOnKafka);
     this.#session = this.#newSession();
     this.#queries = new Queries({ ...dependencies, clock: this.#clock, local: this.#localTasks() });
     this.#statistics = new WorkStatistics({ ...dependencies, clock: this.#clock, counts: this.#counts, tasks: () => this.#session.tasks });
@@ -257,7 +257,7 @@ export class App implements AsyncDisposable {
     const { ownTopicIds: formerIds } = this.#layout;
     while (!this.#closing.signal.aborted)
       try {
-        this.#layout = await prepareTopics(ottla.admin(), plan, settings.id);
+        this.#layout = await prepareTopics(ottla, this.#clock, plan, settings.id);
         // A topic whose id has changed was deleted and recreated, and its records are lost.
         for (const [name, topicId] of this.#layout.ownTopicIds)
           if (formerIds.get(name) !== topicId) throw new LostTopicError(name, settings.id);

@@ -44,6 +44,7 @@ function counting(clock: Clock, idleMs = Infinity) {
       commitMs: 1,
       state,
       outbox,
+      savedOffsets: null,
       idle: new IdleTimeAdvancer(clock, idleMs),
       time: { advance: () => {} },
       oldRecords: new BacklogWait(clock),
@@ -52,11 +53,14 @@ function counting(clock: Clock, idleMs = Infinity) {
     },
     delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1 }),
     layout: {
+      isOnKafka: false,
       inputs: new Map(),
       fullName: ({ topic }) => topic,
       ownTopicIds: new Map(),
       externalTopicIds: new Map(),
-      changelogs: new Map(["counts", "counts-times"].map((name) => [name, { name, id: "1", leaderEpochOf: () => 0 }])),
+      changelogs: new Map(
+        ["counts", "counts-times"].map((name) => [name, { name, id: "1", tombstoneRetentionMs: null, leaderEpochOf: () => 0 }]),
+      ),
     },
   });
   const input = new Input({ topic: "clicks", partition: 0 }, 0, 0);

@@ -9,6 +9,7 @@ import { type Changelog, committedPosition, type TopicLayout } from "./layout.ts
 import type { BacklogWait } from "./old-records.ts";
 import type { Outbox, Output } from "./outbox.ts";
 import type { RunningTask } from "./running-task.ts";
+import type { SavedOffsets } from "./saved-offsets.ts";
 import type { Task } from "./task.ts";
 
 /** After this many records, processing yields to the event loop so that network I/O can run. */
@@ -40,6 +41,8 @@ export interface CommitterOptions {
   readonly state: LocalState;
   /** Sends and commits with the program's guarantee: exactly once (`isAtomic`) or at least once. */
   readonly delivery: Delivery;
+  /** Gets a copy of each committed offset; null if the offsets of the group do not expire. */
+  readonly savedOffsets: Pick<SavedOffsets, "topic" | "recordsOf"> | null;
   /** The output of the tasks that is not sent yet. */
   readonly outbox: Outbox;
   /** Advances the stream time of idle tasks at the pace of the clock. */
@@ -92,7 +95,7 @@ export class Committer {
    * @returns the committed offsets
    * @throws ProcessError; errors of the cluster. The tasks then have uncommitted changes and cannot be used any more */
   async commit(tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<readonly TopicPartitionOffset[]> {
-    const { clock, delivery, state } = this.#options;
+    const { clock, delivery, state, savedOffsets } = this.#options;
     const logged: SentChanges[] = [];
     let offsets: readonly InputOffset[] = [];
     let workedUntilMs = 0;
@@ -104,6 +107,7 @@ export class Committer {
       for (const { task } of tasks) logged.push(...this.#sendToChangelogs(sendChanges, task));
       offsets = await this.#offsetsOf(tasks, advanced);
       if (this.failure !== null) throw this.failure.error;
+      if (savedOffsets !== null && offsets.length > 0) sendChanges(savedOffsets.topic, savedOffsets.recordsOf(offsets)).catch(() => {}); // the commit reports the error
       workedUntilMs = clock.monotonicMs();
       return offsets.map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata }));
     });

@@ -1,5 +1,5 @@
 import { OptionError, type Ottla } from "@ottla/client";
-import type { Logger } from "@ottla/host";
+import type { Clock, Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "./errors.ts";
@@ -7,6 +7,7 @@ import type { TopicLayout } from "./layout.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "./program-topic.ts";
+import { checkSettingsInForce } from "./settings-in-force.ts";
 
 /**
  * The format version of stores. A release of @ottla/streams that changes the format raises this number, and still reads the older formats.
@@ -18,20 +19,29 @@ const OWN_TOPIC_PREFIX = "@topic/";
 /** Prefix of the keys for the ids that the input topics had when the program first read them. */
 const INPUT_TOPIC_PREFIX = "@read/";
 
+export interface CompatibilityOptions {
+  readonly ottla: Ottla;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The program's sub-topologies (stages) with their stores. */
+  readonly plan: Plan;
+  /** The program's topics in the cluster. */
+  readonly layout: TopicLayout;
+  readonly id: string;
+}
+
 /**
  * Checks that a program is compatible with the state that earlier runs under the same id have left; otherwise new results would be mixed
  * with old ones. The topic `ID-program` describes that state: what each store contains, and the ids of topics. Stores and topics that are
  * new in this run are added to that topic.
- * @param plan the program's sub-topologies (stages) with their stores
- * @param layout the program's topics in the cluster: `ownTopicIds` are its internal topics and changelogs, `externalTopicIds` its other
- *   inputs
  * @throws OptionError that names the incompatibility; LostTopicError
  */
-export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: TopicLayout, id: string, logger: Logger): Promise<void> {
+export async function checkCompatibility({ ottla, clock, logger, plan, layout, id }: CompatibilityOptions): Promise<void> {
   const stores = plan.stages.flatMap((stage) => stage.stores);
   if (stores.length === 0) return;
   const topic = programTopic<string>(id);
-  await createProgramTopic(ottla, id);
+  const created = await createProgramTopic(ottla, id);
+  if (layout.isOnKafka) await checkSettingsInForce(ottla.admin(), clock, [created]);
   const recorded = new Map<string, string>();
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end" });
   for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
@@ -43,7 +53,7 @@ export async function checkCompatibility(ottla: Ottla, plan: Plan, layout: Topic
   const hasInputIds = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX));
   const isNew = (name: string): boolean => hasInputIds && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.externalTopicIds.get(name);
   // Throws if the program has state but its committed offsets are missing, unless all its input topics are new.
-  await checkOffsets({ ottla, layout, id, isNew });
+  await checkOffsets({ ottla, clock, layout, id, isNew });
   warnOfChangedSteps(recorded, plan, id, logger);
 
   const current = new Map([

@@ -4,7 +4,7 @@ export type Send = (topic: string, records: readonly OutgoingRecord[]) => Promis
 
 /** The body of a transaction: processes records and sends the resulting output and state changes.
  * @param send sends output. It may resolve to placeholders instead of the records' real metadata
- * @param sendChanges sends changes of the state to the changelogs
+ * @param sendChanges sends changes of the state to the changelogs, and copies of the offsets
  * @returns the input offsets to commit */
 type Work = (send: Send, sendChanges: Send) => Promise<readonly TopicPartitionOffset[]>;
 
@@ -68,7 +68,7 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
 export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: DeliveryOptions): Delivery {
   const producer = ottla.producer({ lingerMs: 0 });
   const changesProducer = transactionalId === "" ? null : transactionalProducer(ottla, transactionalId, commitMs);
-  /** Runs `work` and waits until its output is acknowledged. A stateless program has no changes to send, and omits `sendChanges`. */
+  /** Runs `work` and waits until its output is acknowledged. A stateless program has no transactions, and omits `sendChanges`. */
   const deliver = async (work: Work, sendChanges?: Send): Promise<readonly TopicPartitionOffset[]> => {
     const sent: Promise<unknown>[] = [];
     const send: Send = (topic, records) => {

@@ -1,7 +1,10 @@
-import { type Admin, type CallOptions, type CreatedTopic, OptionError, type TopicDescription } from "@ottla/client";
+import { type Admin, type CallOptions, OptionError, type Ottla, type TopicDescription } from "@ottla/client";
+import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { LostTopicError, MissingTopicError } from "./errors.ts";
+import { createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
+import { checkSettingsInForce } from "./settings-in-force.ts";
 
 /**
  * The topics of a running stream-processing program. External topics are the inputs that the user provides. The program creates two kinds
@@ -9,6 +12,8 @@ import { LostTopicError, MissingTopicError } from "./errors.ts";
  * in {@link Plan} do not.
  */
 export interface TopicLayout {
+  /** Whether the topics are reached with Kafka's protocol, so that the cluster may be any Kafka. */
+  readonly isOnKafka: boolean;
   /**
    * All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without
    * the prefix.
@@ -31,6 +36,8 @@ export interface Changelog {
   readonly name: string;
   /** The topic id. */
   readonly id: string;
+  /** How long compaction keeps tombstones (`delete.retention.ms`); null if the cluster does not tell. */
+  readonly tombstoneRetentionMs: number | null;
   /** The leader epoch of a partition that this process writes to; -1 if it is not known. */
   leaderEpochOf(partition: number): number;
 }
@@ -42,8 +49,8 @@ export function committedPosition(changelog: Changelog, partition: number, offse
   return { changelog: changelog.id, offset, writtenMs, ...(leaderEpoch >= 0 && { history: { leaderEpoch, endOffset: offset + 1 } }) };
 }
 
-/** How long compaction keeps the tombstones of a changelog. */
-export const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
+/** How long compaction is asked to keep the tombstones of a changelog. */
+const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
 
 /**
  * The records that a program writes keep the timestamps of its input. So internal topics and changelogs must accept any timestamp that the
@@ -59,17 +66,24 @@ const internalTopicConfigs = {
   "retention.ms": "-1",
   "retention.bytes": "-1",
   ...anyTimestamp,
-};
+} as const;
 const changelogConfigs = {
   "cleanup.policy": "compact",
   "delete.retention.ms": String(TOMBSTONE_RETENTION_MS),
   ...anyTimestamp,
-};
+} as const;
 
 /** Checks the topics that a program reads, and creates its internal topics and changelogs.
  * @param id the id of the program
- * @throws OptionError if a topic is missing, or does not have as many partitions as the program needs */
-export async function prepareTopics(admin: Admin, { stages, topicNames, globalTables }: Plan, id: string): Promise<TopicLayout> {
+ * @throws OptionError if a topic is missing, or does not have the partitions or settings that the program needs */
+export async function prepareTopics(
+  ottla: Ottla,
+  clock: Clock,
+  { stages, topicNames, globalTables }: Plan,
+  id: string,
+): Promise<TopicLayout> {
+  const admin = ottla.admin();
+  const isOnKafka = (await ottla.protocol()) === "kafka";
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
   const external = new Set(stages.flatMap(({ sourceSteps }) => [...sourceSteps.keys()]).filter((name) => isInternal.get(name) !== true));
   const described = await describeExisting(admin, external, new Set(Array.from(globalTables, ({ topic }) => topic.name)));
@@ -93,14 +107,20 @@ export async function prepareTopics(admin: Admin, { stages, topicNames, globalTa
       needed.push({ name: prefixed(name), partitions, configs: internalTopicConfigs });
     }
     for (const { name } of stage.stores) needed.push({ name: `${prefixed(name)}-changelog`, partitions, configs: changelogConfigs });
-    for (const topic of await createOwnTopics(admin, needed)) ownTopics.set(topic.name, topic.id);
+    const existing = await createOwnTopics(ottla, needed);
+    checkPartitionCounts(existing, needed);
+    for (const topic of existing) ownTopics.set(topic.name, topic.id);
+    const inForce = isOnKafka ? await checkSettingsInForce(admin, clock, needed) : null;
     for (const store of stage.stores) {
       const name = `${prefixed(store.name)}-changelog`;
       const leaderEpochOf = (partition: number): number => admin.knownLeaderEpoch({ topic: name, partition });
-      changelogs.set(store.name, { name, id: ownTopics.get(name) ?? "", leaderEpochOf });
+      const retention = inForce === null ? TOMBSTONE_RETENTION_MS : inForce.get(name)?.["delete.retention.ms"];
+      const tombstoneRetentionMs = retention === undefined ? null : Number(retention);
+      changelogs.set(store.name, { name, id: ownTopics.get(name) ?? "", tombstoneRetentionMs, leaderEpochOf });
     }
   }
   return {
+    isOnKafka,
     inputs,
     ownTopicIds: ownTopics,
     externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),
@@ -138,19 +158,9 @@ async function describeExisting(admin: Admin, names: ReadonlySet<string>, global
   return await admin.describeTopics([...names]);
 }
 
-/** An internal topic or changelog that the program creates. */
-interface OwnTopic {
-  readonly name: string;
-  readonly partitions: number;
-  readonly configs: Readonly<Record<string, string>>;
-}
-
-/** Creates those of the topics that do not exist yet, and returns all of them.
- * @throws OptionError if an existing one has another partition count */
-async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promise<readonly CreatedTopic[]> {
-  if (topics.length === 0) return [];
-  const created = await admin.createTopics(topics, { ifNotExists: true });
-  for (const [at, { name, partitions }] of created.entries()) {
+/** @throws OptionError if an existing topic has another partition count */
+function checkPartitionCounts(existing: readonly ExistingTopic[], topics: readonly OwnTopic[]): void {
+  for (const [at, { name, partitions }] of existing.entries()) {
     const wanted = topics[at]?.partitions;
     if (partitions === wanted) continue;
     throw new OptionError(
@@ -158,7 +168,6 @@ async function createOwnTopics(admin: Admin, topics: readonly OwnTopic[]): Promi
       `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. The existing results depend on the former partition count: run the program under a new id to recompute them`,
     );
   }
-  return created;
 }
 
 /** Finds an internal topic or changelog that was deleted, or deleted and created again.

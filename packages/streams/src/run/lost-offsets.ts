@@ -1,10 +1,13 @@
 import { type Admin, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
+import type { Clock } from "@ottla/host";
 import { ottlaCommand } from "@ottla/protocol";
 import type { TopicLayout } from "./layout.ts";
 import { dateText } from "../program/dates.ts";
+import { SavedOffsets } from "./saved-offsets.ts";
 
 export interface OffsetsOptions {
   readonly ottla: Ottla;
+  readonly clock: Clock;
   /** The topics of the stream-processing program: its inputs, and the changelogs of its state stores. */
   readonly layout: TopicLayout;
   /** The id of the program, which is also that of its group. */
@@ -16,22 +19,36 @@ export interface OffsetsOptions {
 /**
  * Checks that a program with existing state also has committed offsets. Without offsets it would process all records again and count them
  * twice. Offsets are missing if the group was deleted, or if they expired after `offsets.retention.minutes`; offsets that this version
- * commits never expire.
+ * commits over gRPC never expire, and on Kafka it saves a copy of them.
  * @throws OptionError that says how to continue
  */
-export async function checkOffsets({ ottla, layout, id, isNew }: OffsetsOptions): Promise<void> {
+export async function checkOffsets(options: OffsetsOptions): Promise<void> {
+  const { ottla, layout, id, isNew } = options;
   const admin = ottla.admin();
   const hasOffsets = async (): Promise<boolean> => (await admin.fetchGroupOffsets(id)).length > 0;
   if ([...layout.inputs.keys()].every(isNew) || (await hasOffsets())) return;
   const changedMs = await lastChangeMs(ottla, layout);
   // Another process may have committed the program's first transaction since the check above.
   if (changedMs === null || (await hasOffsets())) return;
+  if (layout.isOnKafka && (await hasSavedOffsets(options))) return;
+  const cause = layout.isOnKafka
+    ? `The group "${id}" has none, and neither has the topic "${id}-task-offsets"`
+    : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
   const when = dateText(changedMs);
   const topics = [...layout.inputs.keys()].flatMap((name) => ["--topic", name]);
   throw new OptionError(
     "id", // the option that the error is about
-    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes. Run it under a new id to recompute everything, or continue from the time of its last state change: ${ottlaCommand("group reset-offsets", [id], [...topics, "--to-datetime", when])}`,
+    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${ottlaCommand("group reset-offsets", [id], [...topics, "--to-datetime", when])}`,
   );
+}
+
+async function hasSavedOffsets(options: OffsetsOptions): Promise<boolean> {
+  const saved = new SavedOffsets(options);
+  await saved.open();
+  const inputs = [...options.layout.inputs].flatMap(([topic, { partitions }]) =>
+    Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
+  );
+  return (await saved.find(inputs)).length > 0;
 }
 
 /** The time of the latest record in the changelogs; null if there are no committed ones. */

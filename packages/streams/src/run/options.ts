@@ -11,7 +11,7 @@ export type OnError = "stop" | "skip" | { readonly deadLetterTopic: string };
 
 export interface RunOptions extends Pick<
   OttlaOptions,
-  "bootstrap" | "host" | "logger" | "requestTimeoutMs" | "opentelemetry" | keyof SecurityOptions
+  "bootstrap" | "protocol" | "host" | "logger" | "requestTimeoutMs" | "opentelemetry" | keyof SecurityOptions
 > {
   /**
    * Names the program. Processes with the same id share its work, and continue after the last commit of a process that has ended. The names
@@ -41,6 +41,11 @@ export interface RunOptions extends Pick<
    */
   readonly instanceId?: string;
   /**
+   * On Kafka, how long the group waits for a silent process before others get its partitions. 45 000 ms by default; Kafka accepts no less
+   * than its `group.min.session.timeout.ms`, 6 000 ms by default. Over gRPC the brokers decide.
+   */
+  readonly sessionTimeoutMs?: number;
+  /**
    * How long a transaction processes records before it is committed and its results become visible. 100 ms by default. If commits are slow
    * and records are waiting, a transaction runs for up to 2 s, so that commits do not take most of the time.
    */
@@ -61,6 +66,7 @@ export interface RunOptions extends Pick<
 
 const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   bootstrap: true,
+  protocol: true,
   host: true,
   logger: true,
   requestTimeoutMs: true,
@@ -77,6 +83,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   stateDirectory: true,
   standbys: true,
   instanceId: true,
+  sessionTimeoutMs: true,
   commitInterval: true,
   idleAfter: true,
   listen: true,
@@ -94,6 +101,8 @@ export interface RunSettings {
   readonly exactlyOnce: boolean;
   readonly onError: OnError;
   readonly instanceId: string | null;
+  /** null: the consumer's default. */
+  readonly sessionTimeoutMs: number | null;
   readonly commitMs: number;
   /** Infinity without the option `idleAfter`. */
   readonly idleMs: number;
@@ -109,6 +118,7 @@ export function runSettings({
   guarantee = "exactly-once",
   onError = "stop",
   instanceId,
+  sessionTimeoutMs,
   commitInterval = 100,
   idleAfter,
   listen,
@@ -143,6 +153,7 @@ export function runSettings({
     exactlyOnce: guarantee === "exactly-once",
     onError,
     instanceId: instanceId ?? null,
+    sessionTimeoutMs: sessionTimeoutMs ?? null,
     commitMs,
     idleMs: idleAfter === undefined ? Infinity : toMs("idleAfter", idleAfter, MIN_DURATION_MS),
     listen: listen === undefined ? null : parseListen(listen),

@@ -1,4 +1,5 @@
 import { json, type Ottla, type Topic, topic } from "@ottla/client";
+import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
 
 /**
  * The compacted topic `ID-program`. One key for each process describes the program that it runs (see `checkSameId`); other keys describe
@@ -10,7 +11,8 @@ export function programTopic<V>(id: string): Topic<V, string> {
 }
 
 /** Creates the topic if it does not exist. */
-export async function createProgramTopic(ottla: Ottla, id: string): Promise<void> {
-  const configs = { "cleanup.policy": "compact" };
-  await ottla.admin().createTopic({ name: programTopic(id).name, partitions: 1, configs }, { ifNotExists: true });
+export async function createProgramTopic(ottla: Ottla, id: string): Promise<OwnTopic> {
+  const wanted: OwnTopic = { name: programTopic(id).name, partitions: 1, configs: { "cleanup.policy": "compact" } };
+  await createOwnTopics(ottla, [wanted]);
+  return wanted;
 }

@@ -1,4 +1,4 @@
-import { type Admin, ProduceError, ProtocolError } from "@ottla/client";
+import { type Admin, type CallOptions, ProduceError, ProtocolError } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import { UnencodableStateError } from "../state/store.ts";
 import { type LimitedRecord, type LimitSettings, TopicLimits } from "./topic-limits.ts";
@@ -21,6 +21,7 @@ const DEFAULT_RETENTION_MS = 604_800_000;
 export class RecordLimits implements AsyncDisposable {
   readonly #admin: Admin;
   readonly #clock: Clock;
+  readonly #isOnKafka: boolean;
   readonly #byTopic = new Map<string, TopicLimits>();
   /** The stores whose codec has failed during a commit. */
   readonly #failedStores = new Set<string>();
@@ -31,9 +32,10 @@ export class RecordLimits implements AsyncDisposable {
   readonly #ending = new AbortController();
   #refreshing: Promise<void> | null = null;
 
-  constructor(admin: Admin, clock: Clock) {
+  constructor(admin: Admin, clock: Clock, isOnKafka: boolean) {
     this.#admin = admin;
     this.#clock = clock;
+    this.#isOnKafka = isOnKafka;
   }
 
   get isEmpty(): boolean {
@@ -77,37 +79,44 @@ export class RecordLimits implements AsyncDisposable {
 
   /** @returns whether the limits are new or have changed */
   async #read(topic: string): Promise<boolean> {
-    const options = { timeoutMs: READ_TIMEOUT_MS, signal: this.#ending.signal };
-    const settings = { ...(await this.#admin.batchLimitsOf(topic, options)), ...(await this.#timestampLimitsOf(topic, options)) };
+    const settings = await this.#settingsOf(topic);
     if (this.#byTopic.get(topic)?.hasSettings(settings) === true) return false;
     this.#byTopic.set(topic, new TopicLimits(topic, settings));
     this.#refreshing ??= this.#refreshRegularly();
     return true;
   }
 
-  async #timestampLimitsOf(
-    topic: string,
-    options: { timeoutMs: number; signal: AbortSignal },
-  ): Promise<Omit<LimitSettings, "maxBatchBytes" | "isCompacted">> {
-    const names = [
-      "message.timestamp.type",
-      "message.timestamp.before.max.ms",
-      "message.timestamp.after.max.ms",
-      "retention.ms",
-      "cleanup.policy",
-    ];
-    try {
-      const [described] = await this.#admin.describeConfigs([{ topic }], { ...options, names });
-      const [type, before, after, retention, policy] = names.map(
-        (name) => described?.configs.find((config) => config.name === name)?.value,
-      );
-      const retentionMs = policy?.includes("delete") === true && Number(retention) >= 0 ? Number(retention) : Infinity;
-      if (type === "LogAppendTime") return { beforeMs: Infinity, afterMs: Infinity, stampsAppendTime: true, retentionMs };
-      return { beforeMs: Number(before ?? Infinity), afterMs: Number(after ?? Infinity), stampsAppendTime: false, retentionMs };
-    } catch (error) {
-      if (!(error instanceof ProtocolError) || error.error !== "TOPIC_AUTHORIZATION_FAILED") throw error;
+  async #settingsOf(topic: string): Promise<LimitSettings> {
+    const options = { timeoutMs: READ_TIMEOUT_MS, signal: this.#ending.signal };
+    const configs = await this.#configsOf(topic, options);
+    const numberOf = (name: string): number => Number(configs?.get(name) ?? Infinity);
+    const policy = configs?.get("cleanup.policy") ?? "";
+    // Kafka tells these two only with the topic's settings.
+    const batchLimits = this.#isOnKafka
+      ? { maxBatchBytes: numberOf("max.message.bytes"), isCompacted: policy.includes("compact"), isOnKafka: true }
+      : await this.#admin.batchLimitsOf(topic, options);
+    if (configs === null) {
       const [afterMs, retentionMs] = this.#rejectsTimestamps.has(topic) ? [DEFAULT_AFTER_MS, DEFAULT_RETENTION_MS] : [Infinity, Infinity];
-      return { beforeMs: Infinity, afterMs, stampsAppendTime: false, retentionMs };
+      return { ...batchLimits, beforeMs: Infinity, afterMs, stampsAppendTime: false, retentionMs };
+    }
+    const retentionMs = policy.includes("delete") && numberOf("retention.ms") >= 0 ? numberOf("retention.ms") : Infinity;
+    if (configs.get("message.timestamp.type") === "LogAppendTime")
+      return { ...batchLimits, beforeMs: Infinity, afterMs: Infinity, stampsAppendTime: true, retentionMs };
+    // Kafka 3 has an older setting for both directions, which counts where the newer one is unlimited.
+    const limitOf = (name: string): number =>
+      this.#isOnKafka && numberOf(name) > Number.MAX_SAFE_INTEGER ? numberOf("message.timestamp.difference.max.ms") : numberOf(name);
+    const [beforeMs, afterMs] = [limitOf("message.timestamp.before.max.ms"), limitOf("message.timestamp.after.max.ms")];
+    return { ...batchLimits, beforeMs, afterMs, stampsAppendTime: false, retentionMs };
+  }
+
+  /** @returns null without the permission to read them */
+  async #configsOf(topic: string, options: CallOptions): Promise<ReadonlyMap<string, string | null> | null> {
+    try {
+      const [described] = await this.#admin.describeConfigs([{ topic }], options);
+      return new Map(described?.configs.map(({ name, value }) => [name, value]));
+    } catch (error) {
+      if (error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED") return null;
+      throw error;
     }
   }
 

@@ -8,6 +8,8 @@ const membershipErrors: ReadonlySet<ErrorName> = new Set([
   "UNKNOWN_MEMBER_ID",
   "FENCED_MEMBER_EPOCH",
   "STALE_MEMBER_EPOCH",
+  "ILLEGAL_GENERATION",
+  "REBALANCE_IN_PROGRESS",
   "TRANSACTION_ABORTABLE",
 ]);
 /** Another process uses the same name, in its transactional id or as `instanceId` in the group. */

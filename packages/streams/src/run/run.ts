@@ -11,7 +11,7 @@ import { App, newProcessName } from "./app.ts";
 import { checkCompatibility } from "./compatibility.ts";
 import { GlobalTables } from "./global-tables.ts";
 import { prepareTopics } from "./layout.ts";
-import { warnUser, warnOfLoops, warnOfRemovedRecords } from "./warnings.ts";
+import { warnUser, warnOfLoops, warnOfRemovedRecords, warnOfTombstones } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "./options.ts";
 import { checkSameId, markProgramEnded } from "./same-id.ts";
 
@@ -26,9 +26,9 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   const settings = runSettings(options);
   const plan = planOf(program);
   const host = options.host ?? nodeHost();
-  const { bootstrap, tls, user, password, token } = options;
+  const { bootstrap, protocol, tls, user, password, token, saslMechanism, saslExtensions } = options;
   const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
-  const { id, listen, requestTimeoutMs } = settings;
+  const { id, listen, requestTimeoutMs, sessionTimeoutMs } = settings;
   warnOfUnknownOptions("run", options, runOptionNames, logger);
   let [listener, ottla, state]: [QueryListener | null, Ottla | null, LevelState | null] = [null, null, null];
   try {
@@ -38,15 +38,18 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     // The client itself is not traced: it also writes changelogs and notes, and sends the output of many records in one call.
     const telemetry = options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, host.clock, id);
-    ottla = new Ottla({ bootstrap, tls, user, password, token, host, logger, clientId, requestTimeoutMs });
+    const security = { tls, user, password, token, saslMechanism, saslExtensions };
+    ottla = new Ottla({ bootstrap, protocol, ...security, host, logger, clientId, requestTimeoutMs });
     await ottla.connect();
-    const layout = await prepareTopics(ottla.admin(), plan, id);
+    const layout = await prepareTopics(ottla, host.clock, plan, id);
+    warnOfTombstones(layout, id, logger);
     warnOfLoops(plan, settings, logger);
     state = await openState(host, options, (text) => warnUser(logger, id, {}, text));
     // Throws if a different program runs under this id.
-    await checkSameId({ ottla, clock: host.clock, logger, plan, id, name: settings.instanceId ?? state.name, signal: options.signal });
+    const name = settings.instanceId ?? state.name;
+    await checkSameId({ ottla, clock: host.clock, logger, plan, id, name, sessionTimeoutMs, signal: options.signal });
     // Throws if the program does not fit the state that its earlier runs have left.
-    await checkCompatibility(ottla, plan, layout, id, logger);
+    await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger });
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const globals = await GlobalTables.open(ottla, plan.globalTables);
     const app = new App({

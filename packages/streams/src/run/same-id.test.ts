@@ -12,7 +12,7 @@ test("old notes stay if the group cannot be described, and a program starts even
   let members: (() => Promise<never[]>) | null = null;
   const timedOut = (): Promise<never> => Promise.reject(new ProtocolError("REQUEST_TIMED_OUT", "No broker answers"));
   const ottla = {
-    admin: () => ({ createTopic: () => Promise.resolve(), describeGroups: () => members?.() ?? timedOut() }),
+    admin: () => ({ createTopics: () => Promise.resolve(), describeGroups: () => members?.() ?? timedOut() }),
     producer: () => ({
       send: () => Promise.resolve({ offset: 1 }),
       sendAll(_: string, records: readonly { readonly key: string }[]) {
@@ -29,7 +29,8 @@ test("old notes stay if the group cannot be described, and a program starts even
     }),
   } as unknown as Ottla;
   const plan = planOf(stream("numbers", json<number>()).to("doubled"));
-  const check = (): Promise<void> => checkSameId({ ottla, clock, logger: silentLogger, plan, id: "p", name: "new", signal: undefined });
+  const check = (): Promise<void> =>
+    checkSameId({ ottla, clock, logger: silentLogger, plan, id: "p", name: "new", sessionTimeoutMs: null, signal: undefined });
   await check();
   expect(removed).toEqual([]);
   members = () => Promise.resolve([]);

@@ -16,6 +16,8 @@ const PROCESS_PREFIX = "@process/";
  * is still a member of the group.
  */
 const MAX_WAIT_MS = 60_000;
+/** With a long session timeout, the wait lasts this much longer than that. */
+const AFTER_SESSION_MS = 15_000;
 const CHECK_MS = 500;
 /** The wait is logged only after this long. A killed process drops out of the group sooner, so a restart after a kill logs nothing. */
 const LOG_WAIT_AFTER_MS = 3_000;
@@ -38,6 +40,7 @@ export interface SameIdOptions {
   readonly id: string;
   /** The name of this process in the program's consumer group: its group instance id. */
   readonly name: string;
+  readonly sessionTimeoutMs: number | null;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -88,6 +91,7 @@ export async function checkSameId(options: SameIdOptions): Promise<void> {
  * @throws OptionError if one does not */
 async function waitForEnd(options: SameIdOptions, own: ProgramNames, others: readonly Note[]): Promise<void> {
   const { id, logger, clock, signal } = options;
+  const maxWaitMs = Math.max(MAX_WAIT_MS, (options.sessionTimeoutMs ?? 0) + AFTER_SESSION_MS);
   const sinceMs = clock.monotonicMs();
   const seen = new Set<string>();
   let isLogged = false;
@@ -96,14 +100,14 @@ async function waitForEnd(options: SameIdOptions, own: ProgramNames, others: rea
     if (other === undefined) return;
     const what = `another running program has this id and ${actionOf(other.program)}`;
     const waitedMs = clock.monotonicMs() - sinceMs;
-    if (waitedMs >= MAX_WAIT_MS || startedHere.get(other.name) === true)
+    if (waitedMs >= maxWaitMs || startedHere.get(other.name) === true)
       throw new OptionError(
         "id",
         `Cannot run the program that ${actionOf(own)} as "${id}": ${what}. Each would get only a part of the records. Give this one an id of its own; if it replaces the other, stop the other first`,
       );
     if (waitedMs >= LOG_WAIT_AFTER_MS && !isLogged) {
       isLogged = true;
-      warnUser(logger, id, { process: other.name }, `${what}; waiting up to ${MAX_WAIT_MS / 1_000} s for it to stop`);
+      warnUser(logger, id, { process: other.name }, `${what}; waiting up to ${maxWaitMs / 1_000} s for it to stop`);
     }
     await delay(clock, CHECK_MS, signal).catch(() => {}); // the signal ends the loop
   }

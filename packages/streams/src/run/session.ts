@@ -1,12 +1,14 @@
 import { setMaxListeners } from "node:events";
 import type { Consumer, Ottla, TopicPartitionOffset, UnreadBatch, Telemetry } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { GlobalValues } from "../state/global-values.ts";
 import type { LocalState } from "../state/state.ts";
 import { SharedTime } from "../time/shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
+import { classicTaskAssignor } from "./classic-assignor.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
 import type { DroppedRecords } from "./dropped.ts";
@@ -21,13 +23,14 @@ import { PausedInputs } from "./paused-inputs.ts";
 import { RepartitionPurger } from "./purge.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import type { RunningTask } from "./running-task.ts";
+import { SavedOffsets } from "./saved-offsets.ts";
 import { Standbys } from "./standbys.ts";
 import type { StepCounts } from "./step-counts.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 import type { Task } from "./task.ts";
 import { TaskOpener } from "./task-opener.ts";
-import { positionOf, Tasks } from "./tasks.ts";
+import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
 
 /**
  * How often to check whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be fetched.
@@ -88,6 +91,8 @@ export class Session implements AsyncDisposable {
   /** Commits output, state changes and offsets, exactly once or at least once. */
   readonly #delivery: Delivery;
   readonly #committer: Committer;
+  /** null over gRPC, where the offsets do not expire. */
+  readonly #savedOffsets: SavedOffsets | null;
   /** Deletes processed records from the repartition topics. */
   readonly #purge: RepartitionPurger;
   readonly #ending = new AbortController();
@@ -98,7 +103,7 @@ export class Session implements AsyncDisposable {
 
   constructor(options: SessionOptions) {
     const { ottla, clock, logger, settings, plan, layout, state } = options;
-    const { id, instanceId, commitMs, idleMs } = settings;
+    const { id, instanceId, sessionTimeoutMs, commitMs, idleMs } = settings;
     const name = instanceId ?? state.name;
     const { signal } = this.#ending;
     const skipOffsetGaps = (input: Input): Promise<void> => this.#skipOffsetGaps(input);
@@ -117,6 +122,7 @@ export class Session implements AsyncDisposable {
         // With the option `instanceId`, the partitions stay reserved for this process after it closes or disconnects.
         returns: instanceId !== null,
         ...(instanceId === null && { disconnectTimeoutMs: DISCONNECT_TIMEOUT_MS }),
+        ...(sessionTimeoutMs !== null && { sessionTimeoutMs }),
         onAssigned: (partitions) => this.#assignments.assign(partitions),
         onRevoked: (partitions) => this.#assignments.revoke(partitions),
         onLost: (partitions) => this.#assignments.onPartitionsLost(partitions),
@@ -125,6 +131,9 @@ export class Session implements AsyncDisposable {
     // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a
     // second time.
     this.#consumer.keepOffsets();
+    const savedOffsets = layout.isOnKafka ? new SavedOffsets({ ottla, clock, id, layout }) : null;
+    if (savedOffsets !== null) this.#consumer.startUncommittedAt((partitions, limit) => savedOffsets.find(partitions, limit));
+    this.#savedOffsets = savedOffsets;
     if (options.telemetry !== null) this.#consumer.reportLag(options.telemetry);
     this.#tasks = new Tasks({ layout, open: (stage, partition) => this.#openTask(stage, partition) });
     this.#paused = new PausedInputs(this.#consumer, this.#tasks);
@@ -137,9 +146,14 @@ export class Session implements AsyncDisposable {
       state,
       name,
       isOwn: (task) => this.#tasks.has(task),
-      onReadyChanged: () => this.#reportTasksToGroup(),
+      onReadyChanged: (hasNew) => {
+        this.#consumer.setTasks(this.#tasksForGroup());
+        // A classic group hears from its members only in a rebalance, and only a new standby can change the assignment.
+        if (hasNew) this.#consumer.rejoin();
+      },
     });
-    this.#reportTasksToGroup();
+    this.#consumer.setTasks(this.#tasksForGroup());
+    this.#consumer.setClassicAssignor(classicTaskAssignor(() => this.#tasksForGroup()));
 
     this.#idle = new IdleTimeAdvancer(clock, idleMs);
     // With `idleAfter` the results come by themselves, so there is nothing to warn of.
@@ -171,6 +185,7 @@ export class Session implements AsyncDisposable {
       layout,
       state,
       outbox,
+      savedOffsets,
       skipOffsetGaps,
       delivery: this.#delivery,
       idle: this.#idle,
@@ -227,12 +242,15 @@ export class Session implements AsyncDisposable {
     // process.
     if (transactionalId !== "") await this.#delivery.commit(() => Promise.resolve([]));
     await this.#time.open();
+    await this.#savedOffsets?.open();
     // `takeOver` replaces the previous group member with this name without waiting for its session to expire. That is safe in two cases:
     // - With a transactional id, the previous process was fenced above.
     // - Without the option `instanceId`, the name comes from the state directory. This process has locked that directory, so the previous
     //   one has ended.
     if (transactionalId !== "" || this.#options.settings.instanceId === null) this.#consumer.takeOver(transactionalId);
     const partitions = await this.#consumer.assignment();
+    // A classic group gives a static member the assignment of its former process, whose version may have had other stages.
+    if (hasPartialTask(partitions, this.#options.layout)) this.#consumer.rejoin();
     this.#standbys.start();
     if (partitions.length > 0) await this.#assignments.firstTasksOpened;
   }
@@ -280,8 +298,11 @@ export class Session implements AsyncDisposable {
     const topics = new Set(stage.timing.sources.flatMap(({ reads }) => reads?.name ?? []));
     const inputs = Array.from(topics, (topic) => ({ topic, partition })).filter((input) => this.#tasks.find(input) !== undefined);
     if (inputs.length === 0) return task;
-    for (const { topic, metadata } of await ottla.admin().fetchGroupOffsets(settings.id, inputs, { signal: this.#ending.signal }))
-      task.time.sources.restore(topic, metadata);
+    const committed = await ottla.admin().fetchGroupOffsets(settings.id, inputs, { signal: this.#ending.signal });
+    for (const input of inputs) {
+      const metadata = committed.find(({ topic }) => topic === input.topic)?.metadata ?? this.#savedOffsets?.metadataOf(input);
+      task.time.sources.restore(input.topic, metadata ?? "");
+    }
     return task;
   }
 
@@ -343,8 +364,8 @@ export class Session implements AsyncDisposable {
     if (input.isEmpty && input.arrivalCount === arrivalCount) input.position = Math.max(input.position, position);
   }
 
-  /** Tells the group which topics belong to one stage, and which tasks this process could take over at once. */
-  #reportTasksToGroup(): void {
+  /** Which topics belong to one stage, and which tasks this process could take over at once. */
+  #tasksForGroup(): pb.Tasks {
     const { plan, layout, settings } = this.#options;
     const inputs = [...layout.inputs];
     const stages = plan.stages.map((stage) => {
@@ -356,7 +377,7 @@ export class Session implements AsyncDisposable {
       const prepared = allPrepared ? Array.from({ length: count }, (_, partition) => partition) : this.#standbys.readyPartitionsOf(stage);
       return { topics: stageInputs.map(([name]) => name), prepared };
     });
-    this.#consumer.setTasks({ stages, keepsCopies: settings.standbys > 0 });
+    return { stages, keepsCopies: settings.standbys > 0 };
   }
 
   /** Makes the transaction in progress end soon, and waits for it. */

@@ -26,8 +26,9 @@ export interface StandbysOptions {
   readonly name: string;
   /** Whether the task is assigned to this process. */
   isOwn(task: TaskId): boolean;
-  /** Called when the set of ready standbys changes, that is, the tasks that this process could take over at once. */
-  onReadyChanged(): void;
+  /** Called when the set of ready standbys changes, that is, the tasks that this process could take over at once.
+   * @param hasNew whether a standby has become ready */
+  onReadyChanged(hasNew: boolean): void;
 }
 
 /** The standby copy of the state of a task that runs in another process. */
@@ -52,8 +53,8 @@ export class Standbys implements AsyncDisposable {
   #reading: Promise<void> = Promise.resolve();
   /** Resolves when the latest call of `#serialized` has finished. */
   #lastChange: Promise<void> = Promise.resolve();
-  /** The tasks that were ready at the last call of `onReadyChanged`, joined into a string for comparison. */
-  #reported = "";
+  /** The tasks that were ready at the last call of `onReadyChanged`. */
+  #reported: readonly string[] = [];
   #checking: Promise<void> = Promise.resolve();
 
   constructor(options: StandbysOptions) {
@@ -122,10 +123,11 @@ export class Standbys implements AsyncDisposable {
     });
     await this.#measureLag();
     // A task is named here by its first store and its partition.
-    const ready = this.#all.flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : [])).join();
-    if (ready === this.#reported) return;
+    const ready = this.#all.flatMap(({ stage, partition, isReady }) => (isReady ? [`${stage.stores[0]?.name}-${partition}`] : []));
+    const hasNew = ready.some((task) => !this.#reported.includes(task));
+    if (!hasNew && ready.length === this.#reported.length) return;
     this.#reported = ready;
-    this.#options.onReadyChanged();
+    this.#options.onReadyChanged(hasNew);
   }
 
   #find({ stage, partition }: TaskId): Standby | undefined {

@@ -8,7 +8,7 @@ import { StoreRestorer } from "./store-restorer.ts";
 const part = { store: "counts", partition: 0 };
 /** A changelog that stays in one leader epoch. */
 const cluster = {
-  changelog: { name: "counts", id: "1" },
+  changelog: { name: "counts", id: "1", tombstoneRetentionMs: null },
   admin: { hasHistory: () => Promise.reject(new Error("the epoch has not changed")) },
   signal: new AbortController().signal,
 };

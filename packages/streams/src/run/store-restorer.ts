@@ -3,14 +3,17 @@ import type { Clock } from "@ottla/host";
 import { storePartitionId, type StorePartition, type ChangelogPosition, type LocalState } from "../state/state.ts";
 import type { Write } from "../state/store.ts";
 import { LostHistoryError } from "./lost-history.ts";
-import { type Changelog, TOMBSTONE_RETENTION_MS } from "./layout.ts";
+import type { Changelog } from "./layout.ts";
+
+/** Kafka's default of `delete.retention.ms`. */
+const DEFAULT_TOMBSTONE_RETENTION_MS = 86_400_000;
 
 interface StoreRestorerOptions {
   readonly clock: Clock;
   /** The state stores of this process. */
   readonly state: LocalState;
   readonly part: StorePartition;
-  readonly changelog: Pick<Changelog, "name" | "id">;
+  readonly changelog: Pick<Changelog, "name" | "id" | "tombstoneRetentionMs">;
   readonly admin: Pick<Admin, "hasHistory">;
   readonly signal: AbortSignal;
 }
@@ -66,7 +69,8 @@ export class StoreRestorer {
     latestRestorers.set(this.#state, restorers.set(storePartitionId(this.part), this));
     const localPosition = this.#state.positionOf(this.part);
     // Compaction removes old tombstones from the changelog: an old state could miss deletions.
-    const isRecent = localPosition !== null && this.#clock.wallMs() - localPosition.writtenMs < TOMBSTONE_RETENTION_MS / 2;
+    const maxAgeMs = (this.changelog.tombstoneRetentionMs ?? DEFAULT_TOMBSTONE_RETENTION_MS) / 2;
+    const isRecent = localPosition !== null && this.#clock.wallMs() - localPosition.writtenMs < maxAgeMs;
     const fits = isRecent && localPosition.changelog === this.changelog.id && localPosition.offset > 0 && localPosition.offset <= end;
     const isUsable = fits && (await this.#survives(localPosition.history, leaderEpoch));
     this.#throwIfFenced();

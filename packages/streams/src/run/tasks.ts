@@ -142,6 +142,17 @@ export class Tasks {
   }
 }
 
+/** Whether the partitions include some, but not all partitions of a task. */
+export function hasPartialTask(partitions: readonly TopicPartition[], { inputs }: Pick<TopicLayout, "inputs">): boolean {
+  const assigned = new Set(partitions.map(partitionName));
+  return partitions.some(({ topic: own, partition }) =>
+    [...inputs].some(
+      ([topic, input]) =>
+        input.stage === inputs.get(own)?.stage && partition < input.partitions && !assigned.has(partitionName({ topic, partition })),
+    ),
+  );
+}
+
 /** The offset of the next record that the consumer will return; null for a partition that is no longer assigned to it. */
 export async function positionOf(wanted: TopicPartition, consumer: Consumer<unknown>): Promise<number | null> {
   try {

@@ -21,6 +21,8 @@ export interface LimitSettings {
   readonly stampsAppendTime: boolean;
   /** A delayed job must be due sooner than this after its timestamp. Infinity if the topic deletes nothing by age. */
   readonly retentionMs: number;
+  /** Kafka has no delayed jobs, and no limit of gRPC messages. */
+  readonly isOnKafka?: boolean;
 }
 
 /** Smaller records are not measured exactly, unless the limit is that low. */
@@ -52,7 +54,7 @@ export class TopicLimits {
 
   /** @returns null if the topic accepts the record */
   rejectionOf(record: LimitedRecord, nowMs: number): ProtocolError | null {
-    const { isCompacted, beforeMs, afterMs, stampsAppendTime, retentionMs } = this.#settings;
+    const { isCompacted, beforeMs, afterMs, stampsAppendTime, retentionMs, isOnKafka = false } = this.#settings;
     const { key, headers = [], timestamp = nowMs } = record;
     if (isCompacted && key === null)
       return this.#rejection("INVALID_RECORD", "it has no key, and the topic is compacted (cleanup.policy); give it a key with keyBy");
@@ -64,7 +66,7 @@ export class TopicLimits {
         "INVALID_TIMESTAMP",
         `its timestamp ${timestamp} is ${distanceMs} ms ${side} the present, and the limit is ${maxMs} ms; correct the time, or raise message.timestamp.${side}.max.ms of the topic`,
       );
-    const dueMs = deliverAtOf(record);
+    const dueMs = isOnKafka ? 0 : deliverAtOf(record);
     const earliestNowMs = nowMs - this.#clockMarginMs;
     if (dueMs > earliestNowMs && dueMs >= (stampsAppendTime ? earliestNowMs : timestamp) + retentionMs)
       return this.#rejection(
@@ -75,7 +77,9 @@ export class TopicLimits {
     const bytes = batchBytesOf(record);
     if (bytes > this.#maxBytes) {
       const setting =
-        this.#maxBytes === this.#settings.maxBatchBytes ? "max.message.bytes of the topic" : "grpc.max.message.bytes of the brokers";
+        isOnKafka || this.#maxBytes === this.#settings.maxBatchBytes
+          ? "max.message.bytes of the topic"
+          : "grpc.max.message.bytes of the brokers";
       return this.#rejection(
         "MESSAGE_TOO_LARGE",
         `it has ${bytes} bytes, and the limit is ${this.#maxBytes}; make it smaller, or raise ${setting}`,

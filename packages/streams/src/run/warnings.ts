@@ -8,6 +8,9 @@ import type { RunSettings } from "./options.ts";
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
 const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;
 
+/** A restore may take this long. */
+const MIN_TOMBSTONE_RETENTION_MS = 3_600_000;
+
 /** The timeout of each request that checks for removed records at startup. */
 const LOOKUP_TIMEOUT_MS = 5_000;
 
@@ -27,6 +30,25 @@ export function warnOfLoops({ loopTopics, stages }: Plan, { id, onError }: Pick<
   const topic = typeof onError === "object" ? onError.deadLetterTopic : "";
   if (stages.some(({ sourceSteps }) => sourceSteps.has(topic)))
     warnUser(logger, id, { topic }, `failed records go to "${topic}", which the program also reads: each is retried until it succeeds`);
+}
+
+/** Warns of changelogs that may lose a tombstone before a restore has read it. */
+export function warnOfTombstones({ changelogs }: TopicLayout, id: string, logger: Logger): void {
+  for (const { name: topic, tombstoneRetentionMs: ms } of changelogs.values())
+    if (ms === null)
+      warnUser(
+        logger,
+        id,
+        { topic },
+        `the settings of "${topic}" cannot be read, so the program assumes that the topic is compacted and keeps tombstones for a day. Allow it DescribeConfigs on its own topics`,
+      );
+    else if (ms < MIN_TOMBSTONE_RETENTION_MS)
+      warnUser(
+        logger,
+        id,
+        { topic },
+        `delete.retention.ms of "${topic}" is only ${ms}: deleted keys can come back if a restore takes longer than that. Raise it to a day or more`,
+      );
 }
 
 export interface RemovedRecordsOptions {

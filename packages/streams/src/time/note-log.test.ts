@@ -15,7 +15,15 @@ test("a program that closes does not wait for notes that no broker accepts", asy
     },
   };
   const ottla = { producer: () => producer, consumer: () => ({ close: () => Promise.resolve() }) } as unknown as Ottla;
-  const log = new NoteLog({ ottla, id: "p", name: "one", memberId: () => "", onProgress() {}, onFailed() {} });
+  const log = new NoteLog({
+    ottla,
+    id: "p",
+    name: "one",
+    layout: { isOnKafka: false },
+    memberId: () => "",
+    onProgress() {},
+    onFailed() {},
+  });
   log.publish(new Map([["orders/0", { timeMs: 1, ends: null }]]));
   const closed = log[Symbol.asyncDispose]();
   await setImmediate();

@@ -1,4 +1,6 @@
-import { type Consumer, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
+import { type Consumer, type GroupMember, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
+import type { TopicLayout } from "../run/layout.ts";
+import { createOwnTopics } from "../run/own-topics.ts";
 import type { TaskNote } from "./task-notes.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the
@@ -15,7 +17,7 @@ const CONFIGS = {
   "segment.bytes": String(1 << 20),
   "min.cleanable.dirty.ratio": "0.1",
   "message.timestamp.after.max.ms": "9223372036854775807",
-};
+} as const;
 
 /** A record of the topic: the progress of a task, or the announcement of a process. */
 interface WrittenNote {
@@ -30,6 +32,8 @@ interface WrittenNote {
    * version could later run under the same name, and would seem to have announced itself.
    */
   readonly member?: string;
+  /** Only in an announcement: true if the group chooses the member id when the process joins, so that the name has to do. */
+  readonly byName?: boolean;
 }
 
 /** The compacted topic in which the processes of a program publish notes: records with the progress of each task (see {@link TaskNote}).
@@ -40,7 +44,7 @@ export function noteTopic<V>(id: string): Topic<V, string> {
 
 /** Creates the topic of the notes if it does not exist. */
 export async function createNoteTopic(ottla: Ottla, id: string): Promise<void> {
-  await ottla.admin().createTopic({ name: noteTopic(id).name, partitions: 1, configs: CONFIGS }, { ifNotExists: true });
+  await createOwnTopics(ottla, [{ name: noteTopic(id).name, partitions: 1, configs: CONFIGS }]);
 }
 
 export interface NoteLogOptions {
@@ -49,6 +53,7 @@ export interface NoteLogOptions {
   readonly id: string;
   /** The name of this process in the group. */
   readonly name: string;
+  readonly layout: Pick<TopicLayout, "isOnKafka">;
   /** This process's member id in the group, which may change. */
   memberId(): string;
   /** Called when notes were read. */
@@ -61,10 +66,12 @@ export interface NoteLogOptions {
 export class NoteLog implements AsyncDisposable {
   /** The latest note of each task, by its name. */
   readonly notes = new Map<string, TaskNote>();
-  /** The member ids of the processes that have announced themselves. */
-  readonly members = new Set<string>();
   /** How many batches of notes were read. */
   batchesRead = 0;
+  /** The member ids of the processes that have announced themselves. */
+  readonly #members = new Set<string>();
+  /** The instance ids of the processes that have announced themselves by name. */
+  readonly #names = new Set<string | null>();
   readonly #options: NoteLogOptions;
   readonly #topic: Topic<WrittenNote, string>;
   readonly #producer: Producer;
@@ -93,6 +100,10 @@ export class NoteLog implements AsyncDisposable {
     await createNoteTopic(ottla, id);
     await this.#announce();
     this.#reading = this.#read().catch(onFailed);
+  }
+
+  hasAnnounced({ memberId, instanceId }: GroupMember): boolean {
+    return this.#members.has(memberId) || this.#names.has(instanceId);
   }
 
   /** Whether this process has read all notes that are in the topic. */
@@ -132,20 +143,28 @@ export class NoteLog implements AsyncDisposable {
   async #announce(): Promise<void> {
     const member = this.#options.memberId();
     this.#announcedMember = member;
-    await this.#producer.send(this.#topic, { key: PROCESS_PREFIX + this.#options.name, value: { time: 0, ends: null, member } });
+    const { name, layout } = this.#options;
+    const value = { time: 0, ends: null, member, ...(layout.isOnKafka && { byName: true }) };
+    await this.#producer.send(this.#topic, { key: PROCESS_PREFIX + name, value });
   }
 
   async #read(): Promise<void> {
     for await (const { records } of this.#consumer.batches()) {
       for (const { key, value } of records) {
         if (key === null || value === null) continue;
-        if (key.startsWith(PROCESS_PREFIX)) this.members.add(value.member ?? "");
+        if (key.startsWith(PROCESS_PREFIX)) this.#onAnnouncement(key.slice(PROCESS_PREFIX.length), value);
         else this.#onNoteRead(key, fromWritten(value));
       }
       this.batchesRead++;
       this.publish(this.#ownNotes); // restores notes that another process has overwritten
       this.#options.onProgress();
     }
+  }
+
+  #onAnnouncement(name: string, { member = "", byName = false }: WrittenNote): void {
+    this.#members.add(member);
+    if (byName) this.#names.add(name);
+    else this.#names.delete(name);
   }
 
   #onNoteRead(task: string, note: TaskNote): void {

@@ -11,8 +11,16 @@ test("a process that was restarted with an earlier version is recognized by its 
   const areOlder = async (...memberIds: string[]): Promise<boolean> => {
     const members = memberIds.map((memberId) => ({ memberId, instanceId: "one", assigned: [] }) as unknown as GroupMember);
     const admin = { describeGroups: () => Promise.resolve([{ members }]), listTopics: () => Promise.resolve([]) };
-    const log = { members: new Set(["first", "second"]), isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
-    const layout = { inputs: new Map(), ownTopicIds: new Map(), externalTopicIds: new Map(), changelogs: new Map(), fullName: () => "" };
+    const hasAnnounced = ({ memberId }: GroupMember): boolean => ["first", "second"].includes(memberId);
+    const log = { hasAnnounced, isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
+    const layout = {
+      isOnKafka: false,
+      inputs: new Map(),
+      ownTopicIds: new Map(),
+      externalTopicIds: new Map(),
+      changelogs: new Map(),
+      fullName: () => "",
+    };
     const found = await findOtherProcesses({
       ottla: { admin: () => admin } as unknown as Ottla,
       clock: nodeHost().clock,

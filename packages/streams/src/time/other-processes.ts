@@ -36,14 +36,15 @@ export async function findOtherProcesses(o: {
   readonly layout: TopicLayout;
   /** Knows the topics that each stage (sub-topology) reads, and the names of its tasks. */
   readonly writers: HeldTopicWriters;
-  /** Reads the note topic; its `members` are the group members that have announced themselves. */
+  /** Reads the note topic, and knows which group members have announced themselves. */
   readonly log: NoteLog;
   readonly signal: AbortSignal;
 }): Promise<OtherProcesses> {
   const { ottla, clock, id, layout, writers, log, signal } = o;
-  const [members, topics] = await Promise.all([membersOf(ottla, id, signal), ottla.admin().listTopics({ signal })]);
+  // No earlier version runs on Kafka. There, an announcement that is read late must not turn the waiting off.
+  const [members, topics] = await Promise.all([layout.isOnKafka ? [] : membersOf(ottla, id, signal), ottla.admin().listTopics({ signal })]);
   if (members === null) return { hasOlderVersion: true, stopped: new Set() };
-  const haveAllAnnounced = (): boolean => members.every(({ memberId }) => log.members.has(memberId));
+  const haveAllAnnounced = (): boolean => members.every((member) => log.hasAnnounced(member));
   // Each process announces itself before it joins the group, so reading up to the current end is enough.
   for (let left = MAX_CHECKS; left > 0 && !haveAllAnnounced() && !(await log.isUpToDate(signal)); left--)
     await delay(clock, RECHECK_MS, signal);

@@ -258,8 +258,18 @@ export class SharedTime implements AsyncDisposable {
       const at = name.lastIndexOf("-");
       return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
     });
-    // Records of an open transaction do not count yet.
-    return await this.#endOffsets(partitions, "read_committed");
+    // Records of an open transaction do not count yet. But Kafka responds to a commit before it writes the markers, so the transaction that
+    // precedes a note may still look open.
+    const { isOnKafka, ownTopicIds } = this.#options.layout;
+    const mayLackMarkers = ({ topic }: TopicPartition): boolean => isOnKafka && ownTopicIds.has(topic);
+    const [stable, written] = await Promise.all([
+      this.#endOffsets(
+        partitions.filter((each) => !mayLackMarkers(each)),
+        "read_committed",
+      ),
+      this.#endOffsets(partitions.filter(mayLackMarkers), "read_uncommitted"),
+    ]);
+    return new Map([...stable, ...written]);
   }
 
   /** @returns an empty map if a topic was deleted. The next `findOtherProcesses` finds the tasks that the deletion has stopped */

@@ -72,8 +72,14 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   }
   const withoutCommit = pending.filter(({ committed }) => committed < 0);
   const newToGroup = settings.offsetReset === "latest" ? await options.findNewPartitions(withoutCommit) : new Set<Partition>();
+  const named = withoutCommit.map(({ topic, partition }) => ({ topic: topic.name, partition }));
+  const found = named.length === 0 ? [] : ((await commits?.findUncommitted?.(named, signal)) ?? []);
   const targets = pending.flatMap((partition) => {
-    const target = partition.committed >= 0 ? partition.committed : resetTarget(options, partition, newToGroup.has(partition));
+    const offset =
+      partition.committed >= 0
+        ? partition.committed
+        : found.find((each) => each.topic === partition.topic.name && each.partition === partition.partition)?.offset;
+    const target = offset ?? resetTarget(options, partition, newToGroup.has(partition));
     return target === null ? [] : [{ partition, target }];
   });
   // Looks up the offset of each target, and seeks the partition there.

@@ -1,0 +1,106 @@
+import { json, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
+import { type Clock, delay } from "@ottla/host";
+import { partitionName } from "./input.ts";
+import type { TopicLayout } from "./layout.ts";
+import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
+import { checkSettingsInForce } from "./settings-in-force.ts";
+
+/** The delay before reading on, while an open transaction hides the last records. */
+const RETRY_MS = 50;
+/** Each transaction writes to the topic, and only the last record of each key matters. */
+const CONFIGS = {
+  "cleanup.policy": "compact",
+  "segment.bytes": String(1 << 20),
+  "min.cleanable.dirty.ratio": "0.1",
+  "message.timestamp.after.max.ms": "9223372036854775807",
+} as const;
+
+/** The value of a record. Its key is the name of the input partition. */
+interface SavedOffset {
+  readonly offset: number;
+  readonly metadata: string;
+  /** The offset means nothing in a topic that was deleted and created again. */
+  readonly topicId: string;
+}
+
+export interface SavedOffsetsOptions {
+  readonly ottla: Ottla;
+  readonly clock: Clock;
+  /** The id of the program. */
+  readonly id: string;
+  readonly layout: Pick<TopicLayout, "externalTopicIds" | "ownTopicIds">;
+}
+
+/**
+ * A copy of a program's committed offsets in the compacted topic `ID-task-offsets`. Kafka deletes the offsets of a group that has been
+ * empty for `offsets.retention.minutes`. The copy counts only for partitions without a committed offset, so an operator can still reset
+ * the group's offsets.
+ */
+export class SavedOffsets {
+  readonly topic: string;
+  readonly #options: SavedOffsetsOptions;
+  /** The results of {@link find}, by the name of the partition. */
+  readonly #found = new Map<string, SavedOffset>();
+
+  constructor(options: SavedOffsetsOptions) {
+    this.#options = options;
+    this.topic = `${options.id}-task-offsets`;
+  }
+
+  /** Creates the topic if it does not exist. */
+  async open(): Promise<void> {
+    const { ottla, clock } = this.#options;
+    const topics: OwnTopic[] = [{ name: this.topic, partitions: 1, configs: CONFIGS }];
+    await createOwnTopics(ottla, topics);
+    await checkSettingsInForce(ottla.admin(), clock, topics);
+  }
+
+  /** The records to write in the transaction that commits these offsets. */
+  recordsOf(offsets: readonly (TopicPartitionOffset & { readonly metadata: string })[]): OutgoingRecord[] {
+    return offsets.map((each) => {
+      const saved: SavedOffset = { offset: each.offset, metadata: each.metadata, topicId: this.#idOf(each.topic) };
+      return { key: partitionName(each), value: JSON.stringify(saved), partition: 0 };
+    });
+  }
+
+  /** The saved offsets of those partitions that have one. Waits for the transactions that are open or whose markers are missing. */
+  async find(partitions: readonly TopicPartition[], signal?: AbortSignal): Promise<TopicPartitionOffset[]> {
+    const all = await this.#readAll(signal);
+    return partitions.flatMap(({ topic: name, partition }) => {
+      const key = partitionName({ topic: name, partition });
+      const saved = all.get(key);
+      if (saved === undefined || saved.topicId !== this.#idOf(name)) return [];
+      this.#found.set(key, saved);
+      return [{ topic: name, partition, offset: saved.offset }];
+    });
+  }
+
+  /** The metadata of the offset that {@link find} has returned for a partition; empty if there was none. */
+  metadataOf(partition: TopicPartition): string {
+    return this.#found.get(partitionName(partition))?.metadata ?? "";
+  }
+
+  async #readAll(signal: AbortSignal | undefined): Promise<ReadonlyMap<string, SavedOffset>> {
+    const { ottla, clock } = this.#options;
+    const limits = signal === undefined ? {} : { signal };
+    const source = { topic: this.topic, partition: 0 };
+    const [end] = await ottla.admin().listOffsets([{ ...source, at: "latest" }], limits);
+    const all = new Map<string, SavedOffset>();
+    if (end === undefined || end.offset === 0) return all;
+    for (let offset = 0; ; await delay(clock, RETRY_MS, signal)) {
+      const assign = [{ topic: topic(this.topic, json<SavedOffset>()), partition: 0, offset }];
+      await using consumer = ottla.consumer({ assign, offsetReset: "earliest", until: "end", ...limits });
+      for await (const { key, value } of consumer)
+        if (value === null) all.delete(String(key));
+        else all.set(String(key), value);
+      signal?.throwIfAborted();
+      offset = await consumer.position(source);
+      if (offset >= end.offset) return all;
+    }
+  }
+
+  #idOf(name: string): string {
+    const { externalTopicIds, ownTopicIds } = this.#options.layout;
+    return externalTopicIds.get(name) ?? ownTopicIds.get(name) ?? "";
+  }
+}
