@@ -10,7 +10,7 @@ import type { Partitions } from "../partitions.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const LOG_INTERVAL_MS = 60_000;
-const deletedTopicErrors: ReadonlySet<ErrorName | undefined> = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"]);
+export const deletedTopicErrors: ReadonlySet<ErrorName | undefined> = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"]);
 
 export interface GroupEndDetectorOptions extends AssignmentOptions {
   readonly commits: Commits;

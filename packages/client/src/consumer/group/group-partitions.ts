@@ -43,6 +43,7 @@ export class GroupPartitions implements PartitionSource {
   /** For `@ottla/streams`: on Kafka, makes the consumer use the classic protocol with this assignor. */
   classicAssignor: ClassicAssignor | null = null;
   #hasTasks = false;
+  #takesOver = false;
   readonly #handover: Handover;
   readonly #progressWatch: ProgressWatch;
   /** null unless the consumer has the option `until: "end"`. */
@@ -142,6 +143,7 @@ export class GroupPartitions implements PartitionSource {
    * once that process is fenced. `transactionalId` is that of this process; empty if it has none.
    */
   takeOver(transactionalId: string): void {
+    this.#takesOver = true;
     // A static member of a classic group always replaces its former process.
     if (this.#member instanceof HeartbeatMember) this.#member.takeOver(transactionalId);
   }
@@ -218,7 +220,7 @@ export class GroupPartitions implements PartitionSource {
     try {
       const isOnKafka = (await cluster.protocol(limits)) === "kafka";
       this.#warnOfIgnoredOptions(isOnKafka);
-      if (isOnKafka && (this.classicAssignor !== null || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
+      if (isOnKafka && (this.#needsClassic || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
         this.#member = new ClassicMember(
           this.#memberOptions,
           this.classicAssignor === null ? offeredAssignors(group) : [this.classicAssignor],
@@ -230,6 +232,13 @@ export class GroupPartitions implements PartitionSource {
     }
     signal.throwIfAborted();
     this.#isProtocolChosen = true;
+  }
+
+  /** With Kafka's consumer protocol, a static member cannot replace a killed process before the session of that has expired. */
+  get #needsClassic(): boolean {
+    const { instanceId, groupProtocol, assignor } = this.#options.group;
+    const isFreeToChoose = groupProtocol === null && assignor !== "uniform";
+    return this.classicAssignor !== null || (this.#takesOver && instanceId !== undefined && isFreeToChoose);
   }
 
   #warnOfIgnoredOptions(isOnKafka: boolean): void {

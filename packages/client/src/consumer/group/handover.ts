@@ -9,6 +9,7 @@ import type { Consumer } from "../consumer.ts";
 import { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
 import { GroupCallbacks } from "./callbacks.ts";
+import { deletedTopicErrors } from "./group-end.ts";
 import { GroupTopics } from "./group-topics.ts";
 import { HeldPartitions, type HeldPartition } from "./held-partitions.ts";
 import type { Member } from "./member.ts";
@@ -240,7 +241,7 @@ export class Handover {
     } catch (error) {
       signal.throwIfAborted();
       // Partitions are also revoked when their topic is deleted. Its offsets are gone then, so the failed commit does not matter.
-      if (error instanceof AdminError && error.failures.every((failure) => failure.error === "UNKNOWN_TOPIC_ID")) return;
+      if (error instanceof AdminError && error.failures.every((failure) => deletedTopicErrors.has(failure.error))) return;
       const what = `the last offsets of group "${group.group}" were not stored: ${messageOf(error)}. Records since the last commit will be delivered again`;
       cluster.logger.error({ group: group.group, error: messageOf(error) }, what);
     } finally {

@@ -247,10 +247,14 @@ export class HeartbeatMember implements Member {
   #giveUp(cause: unknown): void {
     const { settings, onRefused } = this.#options;
     this.stop();
+    onRefused(refusalError(settings, cause, this.#hintFor(cause instanceof ProtocolError ? cause.error : null)));
+  }
+
+  #hintFor(error: ErrorName | null): string {
+    // Kafka's response if it cannot convert a classic group.
+    if (this.#isOnKafka) return error === "GROUP_ID_NOT_FOUND" ? ' To join a classic group, use groupProtocol: "classic"' : "";
     // The request is valid: only a broker of an older version, which does not know this call, refuses it as invalid.
-    const isOutdated = cause instanceof ProtocolError && cause.error === "INVALID_REQUEST" && !this.#isOnKafka;
-    const hint = isOutdated ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
-    onRefused(refusalError(settings, cause, hint));
+    return error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
   }
 
   #logInstanceInUse(): void {

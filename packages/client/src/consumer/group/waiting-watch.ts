@@ -52,7 +52,9 @@ export class NoPartitionsWatch {
     });
     if (owners.length > MAX_NAMED_MEMBERS) names.push(`${owners.length - MAX_NAMED_MEMBERS} more members have the rest`);
     const advice =
-      "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires";
+      this.#cluster.knownProtocol === "kafka"
+        ? "if that process was killed, its partitions are reassigned when its session expires"
+        : "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires";
     const text = `the consumer waits for partitions of group "${group}": ${names.join(", ")}; ${advice}`;
     // The default logger shows only errors, as process warnings, so the text is logged as an error there.
     if (logger === errorLogger) logger.error({}, text);

@@ -39,8 +39,8 @@ export class ClassicMember implements Member {
   #commitGeneration = NO_GENERATION;
   #isCooperative = false;
   #mustRejoin = true;
-  /** An object for each completed join, so that a late heartbeat response can tell that it is outdated. Null while the member joins. */
-  #settled: object | null = null;
+  /** The last completed join; null while the member joins. A late heartbeat response tells by it that it is outdated. */
+  #settled: { readonly atMs: number } | null = null;
   #revokingSinceMs: number | null = null;
   /** Ends all loops; null while they do not run. */
   #running: AbortController | null = null;
@@ -71,7 +71,10 @@ export class ClassicMember implements Member {
 
   /** A rebalance waits for slow members, and for dead ones until their sessions expire. */
   get waitsForOthers(): boolean {
-    return this.#settled === null && this.#isCoordinatorUp && this.failure === null;
+    const { host, requestTimeoutMs } = this.#options.cluster;
+    // A join that has only just ended still needs time to start its partitions.
+    if (this.#settled !== null) return host.clock.monotonicMs() - this.#settled.atMs < requestTimeoutMs / 2;
+    return this.#isCoordinatorUp && this.failure === null;
   }
 
   join(): void {
@@ -189,7 +192,7 @@ export class ClassicMember implements Member {
       const partitions = await this.#requests.sync(joined, assignment, signal);
       confirm();
       if (isStaticStart && joined.leader !== "" && (await this.#isOutdated(partitions, signal))) this.#mustRejoin = true;
-      this.#settled = {};
+      this.#settled = { atMs: this.#options.cluster.host.clock.monotonicMs() };
       // kafkajs's leader assigns its own topics to everybody.
       const subscribed = new Set(subscription.topics);
       this.#assign(partitions.filter(({ topic }) => subscribed.has(topic)));
@@ -228,8 +231,8 @@ export class ClassicMember implements Member {
    * ended before it reported the partitions that it had revoked, which then have no owner.
    */
   async #isOutdated(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<boolean> {
-    const { names, snapshot } = this.#topics;
-    if (partitions.some(({ topic }) => !names.includes(topic))) return true;
+    const { snapshot } = this.#topics;
+    if (partitions.some(({ topic }) => !this.#topics.isOwn(topic))) return true;
     const assigned = new Set((await this.#requests.assignedInGroup(signal)).map(partitionKey));
     for (const [topic, { partitionCount }] of snapshot)
       for (let partition = 0; partition < partitionCount; partition++) if (!assigned.has(partitionKey({ topic, partition }))) return true;
@@ -263,23 +266,24 @@ export class ClassicMember implements Member {
   async #sendHeartbeat(signal: AbortSignal): Promise<void> {
     const [settled, joining] = [this.#settled, this.#joining];
     const confirm = this.#confirmation.begin();
+    let failure: unknown = null;
     try {
       await this.#requests.heartbeat(this.#generation, signal);
       confirm();
-      this.#isCoordinatorUp = true;
-      if (settled === null) return;
-      this.failure = null;
-      await this.afterHeartbeat({ signal, timeoutMs: this.#options.settings.sessionTimeoutMs / 3 });
+      if (settled !== null) await this.afterHeartbeat({ signal, timeoutMs: Math.ceil(this.#options.settings.sessionTimeoutMs / 3) });
     } catch (error) {
-      if (signal.aborted) return;
       if (nameOf(error) === "REBALANCE_IN_PROGRESS") confirm();
-      this.#isCoordinatorUp = error instanceof ProtocolError && !error.retriable;
-      if (settled !== null && settled === this.#settled) this.#onError(error);
+      failure = error;
+    }
+    if (signal.aborted) return;
+    this.#isCoordinatorUp = failure === null || (failure instanceof ProtocolError && !failure.retriable);
+    if (settled !== null && settled === this.#settled) {
+      this.failure = null;
+      if (failure !== null) this.#onError(failure);
+    } else if (joining !== null && joining === this.#joining) {
       // While the member joins, the responses to JoinGroup and SyncGroup decide. But a coordinator that hangs would never send them.
-      else if (!this.#isCoordinatorUp && joining !== null) {
-        this.failure = error;
-        joining.abort();
-      }
+      this.failure = this.#isCoordinatorUp ? null : failure;
+      if (!this.#isCoordinatorUp) joining.abort();
     }
   }
 

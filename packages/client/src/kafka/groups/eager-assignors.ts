@@ -1,4 +1,4 @@
-import { inStableOrder, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
+import { inStableOrder, type AssignorMember, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
 
 /** Gives each subscriber of a topic neighboring partitions, so that topics of the same size are co-partitioned. */
 export const rangeAssignor: ClassicAssignor = {
@@ -6,9 +6,9 @@ export const rangeAssignor: ClassicAssignor = {
   isCooperative: false,
   assign(members, partitionCounts) {
     const assignment: GroupAssignment = new Map(members.map(({ id }) => [id, []]));
-    const sorted = inStableOrder(members);
+    const byTopic = subscribersByTopic(members);
     for (const [topic, count] of partitionCounts) {
-      const subscribers = sorted.filter(({ topics }) => topics.includes(topic));
+      const subscribers = byTopic.get(topic) ?? [];
       let partition = 0;
       for (const [index, { id }] of subscribers.entries()) {
         const end = partition + Math.ceil((count - partition) / (subscribers.length - index));
@@ -25,10 +25,10 @@ export const roundRobinAssignor: ClassicAssignor = {
   isCooperative: false,
   assign(members, partitionCounts) {
     const assignment: GroupAssignment = new Map(members.map(({ id }) => [id, []]));
-    const sorted = inStableOrder(members);
+    const byTopic = subscribersByTopic(members);
     let turn = 0;
     for (const topic of [...partitionCounts.keys()].sort()) {
-      const subscribers = sorted.filter(({ topics }) => topics.includes(topic));
+      const subscribers = byTopic.get(topic) ?? [];
       for (let partition = 0; partition < (partitionCounts.get(topic) ?? 0); partition++) {
         const subscriber = subscribers[turn++ % subscribers.length];
         if (subscriber !== undefined) assignment.get(subscriber.id)?.push({ topic, partition });
@@ -37,3 +37,10 @@ export const roundRobinAssignor: ClassicAssignor = {
     return assignment;
   },
 };
+
+function subscribersByTopic(members: readonly AssignorMember[]): Map<string, AssignorMember[]> {
+  const byTopic = new Map<string, AssignorMember[]>();
+  for (const member of inStableOrder(members))
+    for (const topic of new Set(member.topics)) if (byTopic.get(topic)?.push(member) === undefined) byTopic.set(topic, [member]);
+  return byTopic;
+}

@@ -42,7 +42,9 @@ export function assignGroup(
   const owners = findOwners(subscribers);
   const members = subscribers.map((member) => ({
     ...member,
-    owned: member.owned.filter((partition) => owners.get(partitionKey(partition))?.id === member.id),
+    owned: [...new Map(member.owned.map((partition) => [partitionKey(partition), partition]))].flatMap(([key, partition]) =>
+      owners.get(key)?.id === member.id ? partition : [],
+    ),
   }));
   const target = assignor.assign(members, partitionCounts);
   const mayHave = (id: string, partition: TopicPartition): boolean => {

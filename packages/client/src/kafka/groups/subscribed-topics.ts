@@ -18,6 +18,7 @@ export type TopicSnapshot = ReadonlyMap<string, { readonly id: Uuid; readonly pa
 export class SubscribedTopics {
   readonly #cluster: Cluster;
   readonly #settings: GroupSettings;
+  readonly #ownNames: ReadonlySet<string>;
   /** The topics that only other members subscribe to; empty unless this member leads. */
   #ofOthers: readonly string[] = [];
   /** The topics with which the current assignment was made. */
@@ -29,6 +30,7 @@ export class SubscribedTopics {
   constructor(cluster: Cluster, settings: GroupSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
+    this.#ownNames = new Set(settings.names);
   }
 
   /** Called before each join.
@@ -42,11 +44,11 @@ export class SubscribedTopics {
 
   /** Called on the leader before it assigns. The members may have waited long for each other, so the metadata is fetched again. */
   async refreshAsLeader(ofAllMembers: readonly string[], signal: AbortSignal): Promise<void> {
-    const ofOthers = [...new Set(ofAllMembers)].filter((name) => !this.#isOwn(name));
+    const ofOthers = [...new Set(ofAllMembers)].filter((name) => !this.isOwn(name));
     const fetched = await this.#fetch(ofOthers, signal);
     // A topic that has begun to match since the join is left out, so that it counts as a change.
     const subscribed = new Set(this.names);
-    this.snapshot = new Map([...fetched].filter(([name]) => subscribed.has(name) || !this.#isOwn(name)));
+    this.snapshot = new Map([...fetched].filter(([name]) => subscribed.has(name) || !this.isOwn(name)));
     this.#ofOthers = ofOthers;
   }
 
@@ -60,9 +62,9 @@ export class SubscribedTopics {
     return now.size !== before.size || ![...now].every(isSame);
   }
 
-  #isOwn(name: string): boolean {
-    const { names, expression } = this.#settings;
-    return expression === null ? names.includes(name) : expression.test(name) && !INTERNAL_TOPICS.has(name);
+  isOwn(name: string): boolean {
+    const { expression } = this.#settings;
+    return expression === null ? this.#ownNames.has(name) : expression.test(name) && !INTERNAL_TOPICS.has(name);
   }
 
   async #fetch(ofOthers: readonly string[], signal: AbortSignal): Promise<TopicSnapshot> {
@@ -76,7 +78,7 @@ export class SubscribedTopics {
     const others = new Set(ofOthers);
     const found = new Map<string, { id: Uuid; partitionCount: number }>();
     for (const { name, topicId, errorCode, errorMessage, partitions } of topics) {
-      if (allTopics && !others.has(name) && !this.#isOwn(name)) continue;
+      if (allTopics && !others.has(name) && !this.isOwn(name)) continue;
       const error = errorName(errorCode);
       const known = this.snapshot.get(name);
       if (errorCode === 0) found.set(name, { id: uuidFromBytes(topicId), partitionCount: partitions.length });

@@ -1,0 +1,139 @@
+import { type Consumer, type GroupConsumerOptions, Ottla, type ConsumerRecord, type TopicPartition } from "@ottla/client";
+import { type DialledConnection, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
+import { kafka } from "@ottla/protocol";
+import { Gate, ProcessClock } from "@ottla/testbed";
+
+export const PARTITIONS = 4;
+const config = {
+  "data.dir": "/data",
+  listeners: "node:9092",
+  "grpc.listeners": "node:9093",
+  "node.listeners": "node:9095",
+  "http.listeners": "",
+  "log.cache.bytes": 1 << 20,
+};
+
+export type Options = Partial<GroupConsumerOptions> & { readonly eachRecord?: (record: ConsumerRecord) => Promise<void> | void };
+
+/** A process on a machine of its own that reads topic `t` as a member of group `g`, through the Kafka listener. */
+export class Worker {
+  readonly host: MemoryHost;
+  readonly ottla: Ottla;
+  readonly consumer: Consumer<ConsumerRecord>;
+  /** Holds the timers and responses of the process, as a blocked event loop does. */
+  readonly eventLoop = new Gate();
+  /** Holds its SyncGroup requests. */
+  readonly syncs = new Gate();
+  /** Its partitions, such as `t-0`. */
+  readonly held = new Set<string>();
+  readonly events: string[] = [];
+  readonly processed: string[] = [];
+  readonly errors: string[] = [];
+  /** Resolves with the error of `run`, or with null. */
+  readonly ended: Promise<unknown>;
+
+  constructor(host: MemoryHost, { eachRecord, ...options }: Options) {
+    this.host = host;
+    const dialFramed = host.network.dialFramed.bind(host.network);
+    host.network.dialFramed = async (...args) => this.#held(await dialFramed(...args));
+    const logger: Logger = { ...silentLogger, error: (_, message) => void this.errors.push(message) };
+    const clock = new ProcessClock(host.clock, this.eventLoop);
+    this.ottla = new Ottla({ bootstrap: "node:9092", protocol: "kafka", host: { ...host, clock }, logger });
+    const note = (what: "got" | "gave" | "lost") => (partitions: readonly TopicPartition[]) => {
+      this.events.push(`${what} ${partitions.length}`);
+      for (const { topic, partition } of partitions) this.held[what === "got" ? "add" : "delete"](`${topic}-${partition}`);
+    };
+    const callbacks = { onAssigned: note("got"), onRevoked: note("gave"), onLost: note("lost") };
+    this.consumer = this.ottla.consumer({ group: "g", topics: ["t"], ...callbacks, ...options });
+    const process = async (record: ConsumerRecord): Promise<void> => {
+      await eachRecord?.(record);
+      this.processed.push(String(record.value));
+    };
+    this.ended = this.consumer.run({ eachRecord: process }).then(
+      () => null,
+      (error: unknown) => error,
+    );
+  }
+
+  async close(): Promise<void> {
+    await this.consumer.close();
+    await this.ended;
+    await this.ottla.close();
+  }
+
+  kill(): void {
+    this.eventLoop.close();
+    this.held.clear();
+    this.host.kill();
+  }
+
+  #held(connection: DialledConnection): DialledConnection {
+    const { eventLoop, syncs } = this;
+    async function* frames(): AsyncGenerator<Uint8Array, void> {
+      for await (const frame of connection.frames) {
+        await eventLoop.pass();
+        yield frame;
+      }
+      await eventLoop.pass();
+    }
+    return {
+      frames: frames(),
+      closed: connection.closed.then((reason) => eventLoop.pass().then(() => reason)),
+      close: (reason) => connection.close(reason),
+      async send(frame) {
+        if (syncs.isOpen) return connection.send(frame);
+        const copy = Buffer.concat(frame);
+        if (kafka.decodeRequestHeader(copy).apiKey === kafka.apis.syncGroup.key) await syncs.pass();
+        return connection.send([copy]);
+      },
+    };
+  }
+}
+
+/** One node on a simulated clock, with topic `t` and a client that speaks gRPC. */
+export async function groupRig() {
+  let host = memoryHost({ hostName: "node" });
+  const program = memoryHost({ beside: host, hostName: "program" });
+  const { clock } = program;
+  let node = await clock.run(Node.start({ host, config, logger: silentLogger }));
+  const ottla = new Ottla({ bootstrap: "node:9093", protocol: "grpc", host: program, logger: silentLogger });
+  const [admin, producer] = [ottla.admin(), ottla.producer()];
+  await clock.run(admin.createTopic({ name: "t", partitions: PARTITIONS }));
+  const workers: Worker[] = [];
+  let sentCount = 0;
+  return {
+    clock,
+    ottla,
+    admin,
+    workers,
+    start(options: Options): Worker {
+      const seed = workers.length + 20;
+      const worker = new Worker(memoryHost({ seed, beside: program, hostName: `worker-${seed}` }), options);
+      workers.push(worker);
+      return worker;
+    },
+    /** Sends one numbered record to each partition. */
+    async send(): Promise<void> {
+      const sends = Array.from({ length: PARTITIONS }, (_, partition) => producer.send("t", { value: String(sentCount++), partition }));
+      await clock.run(Promise.all(sends));
+    },
+    sent: (): string[] => Array.from({ length: sentCount }, (_, number) => String(number)).sort(),
+    processed: (): string[] => workers.flatMap((worker) => worker.processed).sort(),
+    /** Waits until the workers have equal shares of the partitions. */
+    async settled(some: readonly Worker[], total = PARTITIONS): Promise<void> {
+      await clock.runUntil(() => some.every(({ held }) => held.size === total / some.length));
+    },
+    committed: async (): Promise<number[]> => (await clock.run(admin.fetchGroupOffsets("g"))).map(({ offset }) => offset),
+    async restartNode(): Promise<void> {
+      host.kill();
+      host = host.restart();
+      node = await clock.run(Node.start({ host, config, logger: silentLogger }));
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      for (const worker of workers) worker.kill();
+      await clock.run(ottla.close());
+      await clock.run(node.close());
+    },
+  };
+}
