@@ -39,18 +39,26 @@ export class FetchResponseHandler {
     this.#options = options;
   }
 
-  onResponse(sent: readonly SentPartition[], response: pb.FetchResponse): void {
-    if (response.errorCode !== 0) return this.onError(sent, new Error(`${errorName(response.errorCode)}: ${response.errorMessage}`));
+  /** @returns the partitions that have records for which the response had no room */
+  onResponse(sent: readonly SentPartition[], response: pb.FetchResponse): Set<Partition> {
+    const leftOut = new Set<Partition>();
+    if (response.errorCode !== 0) {
+      this.onError(sent, new Error(`${errorName(response.errorCode)}: ${response.errorMessage}`));
+      return leftOut;
+    }
     const sentByKey = new Map(sent.map((each) => [`${each.partition.topic.id}-${each.partition.partition}`, each]));
     for (const answer of response.partitions) {
       const { partition, token } = sentByKey.get(`${uuidFromBytes(answer.topicId)}-${answer.partition}`) ?? {};
       if (partition === undefined || partition.fetchState.token !== token) continue;
       partition.fetchState.node = null;
+      const { fetchOffset } = partition;
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);
+      if (partition.fetchOffset === fetchOffset && partition.highWatermark > fetchOffset) leftOut.add(partition);
     }
     // Partitions that are missing from the response are marked as not in flight too, so that they are fetched again.
     for (const { partition, token } of sent) if (partition.fetchState.token === token) partition.fetchState.node = null;
+    return leftOut;
   }
 
   onError(sent: readonly SentPartition[], error: unknown): void {
@@ -89,7 +97,12 @@ export class FetchResponseHandler {
       this.backOff(partition);
       return metadata.requestRefresh();
     }
-    if (answer.divergesAt !== undefined) return this.#options.onDiverged(partition, answer.divergesAt);
+    if (answer.divergesAt !== undefined) {
+      // Kafka's followers report a divergence also when they only lag.
+      if (!partition.fetchState.readReplica.fallBackToLeader(host.clock.monotonicMs()))
+        this.#options.onDiverged(partition, answer.divergesAt);
+      return;
+    }
     partition.acceptedInEpoch = answer.leaderEpoch;
     // The consumer started beyond the offset at which it is to stop. This fetch only checked the log for truncation, so nothing is
     // buffered.

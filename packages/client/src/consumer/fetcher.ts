@@ -3,7 +3,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../connection/pending-requests.ts";
 import type { FetchRequest } from "../connection/transport.ts";
 import type { ConsumeError } from "../errors.ts";
-import { FetchResponseHandler } from "./fetch-response-handler.ts";
+import { FetchResponseHandler, type SentPartition } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -15,10 +15,18 @@ import type { ConsumerSettings } from "./settings.ts";
 const MAX_BACKLOG_FETCHES = 3;
 /** The limit of concurrent long polls to one broker for idle partitions: those that are fetched up to their high watermark. */
 const MAX_IDLE_FETCHES = 5;
-/** How much longer than `maxWaitMs` a fetch may take before it times out. */
-const RESPONSE_SLACK_MS = 3_000;
+/** How much longer than `maxWaitMs` a fetch may take before it times out. Kafka may be far away, or read from remote storage. */
+const RESPONSE_SLACK_MS = { grpc: 3_000, kafka: 30_000 };
 /** An upper bound of the size of one partition in a request, with its share of the other fields. */
 const PARTITION_REQUEST_BYTES = 72;
+
+/** A fetch in flight. */
+interface Fetch {
+  readonly kind: "backlog" | "idle";
+  readonly node: number;
+  readonly maxBytes: number;
+  readonly sent: readonly SentPartition[];
+}
 
 export interface FetcherOptions {
   readonly cluster: Cluster;
@@ -38,11 +46,7 @@ export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #responses: FetchResponseHandler;
   #partitions: Partition[] = [];
-  /**
-   * How many fetches are in flight, by broker. Idle fetches (long polls) have their own count. Each is followed by the next at once, so
-   * with a shared limit they could starve the backlog fetches.
-   */
-  readonly #inFlight = { backlog: new Map<number, number>(), idle: new Map<number, number>() };
+  readonly #inFlight = new Set<Fetch>();
   #bufferedBytes = 0;
   /** The most bytes that the fetches in flight may return. */
   #expectedBytes = 0;
@@ -91,6 +95,8 @@ export class Fetcher {
       // The backoff ends at once if the leader or its epoch has changed since the last failure.
       if (leadership !== null && leadership !== leadershipAtFailure) partition.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
     }
+    // Fetches that hang at a frozen broker must not keep their share of the buffer from the new leaders until they time out.
+    for (const fetch of this.#inFlight) if (this.#isUnavailable(fetch.node) && awaited(fetch).length === 0) this.#release(fetch);
     this.schedule();
   }
 
@@ -132,7 +138,7 @@ export class Fetcher {
       if (node < 0 || cluster.connection(node) === undefined) {
         cluster.metadata.requestRefresh();
         nextRetryMs = Math.min(nextRetryMs, this.#responses.backOff(partition));
-      } else byNode.set(node, [...(byNode.get(node) ?? []), partition]);
+      } else if (byNode.get(node)?.push(partition) === undefined) byNode.set(node, [partition]);
     }
     for (const [node, partitions] of byNode) this.#fetchAll(node, partitions);
     this.#timer?.cancel();
@@ -159,11 +165,11 @@ export class Fetcher {
       this.#fetch("idle", node, idle.slice(from, from + fitInRequest), Math.min(maxBytes, maxPartitionBytes));
   }
 
-  #fetch(kind: "backlog" | "idle", node: number, partitions: readonly Partition[], limitBytes: number): void {
+  #fetch(kind: Fetch["kind"], node: number, partitions: readonly Partition[], limitBytes: number): void {
     const { cluster, settings } = this.#options;
     const connection = cluster.connection(node);
-    const inFlight = this.#inFlight[kind];
-    const count = inFlight.get(node) ?? 0;
+    // Long polls have their own limit. Each is followed by the next at once, so with a shared limit they could starve the backlog fetches.
+    const count = this.#fetchesAt(node, kind).length;
     const maxBytes = Math.min(
       limitBytes,
       partitions.length * settings.maxPartitionBytes,
@@ -178,15 +184,13 @@ export class Fetcher {
     // `begin` marks a fetch as in flight. It returns a token, with which the response handler detects that the fetch was dropped meanwhile.
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
     const request = (): FetchRequest => fetchRequest(cluster, settings, Math.max(1, maxBytes), partitions);
-    inFlight.set(node, count + 1);
+    const fetch = { kind, node, maxBytes, sent };
+    this.#inFlight.add(fetch);
     this.#expectedBytes += maxBytes;
-    const onSettled = (): void => {
-      this.#expectedBytes -= maxBytes;
-      inFlight.set(node, (inFlight.get(node) ?? 0) - 1);
-    };
+    const sentMs = cluster.host.clock.monotonicMs();
     connection.transport
       .fetch(request, {
-        timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS + connection.backoffMs,
+        timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS[cluster.knownProtocol ?? "grpc"] + connection.backoffMs,
         // After this long without a response the broker is suspected to be down.
         suspectAfterMs: settings.maxWaitMs + SUSPECT_AFTER_MS,
         signal: this.#closing.signal,
@@ -194,17 +198,48 @@ export class Fetcher {
       })
       .then(
         (response) => {
-          onSettled();
-          this.#responses.onResponse(sent, response);
+          this.#release(fetch);
+          const hasWaited = cluster.host.clock.monotonicMs() - sentMs >= settings.maxWaitMs / 2;
+          const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);
+          if (wasQuiet && cluster.knownProtocol === "kafka" && awaited(fetch).length > 0) this.#mergeLongPolls(node);
+          // Only the first partition with records may exceed the limits of a fetch, so a large batch further back would never fit.
+          const leftOut = this.#responses.onResponse(sent, response);
+          if (leftOut.size > 0) this.#partitions = moveToFront(this.#partitions, leftOut);
           // The next fetch is sent at once, so that it is in flight while the reader processes these records.
           if (!this.#closing.signal.aborted) this.#sendFetches();
         },
         (error: unknown) => {
-          onSettled();
+          this.#release(fetch);
           if (this.#closing.signal.aborted) return;
           this.#responses.onError(sent, error);
           this.schedule();
         },
       );
   }
+
+  #fetchesAt(node: number, kind: Fetch["kind"]): Fetch[] {
+    return [...this.#inFlight].filter((fetch) => fetch.node === node && fetch.kind === kind);
+  }
+
+  /** Makes room for other fetches. */
+  #release(fetch: Fetch): void {
+    if (this.#inFlight.delete(fetch)) this.#expectedBytes -= fetch.maxBytes;
+  }
+
+  /**
+   * Abandons the long polls at a broker, so that the next one has all their partitions. On Kafka each needs a connection, and partitions
+   * that have caught up at different times would stay apart forever.
+   */
+  #mergeLongPolls(node: number): void {
+    for (const { partition } of this.#fetchesAt(node, "idle").flatMap(awaited)) partition.fetchState.drop();
+  }
+}
+
+/** The partitions that have not abandoned the fetch. */
+function awaited({ sent }: Fetch): SentPartition[] {
+  return sent.filter(({ partition, token }) => partition.fetchState.token === token);
+}
+
+function moveToFront(partitions: readonly Partition[], chosen: ReadonlySet<Partition>): Partition[] {
+  return [...partitions.filter((each) => chosen.has(each)), ...partitions.filter((each) => !chosen.has(each))];
 }

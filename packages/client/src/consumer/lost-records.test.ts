@@ -35,6 +35,18 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, open(), 2)).toEqual(["a", "b"]);
   });
 
+  test("a consumer goes on from its group's offset if the log lacks the epoch of that offset", async () => {
+    await using cluster = await filled();
+    const open = () => cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", until: "end" });
+    const first = open();
+    expect(await read(cluster, first)).toEqual(numbers(30));
+    await cluster.run(first.close());
+    cluster.partition("t").lose(30);
+    cluster.partition("t").divergesAt = (offset, lastEpoch) => (lastEpoch === 0 ? offset : undefined);
+    await fill(cluster, "t", ["a", "b"]);
+    expect(await read(cluster, open(), 2)).toEqual(["a", "b"]);
+  });
+
   test("what was processed exactly once and is still there is not processed again", async () => {
     await using cluster = await filled();
     cluster.addTopic("results");

@@ -273,7 +273,8 @@ export class Partitions {
     // just continue.
     const isLossKnown = offset < from;
     // Without the epoch of a fetched record, the check was only whether the log still reaches the fetch offset.
-    if (!isLossKnown && partition.epochBefore(from) < 0) return partition.forgetEpochs();
+    // With nothing buffered there is nothing to discard, and a seek to the committed offset would bring the same epoch back.
+    if (!isLossKnown && (partition.epochBefore(from) < 0 || partition.position === from)) return partition.forgetEpochs();
     // A loss that is found before anything was fetched concerns only the start offset. Failing then would fail each new consumer too.
     if (isLossKnown && settings.failsOnLostRecords && partition.acceptedInEpoch >= 0) {
       const why = `the cluster has lost records of ${label} that were already read, from offset ${offset} on`;

@@ -44,6 +44,16 @@ test.each(["OFFSET_OUT_OF_RANGE", "NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR
   },
 );
 
+test("a replica that lags does not make the consumer read records again", async () => {
+  const { cluster, asked } = await withReplicaInRack();
+  await using _ = cluster;
+  const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest", rack: "b" });
+  expect(await read(cluster, consumer, 10)).toEqual(numbers(10));
+  cluster.partition("t").divergesAt = (offset) => (asked.at(-1) === 2 && offset > 5 ? 5 : undefined);
+  await fill(cluster, "t", numbers(10, 10));
+  expect(await read(cluster, consumer, 10)).toEqual(numbers(10, 10));
+});
+
 test("when the broker of the replica dies, the consumer reads on at the leader", async () => {
   const { cluster, asked } = await withReplicaInRack();
   await using _ = cluster;
