@@ -7,17 +7,12 @@ import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
 import { NodeProcess } from "../scripts/support/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
+import { runSendLoads, sendLoads } from "./support/loads.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
-import { capture } from "./support/run-ottla.ts";
 import { fetchClients, fetchNats, peersDirectory, startNats } from "./support/send-peers.ts";
 
 const allClients = ["ottla", "platformatic", "kafkajs", "nats-always", "nats-default"];
-const loads = [
-  { name: "one awaited send", callers: 1, records: 1 },
-  { name: "200 callers", callers: 200, records: 1 },
-  { name: "batches of 1,000", callers: 1, records: 1_000 },
-];
 const repository = join(import.meta.dirname, "..");
 
 const newerNode = fetchClients();
@@ -46,7 +41,7 @@ await using node = await NodeProcess.start({
 const runs: { client: string; rates: number[] }[] = [];
 for (let round = 0; round < rounds; round++) for (const client of clients) runs.push({ client, rates: await measure(client, round) });
 
-for (const [at, { name, callers, records }] of loads.entries()) {
+for (const [at, { name, callers, records }] of sendLoads.entries()) {
   const ratesOf = (client: string): number[] => runs.filter((run) => run.client === client).map(({ rates }) => rates[at] ?? Number.NaN);
   for (const client of clients) {
     const rates = ratesOf(client);
@@ -71,7 +66,6 @@ async function measure(client: string, round: number): Promise<number[]> {
 }
 
 async function runLoads(client: string, packages: string, address: string, topic: string): Promise<number[]> {
-  const script = join(import.meta.dirname, "support/send-load.mjs");
-  const shapes = loads.map(({ callers, records }) => `${callers}x${records}`);
-  return JSON.parse(await capture(process.execPath, [script, client, packages, address, topic, options.seconds, ...shapes]));
+  const { loads } = await runSendLoads(process.execPath, { client, packages, address, topic, seconds: options.seconds });
+  return loads.map(({ rate }) => rate);
 }

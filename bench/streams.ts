@@ -1,5 +1,6 @@
 // Throughput of stream programs with one node: records that are only changed, records that are counted in windows, words that are counted,
 // each exactly once. With --kafka-libs Kafka Streams does the same on a node of Kafka. --rounds N  --kafka-libs DIR
+// --broker kafka: our programs run on a node of Kafka too (ottla)
 import { type ChildProcess, fork, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -18,7 +19,9 @@ const wordsPerLine = 4;
 const partitions = 4;
 const keys = 1_000;
 
-const { rounds, kafkaLibs, directory } = await benchOptions();
+const { rounds, kafkaLibs, directory, own } = await benchOptions({ broker: "ottla" });
+if (own.broker !== "ottla" && (own.broker !== "kafka" || kafkaLibs === undefined))
+  throw new Error(`Cannot use --broker ${own.broker}: it must be ottla, or kafka together with --kafka VERSION`);
 const figures = new Map<string, number[]>();
 /** What is measured, the topic that the program writes, and how many results there are. */
 const programs: readonly (readonly [what: string, output: string, results: number])[] = [
@@ -29,14 +32,23 @@ const programs: readonly (readonly [what: string, output: string, results: numbe
 
 async function ofOttla(place: string): Promise<void> {
   await using cluster = await ClusterProcesses.start({ directory: join(place, "ottla"), nodes: 1 });
+  await measureOurs(cluster.kafkaBootstrap[0] ?? "", cluster.bootstrap.join(","), place);
+}
+
+async function ofOttlaOnKafka(libs: string, place: string): Promise<void> {
+  await using node = await KafkaProcess.start(libs, join(place, "kafka"), { fresh: true });
+  await measureOurs(node.bootstrap, node.bootstrap, place);
+}
+
+async function measureOurs(kafkaBootstrap: string, bootstrap: string, place: string): Promise<void> {
   const file = fileURLToPath(new URL("support/clicks-program.ts", import.meta.url));
-  await measure("ottla", cluster.kafkaBootstrap[0] ?? "", (output) =>
-    fork(file, [cluster.bootstrap.join(","), output, join(place, "state")], { execArgv: ["--import", "tsx", "--conditions=ottla-source"] }),
+  await measure("ottla", kafkaBootstrap, (output) =>
+    fork(file, [bootstrap, output, join(place, "state")], { execArgv: ["--import", "tsx", "--conditions=ottla-source"] }),
   );
 }
 
 async function ofKafka(libs: string, place: string): Promise<void> {
-  const node = await KafkaProcess.start(libs, join(place, "kafka"), { fresh: true });
+  await using node = await KafkaProcess.start(libs, join(place, "kafka"), { fresh: true });
   const clicks = new URL("support/Clicks.java", import.meta.url).href;
   const state = join(place, "kafka-state");
   await measure("kafka", node.bootstrap, (output) => {
@@ -46,7 +58,6 @@ async function ofKafka(libs: string, place: string): Promise<void> {
         : java(clicks, node.bootstrap, output, state);
     return spawn(command, args, { stdio: "ignore" });
   });
-  await node.kill();
 }
 
 async function measure(whose: string, bootstrap: string, start: (output: string) => ChildProcess): Promise<void> {
@@ -99,8 +110,9 @@ async function resultsPerSecond(bootstrap: string, topic: string, results: numbe
 
 console.log(machine());
 for (let round = 0; round < rounds; round += 1) {
-  await ofOttla(join(directory, `round-${round}`));
-  if (kafkaLibs !== undefined) await ofKafka(kafkaLibs, join(directory, `round-${round}`));
+  const place = join(directory, `round-${round}`);
+  await (own.broker === "kafka" && kafkaLibs !== undefined ? ofOttlaOnKafka(kafkaLibs, place) : ofOttla(place));
+  if (kafkaLibs !== undefined) await ofKafka(kafkaLibs, place);
 }
 for (const [what, values] of figures) console.log(line(`${what}, results/s`, values, "", 0));
 if (kafkaLibs !== undefined)

@@ -1,5 +1,5 @@
-// Sends records of 100 bytes without keys through one client, and prints the records a second of each load as a JSON array. It is JavaScript
-// because the peers' types are not installed in the repository.
+// Sends records of 100 bytes without keys through one client, and prints a `LoadReport` as JSON. It is JavaScript because the peers' types
+// are not installed in the repository.
 // send-load.mjs CLIENT PACKAGES_DIR ADDRESS TOPIC SECONDS CALLERSxRECORDS...
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -50,7 +50,8 @@ const clients = {
 
 const { send, close } = await clients[client]();
 
-async function recordsPerSecond(callers, count, durationMs) {
+async function measure(callers, count, durationMs) {
+  const cpuBefore = process.cpuUsage();
   const startedMs = performance.now();
   let records = 0;
   await Promise.all(
@@ -61,16 +62,17 @@ async function recordsPerSecond(callers, count, durationMs) {
       }
     }),
   );
-  return (1_000 * records) / (performance.now() - startedMs);
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return { rate: (1_000 * records) / (performance.now() - startedMs), cpuMicros: (user + system) / records };
 }
 
 await send(1);
-const rates = [];
+const results = [];
 for (const load of loads) {
   const [callers, count] = load.split("x").map(Number);
   // The first run warms up both sides.
-  await recordsPerSecond(callers, count, 500 * seconds);
-  rates.push(await recordsPerSecond(callers, count, 1_000 * seconds));
+  await measure(callers, count, 500 * seconds);
+  results.push(await measure(callers, count, 1_000 * seconds));
 }
 await close();
-console.log(JSON.stringify(rates));
+console.log(JSON.stringify({ loads: results, peakBytes: 1024 * process.resourceUsage().maxRSS }));

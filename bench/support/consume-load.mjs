@@ -1,0 +1,48 @@
+// Reads a topic from its beginning as the only member of a new group, one record at a time, and prints a `LoadReport` as JSON. The first
+// tenth of the records warms up. It is JavaScript because the peers' types are not installed in the repository.
+// consume-load.mjs CLIENT PACKAGES_DIR ADDRESS TOPIC SECONDS RECORDS
+import { randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+
+const [client, packages, address, topic, seconds, records] = process.argv.slice(2);
+const require = createRequire(join(packages, "package.json"));
+const group = randomUUID();
+const total = Number(records);
+const warmUp = total / 10;
+
+/** Each client keeps its defaults, and uses its fastest way to get single records. */
+const clients = {
+  async ottla() {
+    const ottla = new (require("@ottla/client").Ottla)({ bootstrap: address });
+    await ottla.consumer({ group, topics: [topic] }).run({ eachRecord: ({ value }) => count(value) });
+  },
+  async platformatic() {
+    const consumer = new (require("@platformatic/kafka").Consumer)({ clientId: "bench", groupId: group, bootstrapBrokers: [address] });
+    // By default it commits after every fetch. The others commit every 5 s.
+    const stream = await consumer.consume({ topics: [topic], mode: "earliest", autocommit: 5_000 });
+    stream.on("data", ({ value }) => count(value));
+  },
+  async kafkajs() {
+    const { Kafka, logLevel } = require("kafkajs");
+    const consumer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).consumer({ groupId: group });
+    await consumer.subscribe({ topic, fromBeginning: true });
+    await consumer.run({ eachBatch: async ({ batch }) => batch.messages.forEach(({ value }) => count(value)) });
+  },
+};
+
+let seen = 0;
+let startedMs = Infinity;
+let cpuBefore;
+
+function count(value) {
+  if (value.length !== 100) throw new Error(`Record ${seen} has ${value.length} bytes`);
+  if (++seen === warmUp) [startedMs, cpuBefore] = [performance.now(), process.cpuUsage()];
+  if (seen % 1_000 !== 0 || (seen < total && performance.now() - startedMs < 1_000 * seconds)) return;
+  const { user, system } = process.cpuUsage(cpuBefore);
+  const load = { rate: (1_000 * (seen - warmUp)) / (performance.now() - startedMs), cpuMicros: (user + system) / (seen - warmUp) };
+  console.log(JSON.stringify({ loads: [load], peakBytes: 1024 * process.resourceUsage().maxRSS }));
+  process.exit(0);
+}
+
+await clients[client]();

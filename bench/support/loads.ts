@@ -1,0 +1,48 @@
+// Runs the loads that compare clients, each in a process of its own.
+import { join } from "node:path";
+import { capture } from "./run-ottla.ts";
+
+export const sendLoads = [
+  { name: "one awaited send", callers: 1, records: 1 },
+  { name: "200 callers", callers: 200, records: 1 },
+  { name: "batches of 1,000", callers: 1, records: 1_000 },
+];
+const shapes = sendLoads.map(({ callers, records }) => `${callers}x${records}`);
+
+export interface LoadReport {
+  /** Records a second, and the CPU time of the client's process for each record. */
+  readonly loads: readonly { readonly rate: number; readonly cpuMicros: number }[];
+  /** The most resident memory that the process has had. */
+  readonly peakBytes: number;
+}
+
+export interface LoadTarget {
+  readonly client: string;
+  /** The directory from which the client's package is resolved; for "java", the class path. */
+  readonly packages: string;
+  readonly address: string;
+  readonly topic: string;
+  /** How long each load is measured. */
+  readonly seconds: string;
+}
+
+/** @param node the path of Node.js */
+export function runSendLoads(node: string, target: LoadTarget): Promise<LoadReport> {
+  return run(node, "send", target, shapes);
+}
+
+/** @param records how many records the topic has */
+export function runConsumeLoad(node: string, target: LoadTarget, records: number): Promise<LoadReport> {
+  return run(node, "consume", target, [`${records}`]);
+}
+
+async function run(node: string, kind: "send" | "consume", target: LoadTarget, rest: readonly string[]): Promise<LoadReport> {
+  const { client, packages, address, topic, seconds } = target;
+  const args = [address, topic, seconds, ...rest];
+  const script = join(import.meta.dirname, `${kind}-load.mjs`);
+  return JSON.parse(
+    await (client === "java"
+      ? capture("java", ["-cp", packages, "ClientLoad", kind, ...args])
+      : capture(node, [script, client, packages, ...args])),
+  );
+}
