@@ -3,7 +3,9 @@ import { Kafka, logLevel } from "kafkajs";
 import { type KafkaOptions, KafkaProcess, randomClusterId } from "./kafka-process.ts";
 import { untilTrue } from "../wait.ts";
 
-type NodeOptions = Pick<KafkaOptions, "jvm" | "ports" | "settings">;
+interface NodeOptions extends Pick<KafkaOptions, "jvm" | "ports"> {
+  readonly settingsOf?: (nodeId: number) => Readonly<Record<string, string>>;
+}
 
 /** Nodes of Apache Kafka, each controller and broker. */
 export class KafkaCluster implements AsyncDisposable {
@@ -37,8 +39,10 @@ export class KafkaCluster implements AsyncDisposable {
     return cluster;
   }
 
+  /** The addresses of the running nodes, in the order of their ids. */
   get bootstrap(): string {
-    return [...this.#running.values()].map(({ bootstrap }) => bootstrap).join(",");
+    const nodes = [...this.#running].sort(([one], [other]) => one - other);
+    return nodes.map(([, { bootstrap }]) => bootstrap).join(",");
   }
 
   get pids(): number[] {
@@ -46,7 +50,8 @@ export class KafkaCluster implements AsyncDisposable {
   }
 
   async startNode(nodeId: number, fresh = false): Promise<void> {
-    const options = { ...this.#options, fresh, nodeId, nodes: this.#nodes, clusterId: this.#clusterId };
+    const settings = this.#options.settingsOf?.(nodeId) ?? {};
+    const options = { ...this.#options, settings, fresh, nodeId, nodes: this.#nodes, clusterId: this.#clusterId };
     this.#running.set(nodeId, await KafkaProcess.start(this.#libs, join(this.#directory, `node-${nodeId}`), options));
   }
 

@@ -31,7 +31,7 @@ export interface KafkaOptions {
 }
 
 /** A node of Apache Kafka, with which Ottla is compared. `libs` is the directory with Kafka's jars; Java must be on the path. */
-export class KafkaProcess {
+export class KafkaProcess implements AsyncDisposable {
   readonly bootstrap: string;
   /** The time from the start of the process until its port accepted a connection. */
   readonly startMs: number;
@@ -86,6 +86,10 @@ export class KafkaProcess {
   async kill(): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#gone;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.kill();
   }
 }
 

@@ -1,6 +1,6 @@
 // The cluster that the tests of this suite share.
 import { randomBytes } from "node:crypto";
-import { type Admin, Kafka, logLevel } from "kafkajs";
+import { type Admin, type ITopicConfig, Kafka, logLevel } from "kafkajs";
 import { untilTrue } from "../../../scripts/support/wait.ts";
 
 const given = process.env["ANY_KAFKA"];
@@ -36,8 +36,14 @@ export async function withKafkajsAdmin<T>(use: (admin: Admin) => Promise<T>): Pr
 export async function createTopic(prefix: string, partitions = 1, configs: Readonly<Record<string, string>> = {}): Promise<string> {
   const topic = uniqueName(prefix);
   const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
+  await createTopicNamed(topic, { numPartitions: partitions, configEntries });
+  return topic;
+}
+
+/** Like {@link createTopic}, with kafkajs's options. */
+export async function createTopicNamed(topic: string, options: Omit<ITopicConfig, "topic"> = { numPartitions: 1 }): Promise<void> {
   await withKafkajsAdmin(async (admin) => {
-    await admin.createTopics({ topics: [{ topic, numPartitions: partitions, configEntries }], waitForLeaders: false });
+    await admin.createTopics({ topics: [{ topic, ...options }], waitForLeaders: false });
     const isServed = (): Promise<boolean> =>
       admin.fetchTopicOffsets(topic).then(
         () => true,
@@ -45,5 +51,4 @@ export async function createTopic(prefix: string, partitions = 1, configs: Reado
       );
     await untilTrue(isServed, 60_000, `the leaders of ${topic}`);
   });
-  return topic;
 }

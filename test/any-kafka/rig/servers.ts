@@ -50,7 +50,11 @@ export async function startApacheKafka(version: string): Promise<Server> {
   const jars = fetchKafka(version);
   const directory = await mkdtemp(join(tmpdir(), "ottla-any-kafka-"));
   const [controlPort, ...ports] = await freePorts(7);
-  const cluster = await KafkaCluster.start(jars, directory, 3, { jvm: SMALL_JVM, ports, settings });
+  const cluster = await KafkaCluster.start(jars, directory, 3, {
+    jvm: SMALL_JVM,
+    ports,
+    settingsOf: (nodeId) => ({ ...settings, "broker.rack": `rack-${nodeId}` }),
+  });
   const actions: Readonly<Record<string, (nodeId: number) => unknown>> = {
     kill: (nodeId) => cluster.killNode(nodeId),
     start: (nodeId) => cluster.startNode(nodeId),
