@@ -73,7 +73,7 @@ async function withTopic<T>(name: string, use: (topic: string) => Promise<T>): P
 }
 
 async function fill(topic: string): Promise<void> {
-  await using ottla = new Ottla({ protocol: "kafka", bootstrap: address });
+  await using ottla = new Ottla({ bootstrap: address });
   const producer = ottla.producer();
   const records = Array.from({ length: 1_000 }, () => ({ value: Buffer.alloc(100, "x") }));
   for (let sent = 0; sent < BACKLOG_RECORDS; sent += records.length) await producer.sendAll(topic, records);

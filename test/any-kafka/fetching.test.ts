@@ -32,7 +32,7 @@ test("partitions that have caught up at different times come to share one long p
   const partitions = 12;
   const topic = await createTopic("long-polls", partitions);
   const { host, fetches } = watchingHost();
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka", host });
+  await using ottla = new Ottla({ bootstrap, host });
   const producer = ottla.producer();
   for (let round = 0; round < partitions; round++)
     await producer.sendAll(
@@ -59,7 +59,7 @@ test("a consumer with a rack reads from the replica in that rack", async ({ skip
   const topic = uniqueName("racks");
   await createTopicNamed(topic, { replicaAssignment: [{ partition: 0, replicas: [1, 2, 3] }] });
   const { host, fetches } = watchingHost();
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka", host });
+  await using ottla = new Ottla({ bootstrap, host });
   const producer = ottla.producer();
   await producer.send(topic, { value: "a" });
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", rack: "rack-3" });

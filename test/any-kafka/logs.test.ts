@@ -9,7 +9,7 @@ const NO_CLEANING = "only brokers of Apache Kafka that the suite has started cle
 
 test("aborted transactions are left out, also when each fetch has only a part of one", async () => {
   const topic = await createTopic("aborted");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producers = [0, 1].map(() =>
     kafkajs.producer({ transactionalId: uniqueName("aborted"), idempotent: true, retry: { retries: 20 } }),
   );
@@ -39,7 +39,7 @@ test("aborted transactions are left out, also when each fetch has only a part of
 
 test("a response that ends within a batch loses no record, wherever it is cut", async () => {
   const topic = await createTopic("cut");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producer = ottla.producer();
   const values = Array.from({ length: 6 }, (_, n) => `${n}`.repeat(32));
   for (const value of values) await producer.send(topic, { value });
@@ -54,7 +54,7 @@ test("a batch beyond the fetch limits gets its turn while other partitions have 
     replicaAssignment: [0, 1, 2, 3, 4, 5].map((partition) => ({ partition, replicas: [1] })),
     configEntries: [{ name: "min.insync.replicas", value: "1" }],
   });
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producer = ottla.producer();
   const send = (partitions: number[], value: string) =>
     producer.sendAll(
@@ -71,7 +71,7 @@ test("a batch beyond the fetch limits gets its turn while other partitions have 
 
 test("a consumer starts at the first record at or after a time, or at the end", async () => {
   const topic = await createTopic("by-time");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const now = Date.now();
   await ottla.producer({ compression: "gzip" }).sendAll(
     topic,
@@ -89,7 +89,7 @@ test("a consumer starts at the first record at or after a time, or at the end", 
 
 test("partitions that are added to a topic are read from their beginning", async () => {
   const topic = await createTopic("growing");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka", metadataMaxAgeMs: 200 });
+  await using ottla = new Ottla({ bootstrap, metadataMaxAgeMs: 200 });
   const producer = ottla.producer();
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest" });
   const records = consumer[Symbol.asyncIterator]();
@@ -103,7 +103,7 @@ test("partitions that are added to a topic are read from their beginning", async
 
 test("records that were deleted are skipped, or are an error with offsetReset none", async () => {
   const topic = await createTopic("deleted");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   await ottla.producer().sendAll(
     topic,
     ["a", "b", "c", "d"].map((value) => ({ value })),
@@ -122,7 +122,7 @@ test("records that were deleted are skipped, or are an error with offsetReset no
 
 test("a topic that is deleted and created again is written from its new beginning, and its old consumers fail", async () => {
   const topic = await createTopic("recreated");
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producer = ottla.producer();
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest" });
   const records = consumer[Symbol.asyncIterator]();
@@ -138,7 +138,7 @@ test("a topic that is deleted and created again is written from its new beginnin
 test("a compacted topic has the last value of each key, with gaps between the offsets", async ({ skip }) => {
   skip(!hasOwnBrokers, NO_CLEANING);
   const topic = await createTopic("compacted", 1, { "cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0" });
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producer = ottla.producer({ compression: "lz4" });
   const batches = [
     ["a1", "kept", "b1"],
@@ -165,7 +165,7 @@ test("a compacted topic has the last value of each key, with gaps between the of
 test("a consumer whose offset has expired continues with the oldest record that is left", async ({ skip }) => {
   skip(!hasOwnBrokers, NO_CLEANING);
   const topic = await createTopic("expired", 1, { "retention.ms": "3600000" });
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const producer = ottla.producer();
   await producer.send(topic, { value: "old", timestamp: Date.now() - 7_200_000 });
   await expect.poll(() => withKafkajsAdmin((admin) => admin.fetchTopicOffsets(topic))).toMatchObject([{ low: "1" }]);

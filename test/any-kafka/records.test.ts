@@ -40,7 +40,7 @@ function partitionsByKey(records: readonly ReceivedRecord[]): Map<string, number
 test("Java's client reads what this one wrote in every codec, and the reverse, and both give a key the same partition", async () => {
   const codecs = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
   const [ours, theirs] = await Promise.all([createTopic("to-java", 3), createTopic("from-java", 3)]);
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   for (const compression of codecs) await ottla.producer({ compression }).sendAll(ours, samples(compression));
   const sent = codecs.flatMap(samples);
 
@@ -60,7 +60,7 @@ test.each([
 ] as const)("kafkajs reads what this client wrote with compression %s, and the reverse", async (codec, compression) => {
   const [ours, theirs] = await Promise.all([createTopic("to-kafkajs"), createTopic("from-kafkajs")]);
   const sent = samples(codec);
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   await ottla.producer({ compression: codec }).sendAll(ours, sent);
 
   const consumer = kafkajs.consumer({ groupId: uniqueName("kafkajs"), maxWaitTimeInMs: 100 });
@@ -80,7 +80,7 @@ test.each([
 
 test("records have the time of their append if the topic says so", async () => {
   const topic = await createTopic("append-time", 1, { "message.timestamp.type": "LogAppendTime" });
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const sent = await ottla.producer().sendAll(topic, samples("none").slice(1, 4));
   const timestamps = (await readAll(ottla, topic)).map(({ timestamp }) => timestamp);
   expect(timestamps).toEqual(sent.map(({ timestamp }) => timestamp));

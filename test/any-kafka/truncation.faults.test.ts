@@ -14,7 +14,7 @@ test("after an unclean election a consumer continues with the records that repla
       { name: "min.insync.replicas", value: "1" },
     ],
   });
-  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await using ottla = new Ottla({ bootstrap });
   const send = async (...values: string[]): Promise<void> => {
     await using producer = ottla.producer();
     for (const value of values) await producer.send(topic, { value });
