@@ -3,8 +3,9 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, assert, describe, test } from "vitest";
 import { Program } from "../../examples/example.test.kit.ts";
+import { untilTrue } from "../../scripts/support/wait.ts";
 import { bootstrap } from "./rig/cluster.ts";
 
 const ottla = new Ottla({ bootstrap });
@@ -23,7 +24,7 @@ function start(file: string, ...args: string[]): Promise<Program> {
 /** Reserves the names of topics, and deletes the topics and groups at the end. */
 async function borrow(names: RegExp, ...groups: string[]): Promise<AsyncDisposable> {
   const topics = async (): Promise<string[]> => (await admin.listTopics()).filter((name) => names.test(name));
-  await expect.poll(topics).toEqual([]);
+  await untilTrue(async () => (await topics()).length === 0, 10_000, `the absence of topics that match ${names}`);
   return {
     async [Symbol.asyncDispose]() {
       await admin.deleteTopics(await topics());
@@ -40,7 +41,7 @@ async function valuesOf(topic: string): Promise<string[]> {
 }
 
 async function stop(...programs: Program[]): Promise<void> {
-  for (const program of programs) expect(await program.end("SIGTERM"), program.output).toEqual({ code: 0, signal: null });
+  for (const program of programs) assert.deepEqual(await program.end("SIGTERM"), { code: 0, signal: null }, program.output);
 }
 
 async function pageOf(program: Program): Promise<string> {
@@ -49,7 +50,7 @@ async function pageOf(program: Program): Promise<string> {
 }
 
 describe.concurrent("examples", () => {
-  test("collect-logs, and feed-warehouse", async () => {
+  test("collect-logs, and feed-warehouse", async ({ expect }) => {
     await using _ = await borrow(/^logs$/);
     const log = join(directory, "app.log");
     await writeFile(log, "one\ntwo\n");
@@ -60,7 +61,7 @@ describe.concurrent("examples", () => {
     await loader.printed(/logs-\d+ is stored up to offset 2/);
   });
 
-  test("track-activity", async () => {
+  test("track-activity", async ({ expect }) => {
     await using _ = await borrow(/^strikes$/, "strike-counts", "strike-alerts");
     await using counter = await start("track-activity/count.ts");
     await using watcher = await start("track-activity/alert.ts");
@@ -74,14 +75,14 @@ describe.concurrent("examples", () => {
     await stop(counter, watcher);
   });
 
-  test("earthquake-swarms", async () => {
+  test("earthquake-swarms", async ({ expect }) => {
     await using _ = await borrow(/^(earthquakes$|earthquake-swarms|swarms$)/, "earthquake-swarms");
     await using program = await start("earthquake-swarms/main.ts");
     await program.printed(/: \d+ in [\d.]+ hours/);
     await stop(program);
   });
 
-  test("flight-delays", async () => {
+  test("flight-delays", async ({ expect }) => {
     await using _ = await borrow(/^(airports$|flights$|delays$|flight-delays-)/, "flight-delays");
     await using program = await start("flight-delays/dashboard.ts", "0");
     await expect.poll(() => pageOf(program)).toContain("<tr><td>CA<td>");
@@ -89,7 +90,7 @@ describe.concurrent("examples", () => {
   });
 
   // These have a topic "orders" each, so they run one after the other.
-  test("sales-per-minute, sales-dashboard and take-payments", async () => {
+  test("sales-per-minute, sales-dashboard and take-payments", async ({ expect }) => {
     {
       await using _ = await borrow(/^(orders$|customers$|sales-)/, "sales");
       await using program = await start("sales-per-minute/main.ts");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Ottla, string, topic } from "@ottla/client";
 import { run, type RunOptions, stream, tumbling } from "@ottla/streams";
-import { describe, expect, test } from "vitest";
+import { describe, test } from "vitest";
 import { bootstrap, isLong, uniqueName } from "./rig/cluster.ts";
 import { countWords } from "./streams-program.ts";
 
@@ -55,7 +55,7 @@ async function programOn(partitions: number, outputConfigs: Readonly<Record<stri
 const upTo = (last: number): string[] => Array.from({ length: last }, (_, at) => String(at + 1));
 
 describe.concurrent("a stream program", () => {
-  test("moves tasks to a new process once it has their state, answers queries for them, and takes them back", async () => {
+  test("moves tasks to a new process once it has their state, answers queries for them, and takes them back", async ({ expect }) => {
     await using rig = await programOn(4);
     const keys = "abcdefghijkl".split("");
     const counts = countWords(rig.id);
@@ -82,7 +82,7 @@ describe.concurrent("a stream program", () => {
     await expect.poll(() => rig.results()).toEqual(Object.fromEntries(keys.map((key) => [key, upTo(rounds)])));
   });
 
-  test("continues where it was after its group is gone, and still knows which records are late", async () => {
+  test("continues where it was after its group is gone, and still knows which records are late", async ({ expect }) => {
     await using rig = await programOn(1);
     const perMinute = stream(topic(rig.words, string()))
       .groupBy((word) => word)
@@ -105,7 +105,7 @@ describe.concurrent("a stream program", () => {
     expect(app.status.dropped).toEqual({ late: 1 });
   });
 
-  test("skips a result that is larger than max.message.bytes of its topic", async () => {
+  test("skips a result that is larger than max.message.bytes of its topic", async ({ expect }) => {
     await using rig = await programOn(1, { "max.message.bytes": "2000" });
     await rig.send(["large"], "x".repeat(3_000));
     await rig.send(["small"]);
@@ -114,7 +114,7 @@ describe.concurrent("a stream program", () => {
     expect(app.status.dropped).toEqual({ failed: 1 });
   });
 
-  test("reads the topics of its new version, although the group remembers the assignment of its instanceId", async () => {
+  test("reads the topics of its new version, although the group remembers the assignment of its instanceId", async ({ expect }) => {
     await using rig = await programOn(1);
     const more = `${rig.id}-more`;
     await rig.admin.createTopic({ name: more, partitions: 1 });
@@ -126,9 +126,9 @@ describe.concurrent("a stream program", () => {
     await expect.poll(() => rig.results()).toEqual({ a: ["more"] });
   });
 
-  test.each(isLong ? ["exactly-once", "at-least-once"] : ["exactly-once"])(
+  test.for(isLong ? ["exactly-once", "at-least-once"] : ["exactly-once"])(
     "%s: a process that was paused until another had its partitions writes nothing old when it goes on",
-    async (guarantee) => {
+    async (guarantee, { expect }) => {
       await using rig = await programOn(1);
       const args = [bootstrap, rig.id, join(rig.directory, "paused"), guarantee, String(SESSION_MS)];
       const paused = fork(fileURLToPath(new URL("streams-process.ts", import.meta.url)), args, {
