@@ -31,6 +31,31 @@ async function main() {
 main();
 `;
 
+/** Prints the spans of a record's way from a producer to a consumer. */
+export const tracedProgram = `
+import * as opentelemetry from "@opentelemetry/api";
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import { Ottla } from "@ottla/client";
+
+async function main() {
+  const exporter = new InMemorySpanExporter();
+  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+  const ottla = new Ottla({ bootstrap: process.argv[2], opentelemetry });
+  const { partition, offset } = await ottla.producer().send("orders", { value: "tea" });
+  await ottla.consumer({ assign: [{ topic: "orders", partition, offset }], count: 1 }).run({ eachRecord() {} });
+  await ottla.close();
+  const [send, processed] = exporter.getFinishedSpans();
+  console.log(send.name + ", " + processed.name + ", " + (processed.parentSpanContext.spanId === send.spanContext().spanId));
+}
+main();
+`;
+
+/** Runs bundles of {@link tracedProgram}. */
+export async function expectTraces(...files: string[]): Promise<void> {
+  await using node = await startNode();
+  for (const file of files) expect(await runBundle(file, node)).toEqual({ stdout: "send orders, process orders, true\n", stderr: "" });
+}
+
 /** A folder that has no node_modules in or above it. */
 export async function emptyFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "ottla-bundle-"));

@@ -6,7 +6,15 @@ import { promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 import { expect, test } from "vitest";
 import { examplesOf } from "../stranger/examples.ts";
-import { emptyFolder, expectWorkerToWork, runBundle, startNode, workerProgram } from "./bundled-program.test.kit.ts";
+import {
+  emptyFolder,
+  expectTraces,
+  expectWorkerToWork,
+  runBundle,
+  startNode,
+  tracedProgram,
+  workerProgram,
+} from "./bundled-program.test.kit.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const banner = { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' };
@@ -24,6 +32,10 @@ test.each<[string, string, BuildOptions]>([
   ["a minified ES module", "worker.mjs", { format: "esm", banner, minify: true }],
 ])("a worker that esbuild has bundled as %s uses all codecs and keeps its locks", async (_, name, options) => {
   await expectWorkerToWork(await bundle(workerProgram, name, options));
+});
+
+test("a program that esbuild has bundled with OpenTelemetry records spans", async () => {
+  await expectTraces(await bundle(tracedProgram, "traced.cjs", {}), await bundle(tracedProgram, "traced.mjs", { format: "esm", banner }));
 });
 
 test("the guide's esbuild command bundles the README's program", async () => {

@@ -1,9 +1,10 @@
 import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { emptyFolder, expectWorkerToWork, workerProgram } from "../command/bundled-program.test.kit.ts";
+import { emptyFolder, expectTraces, expectWorkerToWork, tracedProgram, workerProgram } from "../command/bundled-program.test.kit.ts";
 import { type Installation, installPackedFile, npmInstall } from "./installation.ts";
 
 let installation: Installation;
@@ -13,12 +14,23 @@ beforeAll(async () => {
 });
 afterAll(() => installation[Symbol.asyncDispose]());
 
-test.each(["development", "production"])("a worker that webpack has bundled for %s uses all codecs and keeps its locks", async (mode) => {
+async function bundle(program: string, mode: string): Promise<string> {
   const { folder } = installation;
-  await writeFile(join(folder, "worker.js"), workerProgram);
+  await writeFile(join(folder, "program.js"), program);
   const output = await emptyFolder();
-  const args = ["node_modules/webpack/bin/webpack.js", "./worker.js", "--target", "node", "--mode", mode, "--output-path", output];
+  const args = ["node_modules/webpack/bin/webpack.js", "./program.js", "--target", "node", "--mode", mode, "--output-path", output];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: folder });
   expect(stdout).toContain("compiled successfully");
-  await expectWorkerToWork(join(output, "main.js"));
+  return join(output, "main.js");
+}
+
+test.each(["development", "production"])("a worker that webpack has bundled for %s uses all codecs and keeps its locks", async (mode) => {
+  await expectWorkerToWork(await bundle(workerProgram, mode));
+});
+
+// The last test, so that the others run without these packages.
+test("a program that webpack has bundled with OpenTelemetry records spans", async () => {
+  expect(existsSync(join(installation.folder, "node_modules/@opentelemetry"))).toBe(false);
+  await npmInstall(installation.folder, "@opentelemetry/api@1.9", "@opentelemetry/sdk-trace-node@2");
+  await expectTraces(await bundle(tracedProgram, "development"));
 });

@@ -29,7 +29,8 @@ let compilerErrors: string;
 beforeAll(async () => {
   installation = await installPackedFile();
   const { devDependencies }: { devDependencies: Record<string, string> } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-  await npmInstall(installation.folder, ...FRAMEWORKS, ...["kafkajs", "vitest"].map((name) => `${name}@${devDependencies[name]}`));
+  const tools = ["kafkajs", "vitest", "@opentelemetry/api", "@opentelemetry/sdk-trace-node"];
+  await npmInstall(installation.folder, ...FRAMEWORKS, ...tools.map((name) => `${name}@${devDependencies[name]}`));
   await copyFile(join(root, "examples/bill-orders/billing.ts"), join(installation.folder, "billing.ts"));
   for (const { file, source } of all) await writeFile(join(installation.folder, file), source);
   // This also writes the tsconfig.json with which the examples run.
