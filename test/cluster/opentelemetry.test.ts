@@ -227,3 +227,15 @@ test("a traced job can await close, and its worker keeps the thread that renews 
   await ottla.consumer({ shareGroup: "last", topics: ["last"] }).run({ eachRecord: async () => await ottla.close() });
   expect(logged).toEqual([]);
 });
+
+test("while the cluster is down, the lag counts up to the last known end", async () => {
+  await using sdk = new Sdk();
+  const doomed = await TestNode.start();
+  await using ottla = await client(["views"], { bootstrap: doomed.bootstrap });
+  await ottla.producer().sendAll("views", [{ value: "a" }, { value: "b" }]);
+  const loop = ottla.consumer({ assign: ["views"], offsetReset: "earliest" })[Symbol.asyncIterator]();
+  await loop.next();
+  await doomed[Symbol.asyncDispose]();
+  expect(await sdk.metric("ottla.consumer.lag")).toMatchObject([{ value: 2 }]);
+  await loop.return?.();
+});

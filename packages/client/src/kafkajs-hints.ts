@@ -2,7 +2,6 @@ const clientHints = {
   brokers: 'use bootstrap, as in new Ottla({ bootstrap: ["broker-1:9092", "broker-2:9092"] })',
   ssl: "use tls: true, or tls: { ca, cert, key }",
   sasl: "use user and password, or token",
-  requestTimeout: "use requestTimeoutMs",
   connectionTimeout: "leave it out: requestTimeoutMs limits a call, including the time to connect",
   retry: "leave it out: calls are retried until requestTimeoutMs, and sends until the producer's deliveryTimeoutMs",
   logLevel: "use logger, which takes a pino logger or false",
@@ -11,24 +10,21 @@ const clientHints = {
 
 const producerHints = {
   createPartitioner: "leave it out for the default partitioner of kafkajs 2, which places keys like ours; otherwise use partitioner",
-  transactionTimeout: "use transactionTimeoutMs",
   maxInFlightRequests: "leave it out: the records of a partition keep their order",
   retry: "leave it out: sends are retried until deliveryTimeoutMs",
   allowAutoTopicCreation: "leave it out: the broker's auto.create.topics.enable decides",
+  metadataMaxAge: "use the client's option metadataMaxAgeMs",
 };
 
 const consumerHints = {
   groupId: 'use group, as in consumer({ group: "billing", topics: ["orders"] })',
   fromBeginning: 'use offsetReset: "earliest" for true, or "latest" for false',
-  topic: "use topics, with a list of names",
   partitionAssigners: "use assignor",
-  sessionTimeout: "use sessionTimeoutMs",
-  rebalanceTimeout: "use rebalanceTimeoutMs",
   heartbeatInterval: "leave it out: heartbeats are sent in the background",
   maxBytesPerPartition: "use maxPartitionBytes",
   maxWaitTimeInMs: "use maxWaitMs",
   readUncommitted: 'use isolation: "read_uncommitted"',
-  rackId: "use rack",
+  metadataMaxAge: "use the client's option metadataMaxAgeMs",
   eachMessage: "use consumer.run({ eachRecord: (record) => … })",
 };
 
@@ -37,6 +33,7 @@ const runHints = {
   partitionsConsumedConcurrently: "use concurrency",
   autoCommit: "here it is an option of the consumer, as in consumer({ group, topics, autoCommit: false })",
   autoCommitInterval: "use the consumer's option autoCommitIntervalMs",
+  autoCommitThreshold: "use the consumer's option autoCommitIntervalMs",
   eachBatchAutoResolve: "leave it out: a batch counts as processed when eachBatch resolves",
 };
 
@@ -46,7 +43,7 @@ const hints = new Map(
   ),
 );
 
-/** What to write in place of an option of kafkajs; undefined for any other name.
+/** What to write in place of an option of kafkajs; undefined for other names, and for those that are nearly the same as ours.
  * @param what the owner of the option, as error messages name it */
 export function kafkajsHint(what: string, option: string): string | undefined {
   return hints.get(what)?.get(option);
