@@ -5,11 +5,13 @@ import { promisify } from "node:util";
 
 /** Bun's binary alone, which needs no install script. */
 const BUN = `@oven/bun-${process.platform}-${process.arch === "arm64" ? "aarch64" : process.arch}`;
+const DENO = `@deno/${process.platform}-${process.arch}${process.platform === "linux" ? "-glibc" : ""}`;
 
 const VERSIONS = {
   "@arethetypeswrong/cli": "0.18.5",
   "@yarnpkg/cli-dist": "4.19.0",
   [BUN]: "1.5.0",
+  [DENO]: "2.9.6",
   pnpm: "10.34.10",
   publint: "0.3.25",
   typescript: "5.9.3",
@@ -28,6 +30,7 @@ const script = (path: string): Command => [process.execPath, join(folder, "node_
 export const tools = {
   attw: script("@arethetypeswrong/cli/dist/index.js"),
   bun: [join(folder, "node_modules", BUN, "bin/bun")],
+  deno: [join(folder, "node_modules", DENO, "deno")],
   pnpm: script("pnpm/bin/pnpm.cjs"),
   publint: script("publint/src/cli.js"),
   tsc5: script("typescript/bin/tsc"),
