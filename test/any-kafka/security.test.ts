@@ -63,7 +63,9 @@ beforeAll(async () => {
   await ottla.admin().createTopics(["greetings", "renewed", "throttled"].map((name) => ({ name, partitions: 1 })));
   await send(kafka.apis.alterUserScramCredentials, { deletions: [], upsertions: [credential(ann, "sha256"), credential(bob, "sha512")] });
   await send(kafka.apis.alterClientQuotas, {
-    entries: [{ entity: [{ entityType: "client-id", entityName: "greedy" }], ops: [{ key: "producer_byte_rate", value: 10_000, remove: false }] }],
+    entries: [
+      { entity: [{ entityType: "client-id", entityName: "greedy" }], ops: [{ key: "producer_byte_rate", value: 10_000, remove: false }] },
+    ],
     validateOnly: false,
   });
   await vi.waitFor(() => greet({ bootstrap: at.SASL_SSL, tls: { ca }, ...bob }), { timeout: 60_000, interval: 200 });

@@ -15,7 +15,8 @@ const billing = ottla.consumer({ group: `${name}-billing`, topics: [orders], unt
 await billing.runExactlyOnce({ eachRecord: ({ key, value }, tx) => tx.send(invoices, { key, value: String(value.length) }) });
 
 const sizes = [];
-for await (const { value } of ottla.consumer({ group: `${name}-audit`, topics: [invoices], count: records.length })) sizes.push(Number(value));
+for await (const { value } of ottla.consumer({ group: `${name}-audit`, topics: [invoices], count: records.length }))
+  sizes.push(Number(value));
 await ottla.close();
 
 const loadedGrpc = Object.keys(createRequire(import.meta.url).cache).some((path) => path.includes("grpc-js"));

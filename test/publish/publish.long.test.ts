@@ -1,9 +1,11 @@
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { freePorts } from "../../scripts/support/node-process.ts";
 import { dependsOn, type PublicPackage, publicPackages } from "../../scripts/support/public-packages.ts";
+import { CertificateFiles } from "../security/secured-node.test.kit.ts";
 import { examplesOf } from "../stranger/examples.ts";
 import { startInBackground } from "./background.ts";
 import { newUser, packageManagers } from "./package-managers.ts";
@@ -97,6 +99,40 @@ describe.concurrent("from the registry", () => {
     if (example?.source.includes("localhost:9093") !== true) throw new Error("The README has no program that connects to localhost:9093");
     await writeFile(join(project.cwd, "shop.ts"), example.source.replace("localhost:9093", bootstrap.join(",")));
     expect(await run([...typeScript.run, "shop.ts"], project)).toBe(example.output);
+  });
+
+  test("Node.js, Bun and Deno run a program over Kafka's protocol, without gRPC", async () => {
+    const project = await emptyProject("module");
+    await run(["npm", "install", "ottla", "@ottla/client"], project);
+    await copyFile(join(import.meta.dirname, "kafka-program.mjs"), join(project.cwd, "program.mjs"));
+    await using files = await CertificateFiles.create();
+    const ca = files.authority.cert;
+    const startNode = async (runtime: Command, name: string, settings: readonly string[]) => {
+      const [port] = await freePorts(1);
+      const lines = [`data.dir=${name}`, "grpc.listeners=127.0.0.1:0", "http.listeners=127.0.0.1:0", ...settings];
+      await writeFile(join(project.cwd, `${name}.properties`), lines.join("\n").replace("PORT", String(port)));
+      const start = ["node_modules/ottla/bin/ottla.cjs", "start", "--json", "--config", `${name}.properties`];
+      return Object.assign(await startInBackground([...runtime, ...start], /"bootstrap"/, project), { bootstrap: `127.0.0.1:${port}` });
+    };
+    await using secured = await startNode([process.execPath], "secured", [
+      "listeners=SASL_SSL://127.0.0.1:PORT",
+      `ssl.keystore.location=${await files.ofNode(1)}`,
+      `ssl.truststore.location=${files.trusted}`,
+      "sasl.initial.users=ann=a-long-secret",
+    ]);
+    const login = { bootstrap: secured.bootstrap, user: "ann", password: "a-long-secret" };
+    const { cert, key } = await files.authority.issue({ subject: "CN=ann" });
+    const runtimes: Record<string, Command> = { node: [process.execPath], bun: tools.bun, deno: [...tools.deno, "run", "--allow-all"] };
+    for (const [name, runtime] of Object.entries(runtimes)) {
+      const runWith = async (options: object): Promise<unknown> =>
+        JSON.parse(await run([...runtime, "program.mjs", JSON.stringify({ name, ...options })], project));
+      const expected = { invoices: 300, bytes: 3_000_000, loadedGrpc: false };
+      await using own = await startNode(runtime, name, ["listeners=PLAINTEXT://127.0.0.1:PORT"]);
+      expect(await runWith({ bootstrap: own.bootstrap }), name).toEqual(expected);
+      expect(await runWith({ ...login, tls: { ca, cert, key } }), name).toEqual(expected);
+      await expect(runWith({ ...login, tls: true }), name).rejects.toThrow("signed by an authority that is not trusted here");
+      await expect(runWith({ ...login, tls: { ca, serverName: "other" } }), name).rejects.toThrow("certificate is for other host names");
+    }
   });
 
   test("the client alone brings no LevelDB", async () => {

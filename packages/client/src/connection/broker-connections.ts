@@ -48,6 +48,7 @@ export class BrokerConnections {
     this.#outageWatch = new OutageWatch({
       clock: options.host.clock,
       logger: options.logger,
+      speaksKafka: () => options.protocol() === "kafka",
       hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
       isAnyReachable: () => !this.#advertisesWrongAddresses && this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
       isOnlyBootstrapReachable: () => this.#advertisesWrongAddresses,

@@ -123,6 +123,7 @@ export class Cluster {
     this.metadata = new Metadata({
       clock: options.host.clock,
       logger: options.logger,
+      speaksKafka: () => this.#protocol === "kafka",
       maxAgeMs: options.metadataMaxAgeMs,
       closing: this.#closing.signal,
       isSuspect: (nodeId) => this.connection(nodeId)?.suspect ?? true,

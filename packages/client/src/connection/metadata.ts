@@ -15,6 +15,7 @@ export interface MetadataOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly maxAgeMs: number;
+  readonly speaksKafka: () => boolean;
   /** Aborts when the client closes. */
   readonly closing: AbortSignal;
   /** Whether the node cannot be reached, or does not answer. */
@@ -58,7 +59,7 @@ export class Metadata {
 
   constructor(options: MetadataOptions) {
     this.#options = options;
-    this.#topics = new Topics(options.logger);
+    this.#topics = new Topics(options.logger, options.speaksKafka);
     this.#leaderSearch = new LeaderSearch(options.clock, () => this.#refreshInBackground());
     const onClosing = (): void => {
       this.#ageTimer?.cancel();

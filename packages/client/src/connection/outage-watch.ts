@@ -9,6 +9,8 @@ const REPORT_AFTER_MS = 3_000;
 export interface OutageWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Whether the client is known to speak Kafka's protocol, so that its cluster may not be Ottla. */
+  readonly speaksKafka?: () => boolean;
   /** Whether any broker has ever answered this client. */
   readonly hasEverAnswered: () => boolean;
   /** Whether any broker that has answered before still seems to be up. */
@@ -67,9 +69,10 @@ export class OutageWatch {
     if (isAnyReachable() || error === null) return;
     this.#reportedMs = clock.monotonicMs();
     const what = this.#options.isOnlyBootstrapReachable?.() === true ? "only the bootstrap address answers" : "no broker answers any more";
+    const orStart = this.#options.speaksKafka?.() === true ? "" : ", or start a node with: ottla start";
     const text = hasEverAnswered()
       ? `${what}: ${error}. Trying again`
-      : `no broker has answered yet: ${error}. Trying again; check the option bootstrap, or start a node with: ottla start`;
+      : `no broker has answered yet: ${error}. Trying again; check the option bootstrap${orStart}`;
     logger.error({ error, code: "NO_BROKER_ANSWERS" }, text);
   }
 }

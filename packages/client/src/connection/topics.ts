@@ -57,14 +57,16 @@ export interface TopicProblem {
 /** The cached metadata of topics. Brokers may answer with outdated metadata, so for each partition the newest leader epoch wins. */
 export class Topics {
   readonly #logger: Logger;
+  readonly #speaksKafka: () => boolean;
   readonly #byName = new Map<string, TopicInfo>();
   readonly #byId = new Map<Uuid, TopicInfo>();
   readonly #problems = new Map<string, TopicProblem>();
   /** The ids that topics had before they were deleted and created again, by name. */
   readonly #replaced = new Map<string, { readonly id: Uuid; readonly sinceMs: number }>();
 
-  constructor(logger: Logger) {
+  constructor(logger: Logger, speaksKafka: () => boolean = () => false) {
     this.#logger = logger;
+    this.#speaksKafka = speaksKafka;
   }
 
   byName(name: string): TopicInfo | undefined {
@@ -78,7 +80,9 @@ export class Topics {
   /** Returns the error of a topic that cannot be used, once it is certain that a retry does not help. */
   error(name: string, nowMs: number): ProtocolError | null {
     const problem = this.#problems.get(name);
-    return problem === undefined ? null : permanentError(problem, name, this.#byName.has(name), nowMs);
+    if (problem === undefined) return null;
+    const howToCreate = this.#speaksKafka() ? "admin.createTopic" : ottlaCommand("topic create", [name]);
+    return permanentError(problem, { name, howToCreate }, this.#byName.has(name), nowMs);
   }
 
   /** Whether the last answer about the topic was an error. */
@@ -188,7 +192,7 @@ function newer(known: PartitionInfo | undefined, received: PartitionInfo | undef
  * @param existedBefore whether the cache has earlier metadata of the topic */
 function permanentError(
   { error, message, details, sinceMs, brokerWasCurrent }: TopicProblem,
-  name: string,
+  { name, howToCreate }: { readonly name: string; readonly howToCreate: string },
   existedBefore: boolean,
   nowMs: number,
 ): ProtocolError | null {
@@ -196,7 +200,7 @@ function permanentError(
     // Retry for a while in two cases: a topic that existed may be about to be created again, and an outdated broker may not know a new
     // topic yet.
     if ((existedBefore || !brokerWasCurrent) && nowMs - sinceMs < UNKNOWN_TOPIC_GRACE_MS) return null;
-    const missing = `there is no topic "${name}"; check the name, or create it (${ottlaCommand("topic create", [name])})`;
+    const missing = `there is no topic "${name}"; check the name, or create it (${howToCreate})`;
     return new ProtocolError(error, existedBefore ? `topic "${name}" was deleted` : missing, { notAppended: true });
   }
   if (errors[error].retriable) return null;

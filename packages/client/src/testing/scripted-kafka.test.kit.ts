@@ -32,6 +32,8 @@ export class ScriptedKafka implements AsyncDisposable {
   answerSasl: (message: string) => string = () => "";
   /** The time for the next response. */
   throttleTimeMs = 0;
+  /** How many further connections it closes at once. */
+  closesNext = 0;
   /** Replaces the next response. */
   garbage: Uint8Array | null = null;
   /** How many connections it has closed because of a request at the wrong time. */
@@ -69,6 +71,7 @@ export class ScriptedKafka implements AsyncDisposable {
   async #serve(connection: FramedConnection): Promise<void> {
     const { clock } = this.broker;
     this.connections.push(connection);
+    if (this.closesNext-- > 0) return connection.close();
     const session = { expiresMs: this.mechanisms.length > 0 ? -1 : Infinity, reauthenticatedMs: -Infinity, isAuthenticating: false };
     for await (const frame of connection.frames) {
       const answer = this.#answer(frame, session);

@@ -20,6 +20,12 @@ test("detection goes on past a dead address and a silent one", async () => {
   await server.run(server.client({ bootstrap: "dead:9092,silent:9092,kafka:9092" }).connect({ timeoutMs: 2_000 }));
 });
 
+test("connections that break before the first response are not taken for a listener with TLS", async () => {
+  await using server = await ScriptedKafka.start();
+  server.closesNext = 7;
+  await server.run(server.client({ protocol: "kafka" }).connect());
+});
+
 test("with the protocol kafka, a host without a port means 9092", async () => {
   await using server = await ScriptedKafka.start();
   await server.run(server.client({ bootstrap: "kafka", protocol: "kafka" }).connect());

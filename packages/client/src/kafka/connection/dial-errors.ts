@@ -1,13 +1,15 @@
-import { NetworkError } from "@ottla/runtime";
+import { deadline, NetworkError } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { noTlsError, tlsRequiredError } from "../../connection/connect-errors.ts";
 import { dial, negotiate, type Target } from "./dial.ts";
 
 /** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
 const NO_KEYS = {};
+/** A node that is starting holds a connection for longer before it closes it. */
+const CLOSES_WITHIN_MS = 2_000;
 
 /** Whether the peer has closed a connection without a word. */
-export function isClosedByPeer(error: unknown): error is NetworkError {
+export function isClosedByPeer(error: unknown): boolean {
   return error instanceof NetworkError && (error.reason.kind === "finished" || error.reason.kind === "reset");
 }
 
@@ -30,8 +32,10 @@ export async function explainNoAnswer(target: Target, error: unknown): Promise<u
   if (code === "HTTP1") return wrongPort(`speaks HTTP/1.1 (perhaps it is Ottla's http.listeners, 9094 by default): ${ports}`);
   if (code === "NOT_KAFKA" || code === "MALFORMED") return wrongPort(`is not a broker (${message}): ${ports}`);
   const isClosed = isClosedByPeer(error);
-  if (code === "TLS_REQUIRED" || (isClosed && tls === null && (await speaksTls(target)))) return unusable(tlsRequiredError(label));
-  if (code === "NO_TLS" && error.reason.tls?.code === "ECONNRESET" && (await speaksPlainKafka(target))) return unusable(noTlsError(label));
+  if (code === "TLS_REQUIRED" || (isClosed && tls === null && (await speaksTls(target)) && (await closesAgain(target))))
+    return unusable(tlsRequiredError(label));
+  if (code === "NO_TLS" && error.reason.tls?.code === "ECONNRESET" && (await speaksPlainKafka(target)) && (await closesAgain(target)))
+    return unusable(noTlsError(label));
   if (!isClosed) return error;
   const symptom =
     tls === null
@@ -47,10 +51,25 @@ function unusable({ error, message }: ReturnType<typeof tlsRequiredError>): Prot
 /** A failed handshake, as with an untrusted certificate, also counts as yes. */
 async function speaksTls(target: Target): Promise<boolean> {
   try {
-    (await dial({ ...target, tls: { keys: () => NO_KEYS } })).close();
-    return true;
+    // A simulated network ignores TLS, and has no certificate to show.
+    let isCertified = false;
+    (await dial({ ...target, tls: { keys: () => NO_KEYS, onCertified: () => (isCertified = true) } })).close();
+    return isCertified;
   } catch (error) {
     return error instanceof NetworkError && error.reason.code === "TLS_FAILED";
+  }
+}
+
+/** A listener may accept both ways, and have closed the first connection only because its broker was restarting. */
+async function closesAgain(target: Target): Promise<boolean> {
+  const limit = deadline(target.host.clock, CLOSES_WITHIN_MS, "Connecting again", target.signal);
+  try {
+    (await negotiate({ ...target, signal: limit.signal })).close();
+    return false;
+  } catch (error) {
+    return isClosedByPeer(error) || (error instanceof NetworkError && error.reason.code === "NO_TLS");
+  } finally {
+    limit.cancel();
   }
 }
 

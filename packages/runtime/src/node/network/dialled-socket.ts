@@ -20,6 +20,7 @@ import { onAbort } from "../../on-abort.ts";
 import { peerName } from "./connection.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import { canReadIntoBuffers, scratch } from "./read-buffers.ts";
+import { certifiedConnection } from "./tls/certified-connection.ts";
 import { handshakeFailure } from "./tls/failures.ts";
 import { secureContext } from "./tls/secure-context.ts";
 import { isTrusted } from "./tls/trusted.ts";
@@ -132,7 +133,7 @@ export class DialledSocket implements DialledConnection {
     return net.connect({ host, port, onread }, onOpen);
   }
 
-  #connectTls({ host, port }: Address, { serverName = host, keys: currentKeys }: DialTls, onOpen: () => void): net.Socket {
+  #connectTls({ host, port }: Address, { serverName = host, keys: currentKeys, onCertified }: DialTls, onOpen: () => void): net.Socket {
     const keys: TlsKeys = currentKeys();
     const socket = tls.connect({
       host,
@@ -146,7 +147,10 @@ export class DialledSocket implements DialledConnection {
     socket.once("secureConnect", () => {
       if (!isTrusted(socket, keys)) this.#abort(handshakeFailure(this.#peer, "UNABLE_TO_GET_ISSUER_CERT"));
       else if (socket.alpnProtocol === "h2") this.#abort(speaksHttp2Error(this.#peer).reason);
-      else onOpen();
+      else {
+        onCertified?.(certifiedConnection(socket, this.#peer));
+        onOpen();
+      }
     });
     return socket.on("data", (bytes: Uint8Array) => this.#copy(bytes));
   }

@@ -1,3 +1,4 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { Duplex } from "node:stream";
 import tls from "node:tls";
@@ -46,7 +47,7 @@ export function inspectKeys(keys: TlsKeys): OwnCertificate | null {
     const secureContext = tls.createSecureContext(contextOptions(keys));
     if (keys.cert === undefined && keys.pfx === undefined) return null;
     const socket = new tls.TLSSocket(new Duplex({ read() {} }), { isServer: true, secureContext });
-    const certificate = socket.getX509Certificate();
+    const certificate = socket.getX509Certificate() ?? certificateOfKey(keys);
     socket.destroy();
     // If the key and the certificate have different algorithms, OpenSSL reports no error and leaves the certificate out.
     if (certificate === undefined) throw new Error(keys.pfx === undefined ? KEY_MISMATCH : "it holds no certificate");
@@ -65,4 +66,11 @@ export function inspectKeys(keys: TlsKeys): OwnCertificate | null {
     if (problem?.[1] === WRONG_PASSWORD) throw new KeyPasswordError(WRONG_PASSWORD, { cause: error });
     throw new Error(problem?.[1] ?? message, { cause: error });
   }
+}
+
+/** For Bun, whose sockets do not tell their certificate before they are connected. */
+function certificateOfKey({ cert, key, passphrase }: TlsKeys): X509Certificate | undefined {
+  if (cert === undefined || key === undefined) return undefined;
+  const certificate = new X509Certificate(cert);
+  return certificate.checkPrivateKey(createPrivateKey(passphrase === undefined ? key : { key, passphrase })) ? certificate : undefined;
 }
