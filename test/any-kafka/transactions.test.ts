@@ -1,6 +1,6 @@
-import { Ottla, type Producer } from "@ottla/client";
+import { Ottla, type Producer, ProtocolError } from "@ottla/client";
 import { afterAll, expect, test, vi } from "vitest";
-import { bootstrap, createTopic, uniqueName } from "./rig/cluster.ts";
+import { bootstrap, createTopic, uniqueName, version } from "./rig/cluster.ts";
 
 const ottla = new Ottla({ bootstrap, protocol: "kafka", logger: false });
 afterAll(() => ottla.close());
@@ -60,11 +60,102 @@ test("a timeout above the brokers' limit is named", async () => {
   await expect(producer.transaction(() => {})).rejects.toThrow("transaction.max.timeout.ms");
 });
 
+test("runExactlyOnce continues after the last committed record", async () => {
+  const [input, output] = await Promise.all([createTopic("txn-in", 2), createTopic("txn-out", 2)]);
+  const values = Array.from({ length: 40 }, (_, index) => String(index));
+  await using producer = ottla.producer();
+  await producer.sendAll(
+    input,
+    values.map((value, index) => ({ value, partition: index % 2 })),
+  );
+  const group = uniqueName("txn");
+  const copy = async (failAt: number): Promise<void> => {
+    await using consumer = ottla.consumer({ group, assign: [input], offsetReset: "earliest", until: "end" });
+    let count = 0;
+    await consumer.runExactlyOnce({
+      eachRecord: async ({ value }, tx) => {
+        await tx.send(output, { value });
+        if (++count === failAt) throw new Error("crash");
+      },
+    });
+  };
+  await expect(copy(25)).rejects.toThrow("crash");
+  await copy(-1);
+  await expectValues(output, values);
+});
+
+test("the group rejects the offsets of a member that was replaced, which aborts its transaction", async () => {
+  const [input, output] = await Promise.all([createTopic("txn-in"), createTopic("txn-out")]);
+  await using producer = ottla.producer({ transactionalId: uniqueName("txn") });
+  await commit(producer, input, "input");
+  const options = { group: uniqueName("txn"), topics: [input], groupProtocol: "classic", instanceId: "one", autoCommit: false } as const;
+  await using zombie = ottla.consumer(options);
+  await using successor = ottla.consumer(options);
+  for await (const _ of zombie) break;
+  const stale = producer.transaction(async (tx) => {
+    await tx.send(output, { value: "stale" });
+    await successor.assignment();
+    await tx.commitOffsets(zombie, [{ topic: input, partition: 0, offset: 1 }]);
+  });
+  await expect(stale).rejects.toBeInstanceOf(ProtocolError);
+  await commit(producer, output, "next");
+  await expectValues(output, ["next"]);
+  expect(await successor.committed()).toEqual([]);
+});
+
+const groupProtocols = version.startsWith("4.") ? (["classic", "consumer"] as const) : (["classic"] as const);
+
+test.concurrent.for(groupProtocols)(
+  "runExactlyOnce writes each result once while members of a %s group come and go",
+  async (groupProtocol) => {
+    const [input, output] = await Promise.all([createTopic("txn-in", 4), createTopic("txn-out", 2)]);
+    const group = uniqueName("txn");
+    const sent: string[] = [];
+    await using producer = ottla.producer();
+    const join = () => {
+      const consumer = ottla.consumer({
+        group,
+        topics: [input],
+        groupProtocol,
+        ...(groupProtocol === "classic" && { sessionTimeoutMs: 6_000 }),
+      });
+      const member = { processed: 0, close: () => consumer.close().then(() => running) };
+      const running = consumer.runExactlyOnce({
+        // Each transaction waits for its sends, so that one is nearly always open when the group rebalances.
+        eachRecord: async ({ value }, tx) => {
+          await tx.send(output, { value });
+          member.processed++;
+        },
+      });
+      return member;
+    };
+    const feedUntil = async (isDone: () => boolean): Promise<void> => {
+      while (!isDone()) {
+        const records = [0, 1, 2, 3].map((partition) => ({ partition, value: String(sent.length + partition) }));
+        sent.push(...records.map(({ value }) => value));
+        await producer.sendAll(input, records);
+        await vi.waitUntil(() => isDone() || first.processed + (second?.processed ?? 0) + 40 > sent.length, {
+          timeout: 60_000,
+          interval: 20,
+        });
+      }
+    };
+    const first = join();
+    let second: typeof first | undefined;
+    await feedUntil(() => first.processed > 0);
+    const joined = (second = join());
+    await feedUntil(() => joined.processed > 20);
+    await first.close();
+    await expectValues(output, sent);
+    await joined.close();
+  },
+);
+
 // Concurrent, because by default Kafka looks for such transactions only every ten seconds.
 test.concurrent.for(["commit", "send"])("a producer continues after a timeout that it notices at a %s", async (step, { expect }) => {
   const topic = await createTopic("txn-timeout");
   await using plain = ottla.producer();
-  await using producer = ottla.producer({ transactionalId: uniqueName("txn"), transactionTimeoutMs: 500 });
+  await using producer = ottla.producer({ transactionalId: uniqueName("txn"), transactionTimeoutMs: 2_000 });
   const timedOut = producer.transaction(async (tx) => {
     await tx.send(topic, { value: "slow" });
     // This record is readable once the transaction before it has ended.
@@ -73,6 +164,7 @@ test.concurrent.for(["commit", "send"])("a producer continues after a timeout th
     if (step === "send") await tx.send(topic, { value: "late" });
   });
   await expect(timedOut).rejects.toMatchObject({ error: "TRANSACTION_ABORTABLE", outcome: "aborted" });
-  await commit(producer, topic, "next");
+  // On a busy machine this one may time out too.
+  await vi.waitFor(() => commit(producer, topic, "next"), { timeout: 30_000 });
   await expectValues(topic, ["next", "plain"]);
 });

@@ -127,7 +127,6 @@ export class Batch {
     part.bytes = Math.floor((this.bytes * (until - from)) / this.recordCount);
     part.hasLingered = true;
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);
-    part.queueOrder = this.queueOrder;
     part.maybeAppended = this.maybeAppended;
     part.isPartOfUnconfirmed = this.maybeAppended;
     part.wasSent = this.maybeAppended; // so that it keeps its sequence

@@ -187,7 +187,13 @@ export class PartitionQueue {
   /** Replaces a batch by its two halves, which keep its sequences. */
   replace(batch: Batch, parts: readonly [Batch, Batch]): void {
     const index = this.#sent.indexOf(batch);
-    if (index >= 0) this.#sent.splice(index, 1, ...parts);
+    if (index < 0) return;
+    // The second half needs a place of its own in the order, which decides where it goes if it gets a new sequence.
+    for (const later of [...this.#sent, ...this.#toResequence]) if (later.queueOrder > batch.queueOrder) later.queueOrder++;
+    this.#nextOrder++;
+    parts[0].queueOrder = batch.queueOrder;
+    parts[1].queueOrder = batch.queueOrder + 1;
+    this.#sent.splice(index, 1, ...parts);
   }
 
   /**
@@ -198,7 +204,7 @@ export class PartitionQueue {
   onTopicRecreated(topic: TopicInfo, { isSentByName }: { isSentByName: boolean }): void {
     this.topic = topic;
     this.maxBatchBytes = Number.POSITIVE_INFINITY;
-    if (isSentByName) {
+    if (isSentByName && (this.#sent.length > 0 || this.producerId?.isTransactional === true)) {
       this.#producerIdKnown = false;
       return;
     }

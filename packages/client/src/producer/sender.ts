@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/runtime";
-import { errors, pb } from "@ottla/protocol";
+import { errors, pb, ProtocolError } from "@ottla/protocol";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
@@ -189,6 +189,13 @@ export class Sender {
       },
       (error: unknown) => {
         ended();
+        if (error instanceof ProtocolError && !(error instanceof ConnectionError)) {
+          // The connection works, so the batches would otherwise be sent again without a pause.
+          const { code: errorCode, message: errorMessage, notAppended } = error;
+          for (const sent of batches)
+            this.#options.onResponse(sent, pb.ProducedPartition.create({ errorCode, errorMessage, notAppended }), connection);
+          return;
+        }
         const failure =
           error instanceof ConnectionError
             ? error

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { type ErrorName, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { TransactionError } from "../../errors.ts";
 import type { ProducerId } from "../partition-queue.ts";
@@ -12,6 +12,15 @@ import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } 
  * expire.
  */
 const IDLE_MS = 3_600_000;
+
+/** Kafka's errors for a part of a transaction that a new epoch resolves (KIP-360, KIP-890). */
+const abortableOnKafka: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "INVALID_PRODUCER_ID_MAPPING",
+  "INVALID_TXN_STATE",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "TRANSACTION_ABORTABLE",
+  "UNKNOWN_PRODUCER_ID",
+]);
 
 export interface TransactionalIdOptions {
   readonly cluster: Cluster;
@@ -143,6 +152,10 @@ export class TransactionalId {
     // The abort did not report another instance, so an earlier fencing error is taken to mean that the cluster itself aborted the
     // transaction.
     if (isFencing(refusal)) throw this.#abortedByClusterError(refusal);
+    if (cluster.knownProtocol === "kafka" && refusal instanceof ProtocolError && abortableOnKafka.has(refusal.error)) {
+      const text = `The transaction of "${name}" was aborted, and may be run again: ${refusal.message}`;
+      throw new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, refusal);
+    }
   }
 
   /** Asks the cluster to abort. Sets `#identity` to null if the transactional id has expired.

@@ -1,4 +1,5 @@
 import { errors, kafka, ProtocolError, type pb } from "@ottla/protocol";
+import { abortable } from "../../../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
 import type { PartitionQueue } from "../../partition-queue.ts";
 import { isFencing } from "../../produce-response.ts";
@@ -16,6 +17,14 @@ const VERSIONS = {
   txnOffsetCommit: { minVersion: 3, maxVersion: 4 },
 };
 
+/** What the producer has added to a transaction. */
+interface Added {
+  readonly identity: Identity;
+  readonly partitions: AddedPartitions;
+  readonly groups: Set<string>;
+  readonly offsetCommits: Promise<unknown>[];
+}
+
 /**
  * Kafka's transactions before `transaction.version` 2 (KIP-98). The producer adds each partition and group itself, and its epoch outlasts a
  * transaction, so a broker cannot tell a delayed request of one transaction from a request of the next. The epoch is therefore bumped
@@ -27,8 +36,8 @@ export class CoordinatorV1 implements Coordinator {
   readonly #options: CoordinatorOptions;
   readonly #calls: CoordinatorCalls;
   readonly #bump: EpochBump;
-  #partitions: AddedPartitions | null = null;
-  readonly #groups = new Set<string>();
+  #last: Added | null = null;
+  #isAborted = false;
   /** The monotonic time of the first request that may have opened the transaction. */
   #openedMs = Number.POSITIVE_INFINITY;
   #hasRepeatedRequest = false;
@@ -40,7 +49,7 @@ export class CoordinatorV1 implements Coordinator {
   }
 
   get partitions(): AddedPartitions | null {
-    return this.#partitions;
+    return this.#last?.partitions ?? null;
   }
 
   get needsNewEpoch(): boolean {
@@ -52,11 +61,10 @@ export class CoordinatorV1 implements Coordinator {
   }
 
   onBegin(producer: pb.TransactionalProducer): void {
-    this.#partitions?.close();
-    this.#partitions = new AddedPartitions(this.#options.cluster.host.clock, (queues, signal) =>
-      this.#addPartitions(producer, queues, signal),
-    );
-    this.#groups.clear();
+    const { clock } = this.#options.cluster.host;
+    const partitions = new AddedPartitions(clock, (queues, signal) => this.#addPartitions(producer, queues, signal));
+    this.#last = { identity: producer, partitions, groups: new Set(), offsetCommits: [] };
+    this.#isAborted = false;
   }
 
   async commitOffsets(
@@ -65,8 +73,21 @@ export class CoordinatorV1 implements Coordinator {
     offsets: OffsetsToCommit,
     limits: CallLimits,
   ): Promise<pb.CommitOffsetsAnswer> {
-    if (!this.#groups.has(offsets.group)) await this.#addGroup(producer, offsets.group, limits);
-    return txnOffsetCommit({ calls: this.#calls, producer, versions: VERSIONS.txnOffsetCommit }, cluster, offsets, this.#watched(limits));
+    const { groups, offsetCommits } = this.#requireOpen(producer);
+    const onRetry = (error: ProtocolError): void => {
+      this.#requireOpen(producer);
+      limits.onRetry?.(error);
+    };
+    const watched = this.#watched({ ...limits, onRetry });
+    const send = async (): Promise<pb.CommitOffsetsAnswer> => {
+      if (!groups.has(offsets.group)) await this.#addGroup(producer, offsets.group, watched);
+      groups.add(offsets.group);
+      this.#requireOpen(producer);
+      return txnOffsetCommit({ calls: this.#calls, producer, versions: VERSIONS.txnOffsetCommit }, cluster, offsets, watched);
+    };
+    const sent = send();
+    offsetCommits.push(sent);
+    return sent;
   }
 
   async commit(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
@@ -76,7 +97,10 @@ export class CoordinatorV1 implements Coordinator {
   }
 
   async abort(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
-    this.#partitions?.close();
+    this.#isAborted = true;
+    this.#last?.partitions.close();
+    // Kafka 3.6 accepts offsets that arrive after the abort, and the next transaction would commit them.
+    await abortable(Promise.allSettled(this.#last?.offsetCommits ?? []), limits.signal);
     const current = this.#bump.unconfirmed ?? producer;
     let hasEnded = false;
     try {
@@ -131,20 +155,25 @@ export class CoordinatorV1 implements Coordinator {
       const failures = results.filter(({ code }) => code !== 0);
       // All partitions are added or none: those that are not at fault get OPERATION_NOT_ATTEMPTED.
       const failure = failures.find(({ code }) => code !== errors.OPERATION_NOT_ATTEMPTED.code) ?? failures[0];
+      if (failure?.code === errors.UNKNOWN_TOPIC_OR_PARTITION.code) this.#options.cluster.metadata.requestRefresh();
       if (failure !== undefined) this.#calls.check(attempt, failure.code, `Cannot add ${failure.label} to the transaction`);
     });
   }
 
   async #addGroup(producer: pb.TransactionalProducer, groupId: string, limits: CallLimits): Promise<void> {
-    const partitions = this.#partitions;
     this.#noteOpened();
-    await this.#calls.call("AddOffsetsToTxn", this.#watched(limits), async (attempt) => {
+    await this.#calls.call("AddOffsetsToTxn", limits, async (attempt) => {
       const to = { transactionalId: producer.transactionalId };
       const { errorCode } = await attempt.request(kafka.apis.addOffsetsToTxn, { ...producer, groupId }, { to });
       this.#calls.check(attempt, errorCode, `Cannot add group "${groupId}" to the transaction`);
     });
-    // The next transaction may have begun meanwhile.
-    if (partitions === this.#partitions) this.#groups.add(groupId);
+  }
+
+  /** @throws ProtocolError if the transaction of this epoch is aborted */
+  #requireOpen({ producerId, producerEpoch }: Identity): Added {
+    const last = this.#last;
+    if (!this.#isAborted && last?.identity.producerId === producerId && last.identity.producerEpoch === producerEpoch) return last;
+    throw new ProtocolError("TRANSACTION_ABORTABLE", "Cannot commit offsets: their transaction is aborted");
   }
 
   #inNewEpoch(identity: Identity): Identity {
