@@ -26,7 +26,12 @@ const processes = [
   "test/streams/{paused,same-id,takeover}.test.ts",
 ];
 
-// `npm test` runs the project "quick", and `npm run suite processes` the other one. Of a sweep, which fails a disk at each operation,
+/** The tests of the client's behavior on simulated nodes. The project "kafka" runs them again, over the Kafka protocol. */
+const eachProtocol = [
+  "test/cluster/{attempts,closing,deleted-topic,group-members,no-fixed-waits,request-size,restore,three-nodes,transactions}.test.ts",
+];
+
+// `npm test` runs the project "quick", and `npm run suite processes` the second one. Of a sweep, which fails a disk at each operation,
 // flips each bit or draws seeds, they take one case in SWEEP_STRIDE. `npm run suite long` takes all cases, and also runs the files named
 // *.long.test.ts.
 export default defineConfig(({ mode }) => ({
@@ -34,6 +39,7 @@ export default defineConfig(({ mode }) => ({
     projects: [
       project("quick", { include: all, exclude: processes, stride: 50 }, mode),
       project("processes", { include: processes, exclude: [], stride: 10 }, mode),
+      project("kafka", { include: eachProtocol, exclude: [], stride: 50, protocol: "kafka" }, mode),
     ],
     // Much of the time tests wait for sockets and timers, so a small machine needs more workers than it has cores.
     maxWorkers: Math.max(4, availableParallelism() - 1),
@@ -43,7 +49,7 @@ export default defineConfig(({ mode }) => ({
 
 function project(
   name: string,
-  { include, exclude, stride }: { include: string[]; exclude: string[]; stride: number },
+  { include, exclude, stride, protocol = "grpc" }: { include: string[]; exclude: string[]; stride: number; protocol?: string },
   mode: string,
 ): TestProjectInlineConfiguration {
   return {
@@ -56,7 +62,7 @@ function project(
       name,
       include,
       exclude: [...configDefaults.exclude, ...exclude, anyKafka, ...(mode === "long" ? [] : [long])],
-      env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)) },
+      env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)), CLIENT_PROTOCOL: protocol },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
       // Only a test that hangs meets these: they are far above what a busy machine needs.

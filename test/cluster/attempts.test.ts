@@ -1,6 +1,7 @@
 import { type Attempt, Ottla, type RetryOptions, UnrecoverableError } from "@ottla/client";
 import { delay, silentLogger } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { grpcCases, grpcTest } from "./protocol.test.kit.ts";
 import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 const MINUTE_MS = 60_000;
@@ -43,8 +44,10 @@ interface Options {
   readonly eachRecord: (record: unknown, attempt: Attempt) => void | Promise<void>;
 }
 
-describe.each<[string, (options: Options) => Promise<void>]>([
-  ["a share consumer", async (options) => client.consumer({ shareGroup: "g", topics: ["jobs"] }).run(options)],
+type Kind = [string, (options: Options) => Promise<void>];
+
+describe.each<Kind>([
+  ...grpcCases<Kind>(["a share consumer", async (options) => client.consumer({ shareGroup: "g", topics: ["jobs"] }).run(options)]),
   ["an ordinary consumer", (options) => client.consumer({ group: "g", topics: ["jobs"], offsetReset: "earliest" }).run(options)],
 ])("with %s", (_, start) => {
   /** The times between the attempts of a record that always fails with an error that has `retryAfterMs`. */
@@ -141,7 +144,7 @@ describe.each<[string, (options: Options) => Promise<void>]>([
   });
 });
 
-test("a job that is rejected without a dead-letter topic is discarded, which is logged as an error", async () => {
+grpcTest("a job that is rejected without a dead-letter topic is discarded, which is logged as an error", async () => {
   let calls = 0;
   void client.consumer({ shareGroup: "g", topics: ["jobs"] }).run({
     eachRecord() {

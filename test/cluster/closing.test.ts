@@ -1,6 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { delay } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { grpcCases, grpcTest } from "./protocol.test.kit.ts";
 import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 /** Far below the 30 s after which `close` stops waiting for a callback. */
@@ -35,8 +36,10 @@ const jobs = { shareGroup: "g", topics: ["in"] } as const;
 const lastAttempt = { retry: { attempts: 1 }, deadLetterTopic: "failed" };
 
 const recordCallbacks: [string, Start][] = [
-  ["a job", (ottla, eachRecord) => ottla.consumer(jobs).run({ ...lastAttempt, eachRecord })],
-  ["a job with a timeout", (ottla, eachRecord) => ottla.consumer(jobs).run({ ...lastAttempt, timeoutMs: 60_000, eachRecord })],
+  ...grpcCases<[string, Start]>(
+    ["a job", (ottla, eachRecord) => ottla.consumer(jobs).run({ ...lastAttempt, eachRecord })],
+    ["a job with a timeout", (ottla, eachRecord) => ottla.consumer(jobs).run({ ...lastAttempt, timeoutMs: 60_000, eachRecord })],
+  ),
   ["run", (ottla, eachRecord) => ottla.consumer(group).run({ eachRecord })],
   ["run with a timeout", (ottla, eachBatch) => ottla.consumer(group).run({ timeoutMs: 60_000, eachBatch })],
   ["run with dead letters", (ottla, eachRecord) => ottla.consumer(group).run({ ...lastAttempt, concurrency: 2, eachRecord })],
@@ -95,7 +98,7 @@ test("onRevoked can send while the client closes", async () => {
   expect(await run(valuesOf("out"))).toEqual(["revoked"]);
 });
 
-test("a job can read a topic while the client closes", async () => {
+grpcTest("a job can read a topic while the client closes", async () => {
   let read: string[] = [];
   const running = client.consumer(jobs).run({
     async eachRecord() {
@@ -108,7 +111,7 @@ test("a job can read a topic while the client closes", async () => {
   expect(read).toEqual(["job"]);
 });
 
-test("a close that a job starts but does not await resolves only after the job", async () => {
+grpcTest("a close that a job starts but does not await resolves only after the job", async () => {
   const events: string[] = [];
   const running = client.consumer(jobs).run({
     async eachRecord() {
@@ -122,7 +125,7 @@ test("a close that a job starts but does not await resolves only after the job",
   expect(events).toEqual(["finished", "closed"]);
 });
 
-test("a job that closes another client waits for that client's records", async () => {
+grpcTest("a job that closes another client waits for that client's records", async () => {
   let stored: string[] = [];
   const worker = client.consumer(jobs);
   const running = worker.run({

@@ -1,9 +1,12 @@
 import { Ottla, type TopicPartition } from "@ottla/client";
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
+import { PROTOCOL } from "./protocol.test.kit.ts";
 import { BOOTSTRAP, cluster, IDS } from "./three-nodes.test.kit.ts";
 
 const PARTITIONS = 6;
+/** How long a partition takes to move. Over the Kafka protocol a member learns of a change only with its next heartbeat. */
+const SETTLED_MS = PROTOCOL === "kafka" ? 11_000 : 1_000;
 
 interface Worker {
   readonly host: MemoryHost;
@@ -58,7 +61,7 @@ function sendSteadily(ottla: Ottla, clock: MemoryHost["clock"]) {
 
 const all = (workers: readonly Worker[]): string[] => workers.flatMap(({ processed }) => processed);
 
-test("members share the work while one joins and one leaves: each record is processed once, and a change is settled within a second", async () => {
+test("members share the work while one joins and one leaves: each record is processed once, and a change is settled soon", async () => {
   await using at = await cluster();
   const { clock, ottla, program } = at;
   await clock.run(ottla.admin().createTopic({ name: "orders", partitions: PARTITIONS, replicationFactor: 3 }));
@@ -71,10 +74,10 @@ test("members share the work while one joins and one leaves: each record is proc
   const joinedMs = clock.monotonicMs();
   const second = worker(program, 2);
   await clock.runUntil(() => second.events.length > 0);
-  expect(clock.monotonicMs() - joinedMs).toBeLessThan(1_000);
+  expect(clock.monotonicMs() - joinedMs).toBeLessThan(SETTLED_MS);
   await clock.advance(1_000);
   await clock.run(first.close());
-  await clock.advance(1_000);
+  await clock.advance(SETTLED_MS);
   seen.stop = true;
   await clock.run(done);
   await clock.runUntil(() => all([first, second]).length >= seen.sent);
@@ -96,7 +99,7 @@ test("the leader of the controllers, a broker too, is killed under load: no part
   const admin = ottla.admin();
   await clock.run(admin.createTopic({ name: "orders", partitions: PARTITIONS, replicationFactor: 3 }));
   const workers = [worker(program, 1), worker(program, 2)];
-  await clock.advance(1_000);
+  await clock.advance(SETTLED_MS);
   const before = workers.map(({ events }) => [...events]);
   const { seen, done } = sendSteadily(ottla, clock);
   await clock.advance(500);

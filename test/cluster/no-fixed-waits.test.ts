@@ -3,6 +3,7 @@ import { string, topic } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import { run as runStreams, stream } from "@ottla/streams";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { grpcCases } from "./protocol.test.kit.ts";
 import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 const PARTITIONS = 6;
@@ -66,10 +67,12 @@ test("runExactlyOnce commits the result of a record", async () => {
   await expectImmediateArrivals();
 });
 
-test.each([
+const orders = [
   ["any order", {}, undefined],
   ["the order of its key", { order: "key" }, () => ({})],
-] as const)("a worker gets a job in %s", async (_, options, place) => {
+] as const;
+
+test.each(grpcCases<(typeof orders)[number]>(...orders))("a worker gets a job in %s", async (_, options, place) => {
   const consumer = cluster.ottla.consumer({ shareGroup: "workers", topics: ["in"] });
   await using __ = running(consumer, consumer.run({ ...options, eachRecord: () => onArrival() }));
   await cluster.clock.advance(1_000);

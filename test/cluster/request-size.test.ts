@@ -1,5 +1,6 @@
 import type { ProducerOptions } from "@ottla/client";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { grpcTest } from "./protocol.test.kit.ts";
 import { cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 const MAX_REQUEST_BYTES = 200_000;
@@ -43,7 +44,7 @@ test("records arrive in order when their topic allows larger batches than a requ
   expect(await storedValues("t")).toEqual(values);
 });
 
-test("a record that is one byte too large for a request fails at once and alone", async () => {
+grpcTest("a record that is one byte too large for a request fails at once and alone", async () => {
   await run(cluster.ottla.admin().createTopic({ name: "t", partitions: 1, configs: { "max.message.bytes": "1000000" } }));
   const producer = cluster.ottla.producer();
   const largest = "x".repeat(MAX_BATCH_BYTES - 72); // the batch's header and the record's other fields
@@ -55,7 +56,7 @@ test("a record that is one byte too large for a request fails at once and alone"
   expect(await storedValues("t")).toEqual(["before", largest, "after"]);
 });
 
-test("jobs that finish together are all acknowledged, in several requests", async () => {
+grpcTest("jobs that finish together are all acknowledged, in several requests", async () => {
   await run(cluster.ottla.admin().createTopic({ name: "t", partitions: 1 }));
   await run(cluster.ottla.producer().sendAll("t", records));
   let calls = 0;
@@ -64,7 +65,7 @@ test("jobs that finish together are all acknowledged, in several requests", asyn
   expect(calls).toBe(records.length);
 });
 
-test("a call that is too large fails without breaking other calls", async () => {
+grpcTest("a call that is too large fails without breaking other calls", async () => {
   const admin = cluster.ottla.admin();
   await run(admin.createTopic({ name: "t" }));
   const names = Array.from({ length: 1_000 }, (_, n) => String(n).padStart(240, "t"));

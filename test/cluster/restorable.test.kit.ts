@@ -1,6 +1,7 @@
 import { Ottla, type OutgoingRecord } from "@ottla/client";
 import { type Disk, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
+import { clientAddress, listenersOf } from "./protocol.test.kit.ts";
 
 const DATA = "/data";
 /** How long the nodes are down for a backup or a restore. */
@@ -17,7 +18,7 @@ export async function restorable(size = 1) {
   const host = memoryHost({ seed: 9, hostName: "program" });
   const { clock } = host;
   const ids = Array.from({ length: size }, (_, at) => at + 1);
-  const bootstrap = ids.map((id) => `node-${id}:9093`);
+  const bootstrap = ids.map(clientAddress);
   let running: { readonly host: MemoryHost; readonly node: Node }[] = [];
   let starts = 0;
   const startNode = async (id: number, copy: Copy | undefined) => {
@@ -27,9 +28,7 @@ export async function restorable(size = 1) {
       "node.id": id,
       "data.dir": DATA,
       "controller.quorum.voters": ids.map((each) => `${each}@node-${each}:9095`).join(","),
-      "grpc.listeners": `node-${id}:9093`,
-      "http.listeners": "",
-      "node.listeners": `node-${id}:9095`,
+      ...listenersOf(id),
     };
     return { host: machine, node: await Node.start({ host: machine, config, logger: silentLogger }) };
   };

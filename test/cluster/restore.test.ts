@@ -1,5 +1,6 @@
 import type { Consumer, ReceivedRecord } from "@ottla/client";
 import { describe, expect, test } from "vitest";
+import { grpcTest } from "./protocol.test.kit.ts";
 import { restorable } from "./restorable.test.kit.ts";
 
 const named = (name: string, count: number): string[] => Array.from({ length: count }, (_, n) => `${name} ${n}`);
@@ -69,7 +70,7 @@ describe("after a restore", () => {
     },
   );
 
-  test("a worker of a share group gets each new job", async () => {
+  grpcTest("a worker of a share group gets each new job", async () => {
     await using cluster = await restorable();
     await cluster.create("jobs");
     const machine = cluster.machine("worker");

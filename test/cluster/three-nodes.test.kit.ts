@@ -1,12 +1,13 @@
 import { Ottla } from "@ottla/client";
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
+import { clientAddress, listenersOf } from "./protocol.test.kit.ts";
 
 export const IDS = [1, 2, 3] as const;
 const VOTERS = IDS.map((id) => `${id}@node-${id}:9095`).join(",");
 /** About as long as it takes grpc-js to give up a connection. */
 const PINGS_UNANSWERED_MS = 2300;
-export const BOOTSTRAP = IDS.map((id) => `node-${id}:9093`);
+export const BOOTSTRAP = IDS.map(clientAddress);
 
 /** Three machines on one simulated network, a fourth for programs, and a node started on each of the three.
  * @param settings further settings of every node */
@@ -21,9 +22,7 @@ export async function cluster(settings: Readonly<Record<string, string | number>
       "node.id": nodeId,
       "data.dir": "/data",
       "controller.quorum.voters": VOTERS,
-      "grpc.listeners": `node-${nodeId}:9093`,
-      "http.listeners": "",
-      "node.listeners": `node-${nodeId}:9095`,
+      ...listenersOf(nodeId),
       // The default, for three nodes in each test, makes V8 collect the whole heap every few tests.
       "log.cache.bytes": 1 << 20,
       ...settings,

@@ -1,6 +1,7 @@
 import { Ottla } from "@ottla/client";
 import type { MemoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
+import { grpcTest } from "./protocol.test.kit.ts";
 import { cluster, IDS } from "./three-nodes.test.kit.ts";
 
 /** One in a quick run, three in a long one. */
@@ -94,7 +95,7 @@ test("the leader of the controllers, which leads partitions too, is cut off: sen
   await clock.run(done);
 });
 
-test("a topic that was created a moment ago is found at every broker, and one that was never created is missing at once", async () => {
+grpcTest("a topic that was created a moment ago is found at every broker, and one that was never created is missing at once", async () => {
   await using three = await cluster();
   const { clock, program } = three;
   const ends = IDS.map((id) => new Ottla({ bootstrap: [`node-${id}:9093`], host: program }));

@@ -120,7 +120,8 @@ export async function updateFeatures(attempt: KafkaAttempt, call: pb.UpdateFeatu
 export async function removeBroker(attempt: KafkaAttempt, { nodeId }: pb.RemoveBrokerCall): Promise<pb.RemoveBrokerAnswer> {
   const what = `Cannot remove broker ${nodeId}`;
   const { brokers, topics } = await metadata(attempt, pb.MetadataCall.create({ allTopics: true }));
-  if (brokers.some((broker) => broker.nodeId === nodeId))
+  const isAmong = (listed: readonly pb.BrokerEndpoint[]): boolean => listed.some((broker) => broker.nodeId === nodeId);
+  if (isAmong(brokers) && !isAmong(await fencedBrokers(attempt)))
     throw new ProtocolError("INVALID_REQUEST", `${what}: it is running; stop it first`);
   const held = topics.find(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(nodeId)));
   if (held !== undefined)

@@ -41,7 +41,7 @@ export async function listReassignments(attempt: KafkaAttempt): Promise<pb.Topic
     partitions: (moves.get(topic.name) ?? []).flatMap(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => {
       const partition = topic.partitions[partitionIndex];
       if (partition === undefined) return [];
-      const offline = replicas.filter((nodeId) => !live.has(nodeId));
+      const offline = replicas.filter((nodeId) => !live.has(nodeId) || partition.offline.includes(nodeId));
       return { ...partition, replicas: [...replicas], offline, adding: [...addingReplicas], removing: [...removingReplicas] };
     }),
   }));
