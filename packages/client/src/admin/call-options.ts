@@ -1,4 +1,4 @@
-import type { CallLimits } from "../connection/cluster.ts";
+import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { wholeNumberOption } from "../options.ts";
 
 export interface CallOptions {
@@ -16,4 +16,14 @@ export function callLimits({ timeoutMs, signal }: CallOptions): CallLimits {
       timeoutMs === undefined ? undefined : wholeNumberOption("timeoutMs", timeoutMs, timeoutMs, { min: 1, max: 86_400_000, unit: "ms" }),
     signal,
   };
+}
+
+export type RemainingLimits = CallLimits & { readonly timeoutMs: number };
+
+/** Lets the steps of a call share its timeout.
+ * @returns a function that gives the limits with the time that is left */
+export function countdown(cluster: Cluster, { timeoutMs = cluster.requestTimeoutMs, signal }: CallLimits): () => RemainingLimits {
+  const { clock } = cluster.host;
+  const untilMs = clock.monotonicMs() + timeoutMs;
+  return () => ({ timeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonicMs())), signal });
 }

@@ -10,6 +10,7 @@ import {
 } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { enumOption } from "../../options.ts";
+import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { AccessExplanation, AccessQuestion, Acl, AclDescription, AclFilter } from "./api.ts";
@@ -30,12 +31,13 @@ export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: 
 /** @param force adds the rules (ACLs) even if they leave nobody with the right to change ACLs
  * @throws AdminError naming each rule that was refused */
 export async function createAcls(cluster: Cluster, acls: readonly Acl[], force: boolean, limits: CallLimits): Promise<void> {
+  const remaining = countdown(cluster, limits);
   // With `withIneffective: false`, the cluster refuses rules that can never match, such as one with a host name instead of an IP address.
   const call = { case: "createAcls", value: { acls: acls.map(toWire), force, withIneffective: false } } as const;
   const { outcomes } = await cluster.call("createAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${principalAndResource(acls[at])}` }));
   requireSuccess("create", named, ({ item }) => item);
-  await waitForAcl(cluster, acls.at(-1), true, limits);
+  await waitForAcl(cluster, acls.at(-1), true, remaining());
 }
 
 /** @throws AdminError naming each filter whose rules could not be deleted */
@@ -45,11 +47,12 @@ export async function deleteAcls(
   options: { force: boolean; validateOnly: boolean },
   limits: CallLimits,
 ): Promise<Required<Acl>[]> {
+  const remaining = countdown(cluster, limits);
   const call = { case: "deleteAcls", value: { ...options, filters: filters.map(filterOf) } } as const;
   const { results } = await cluster.call("deleteAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
   const named = results.map((result, at) => ({ ...result, item: `the rules for ${principalAndResource(filters[at])}` }));
   const deleted = requireSuccess("delete", named, ({ item }) => item).flatMap(({ acls }) => acls.map(fromWire));
-  if (!options.validateOnly) await waitForAcl(cluster, deleted.at(-1), false, limits);
+  if (!options.validateOnly) await waitForAcl(cluster, deleted.at(-1), false, remaining());
   return deleted;
 }
 

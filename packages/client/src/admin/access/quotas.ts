@@ -1,5 +1,6 @@
 import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import type { Quota, QuotaChange, QuotaTarget } from "./api.ts";
@@ -31,6 +32,7 @@ export async function alterQuotas(
   validateOnly: boolean,
   callLimits: CallLimits,
 ): Promise<void> {
+  const remaining = countdown(cluster, callLimits);
   const value = {
     changes: changes.map((change) => {
       const entries = Object.entries(change.limits).filter(([, limit]) => limit !== undefined);
@@ -46,7 +48,7 @@ export async function alterQuotas(
   // "change" is the verb of the error message.
   requireSuccess("change", named, ({ item }) => item);
   if (validateOnly) return;
-  await waitForBrokers(cluster, callLimits, async (atBroker) => {
+  await waitForBrokers(cluster, remaining(), async (atBroker) => {
     const quotas = await listQuotas(cluster, atBroker);
     return changes.every((change) => isApplied(change, quotas));
   });

@@ -1,5 +1,6 @@
 import { credentialChanges, type pb, scramMechanisms } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
 import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
 import type { User, UserPassword } from "./api.ts";
@@ -53,6 +54,7 @@ async function describe(cluster: Cluster, users: readonly string[], limits: Call
  * @param action the verb for the error message, such as "delete"
  * @throws AdminError naming each refused user once */
 async function alter(cluster: Cluster, action: string, changes: pb.CredentialChange[], limits: CallLimits): Promise<void> {
+  const remaining = countdown(cluster, limits);
   const { outcomes } = await cluster
     .call("alterUsers", { case: "alterUsers", value: { changes } }, limits)
     .catch(olderBrokerCannot(cluster, "store users"));
@@ -67,7 +69,7 @@ async function alter(cluster: Cluster, action: string, changes: pb.CredentialCha
     [...byUser].map(([user, outcome]) => ({ ...outcome, user })),
     ({ user }) => `user "${user}"`,
   );
-  await waitForBrokers(cluster, limits, async (atBroker) => {
+  await waitForBrokers(cluster, remaining(), async (atBroker) => {
     const users = new Map((await describe(cluster, [...byUser.keys()], atBroker)).map(({ name, credentials }) => [name, credentials]));
     return changes.every(({ user, mechanism, remove, iterations }) => {
       const stored = users.get(user)?.find((credential) => credential.mechanism === mechanism);

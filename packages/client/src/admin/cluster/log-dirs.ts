@@ -1,6 +1,7 @@
 import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { describeLogDirs as describeKafkaLogDirs } from "../../kafka/calls/admin/cluster.ts";
+import { countdown, type RemainingLimits } from "../call-options.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { ClusterDescription, LogDirDescription } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
@@ -10,18 +11,15 @@ const BROKER_TIMEOUT_MS = 10_000;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 
 type NodeDirectory = pb.DescribeLogDirsAnswer & { readonly nodeId: number };
-type RemainingLimits = CallLimits & { readonly timeoutMs: number };
 
 /** Asks brokers for their log directories, and adds the topic names. All requests share one timeout.
  * @param nodes the brokers to ask; undefined for every live broker that can be reached */
 export async function describeLogDirs(
   cluster: Cluster,
   nodes: readonly number[] | undefined,
-  { timeoutMs = cluster.requestTimeoutMs, signal }: CallLimits,
+  limits: CallLimits,
 ): Promise<LogDirDescription[]> {
-  const { clock } = cluster.host;
-  const untilMs = clock.monotonicMs() + timeoutMs;
-  const remainingLimits = (): RemainingLimits => ({ timeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonicMs())), signal });
+  const remainingLimits = countdown(cluster, limits);
   const found =
     nodes === undefined
       ? await directoriesOfLive(cluster, await describeCluster(cluster, remainingLimits()), remainingLimits())

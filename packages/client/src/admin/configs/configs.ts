@@ -1,6 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { checkedName } from "../../topic/topic.ts";
+import { countdown } from "../call-options.ts";
 import { requireSuccess } from "../results.ts";
 import type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./api.ts";
 import { waitForConfigs } from "./propagation.ts";
@@ -45,6 +46,7 @@ export async function alterConfigs(
   validateOnly: boolean,
   limits: CallLimits,
 ): Promise<void> {
+  const remaining = countdown(cluster, limits);
   const resources = changes.map(({ resource, set = {}, append = {}, subtract = {} }) => ({
     ...target(resource),
     replace: false,
@@ -56,7 +58,7 @@ export async function alterConfigs(
   }));
   const answer = await cluster.call("alterConfigs", { case: "alterConfigs", value: { resources, validateOnly } }, limits);
   requireSuccess("alter the settings of", answer.resources, label);
-  if (!validateOnly) await waitForConfigs(cluster, resources, limits);
+  if (!validateOnly) await waitForConfigs(cluster, resources, remaining());
 }
 
 /**

@@ -1,5 +1,6 @@
 import { type ErrorFields, pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { countdown } from "../call-options.ts";
 import type { GroupConfigEntry } from "../groups/api.ts";
 import { olderBrokerCannot, requireSuccess } from "../results.ts";
 import { toAlteration, toConfigEntry } from "./configs.ts";
@@ -29,12 +30,13 @@ export async function alterGroupConfigs(
   validateOnly: boolean,
   limits: CallLimits,
 ): Promise<void> {
+  const remaining = countdown(cluster, limits);
   const changes = Object.entries(set).map(toAlteration);
   const value = { resources: [{ type, name: group, replace: false, changes }], validateOnly };
   const { resources } = await cluster.call("alterConfigs", { case: "alterConfigs", value }, limits);
   requireGroupConfigSupport(cluster, resources);
   requireSuccess("alter the settings of", resources, label);
-  if (!validateOnly) await waitForConfigs(cluster, value.resources, limits);
+  if (!validateOnly) await waitForConfigs(cluster, value.resources, remaining());
 }
 
 /** @throws ProtocolError UNSUPPORTED_VERSION if the broker is too old for group settings */

@@ -1,6 +1,7 @@
 import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { checkedName } from "../../topic/topic.ts";
+import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
 import { requireSuccess } from "../results.ts";
 import type { CreatedTopic, CreateOptions, NewTopic, TopicDescription } from "./api.ts";
@@ -15,7 +16,7 @@ export async function createTopics(
   { validateOnly = false, ifNotExists = false }: CreateOptions,
   limits: CallLimits,
 ): Promise<CreatedTopic[]> {
-  const untilMs = cluster.host.clock.monotonicMs() + (limits.timeoutMs ?? cluster.requestTimeoutMs);
+  const remaining = countdown(cluster, limits);
   const answer = await cluster.call(
     "createTopics",
     { case: "createTopics", value: { topics: topics.map(toNewTopic), validateOnly } },
@@ -23,7 +24,7 @@ export async function createTopics(
   );
   const present = answer.topics.filter(({ errorCode }) => errorCode === 0 || errorName(errorCode) === "TOPIC_ALREADY_EXISTS");
   if (!validateOnly)
-    await waitForTopics(cluster, present, limits, (topic, { topicId }) => topic.errorCode === 0 && !isAnother(topic, topicId));
+    await waitForTopics(cluster, present, remaining(), (topic, { topicId }) => topic.errorCode === 0 && !isAnother(topic, topicId));
   const existed = ifNotExists ? answer.topics.filter(({ errorCode }) => errorName(errorCode) === "TOPIC_ALREADY_EXISTS") : [];
   const existedSet = new Set(existed);
   const others = answer.topics.filter((topic) => !existedSet.has(topic));
@@ -38,9 +39,8 @@ export async function createTopics(
     }),
   );
   if (existed.length === 0) return created;
-  const leftMs = Math.max(1, untilMs - cluster.host.clock.monotonicMs());
   const names = existed.map(({ name }) => name);
-  const existing = await existingTopics(cluster, names, { ...limits, timeoutMs: leftMs });
+  const existing = await existingTopics(cluster, names, remaining());
   // Merge the two lists in the order of the response.
   const byName = new Map([...created, ...existing].map((topic) => [topic.name, topic]));
   return answer.topics.flatMap(({ name }) => byName.get(name) ?? []);
@@ -62,13 +62,14 @@ async function existingTopics(cluster: Cluster, names: readonly string[], limits
 }
 
 export async function deleteTopics(cluster: Cluster, names: readonly string[], limits: CallLimits): Promise<void> {
+  const remaining = countdown(cluster, limits);
   const answer = await cluster.call(
     "deleteTopics",
     { case: "deleteTopics", value: { names: names.map(checkedName), topicIds: [] } },
     limits,
   );
   const deleted = answer.topics.filter(({ errorCode }) => errorCode === 0);
-  await waitForTopics(cluster, deleted, limits, (topic, { topicId }) => topic.errorCode !== 0 || isAnother(topic, topicId));
+  await waitForTopics(cluster, deleted, remaining(), (topic, { topicId }) => topic.errorCode !== 0 || isAnother(topic, topicId));
   requireSuccess("delete", answer.topics, ({ name }) => `topic "${name}"`);
 }
 
@@ -80,13 +81,14 @@ export async function createPartitions(
   validateOnly: boolean,
   limits: CallLimits,
 ): Promise<void> {
+  const remaining = countdown(cluster, limits);
   const value = {
     topics: [{ name: checkedName(name), total, assignments: assignments.map((nodes) => ({ nodes: [...nodes] })) }],
     validateOnly,
   };
   const answer = await cluster.call("createPartitions", { case: "createPartitions", value }, limits);
   requireSuccess("add partitions to", answer.topics, (outcome) => `topic "${outcome.name}"`);
-  if (!validateOnly) await waitForTopics(cluster, answer.topics, limits, (topic) => topic.partitions.length >= total);
+  if (!validateOnly) await waitForTopics(cluster, answer.topics, remaining(), (topic) => topic.partitions.length >= total);
 }
 
 /** Waits until the metadata of every broker shows the changes of these topics. */
