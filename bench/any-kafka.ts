@@ -1,6 +1,6 @@
 // Clients on one node of Apache Kafka: ours, @platformatic/kafka, kafkajs and Java's take turns with the loads of the benchmark `sends`,
 // and then read a backlog in a group. Records of 100 bytes without keys, on Node.js 24. Needs a JDK and Maven.
-// --rounds N  --seconds S: for each figure (2)  --kafka VERSION (4.4.0)  --bootstrap HOST:PORT: a Kafka that runs already
+// --rounds N  --seconds S: for each figure (1.5)  --kafka VERSION (4.4.0)  --bootstrap HOST:PORT: a Kafka that runs already
 // --clients LIST: some of ottla,platformatic,kafkajs,java
 import { execFileSync } from "node:child_process";
 import { delimiter, join } from "node:path";
@@ -10,16 +10,17 @@ import { fetchKafka } from "../scripts/support/kafka/jars.ts";
 import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
 import { NEWEST_KAFKA } from "../test/any-kafka/rig/servers.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
-import { type LoadReport, type LoadTarget, runConsumeLoad, runSendLoads, sendLoads } from "./support/loads.ts";
+import { type LoadReport, type LoadTarget, runConsumeLoad, runFixedSendLoad, runSendLoads, sendLoads } from "./support/loads.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 import { fetchClients, peersDirectory } from "./support/send-peers.ts";
 
 const PARTITIONS = 6;
 const BACKLOG_RECORDS = 3_000_000;
+const FIXED_RECORDS = 300_000;
 const repository = join(import.meta.dirname, "..");
 
-const defaults = { seconds: "2", bootstrap: "", clients: "ottla,platformatic,kafkajs,java" };
+const defaults = { seconds: "1.5", bootstrap: "", clients: "ottla,platformatic,kafkajs,java" };
 const { rounds, directory, kafkaLibs = fetchKafka(NEWEST_KAFKA), own: options } = await benchOptions(defaults);
 const jars = join(kafkaLibs, "*");
 const packagesOf = new Map([
@@ -38,7 +39,7 @@ if (clients.includes("java")) execFileSync("javac", ["-cp", jars, "-d", director
 console.log(`${machine()}; the clients run on Node ${execFileSync(node, ["-v"], { encoding: "utf8" }).trim()}`);
 await using broker = options.bootstrap === "" ? await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true }) : null;
 const address = broker?.bootstrap ?? options.bootstrap;
-const runs: { client: string; sending: LoadReport; consuming: LoadReport }[] = [];
+const runs: { client: string; sending: LoadReport; sendingFixed: LoadReport; consuming: LoadReport }[] = [];
 await withTopic("backlog", async (backlog) => {
   await fill(backlog);
   // The broker's JVM is slow for its first tens of thousands of requests.
@@ -46,13 +47,17 @@ await withTopic("backlog", async (backlog) => {
   for (let round = 0; round < rounds; round++)
     for (const client of round % 2 === 0 ? clients : clients.toReversed()) {
       const sending = await withTopic(`${client}-${round}`, (topic) => runSendLoads(node, target(client, topic)));
-      runs.push({ client, sending, consuming: await runConsumeLoad(node, target(client, backlog), BACKLOG_RECORDS) });
+      const sendingFixed = await withTopic(`${client}-${round}-fixed`, (topic) =>
+        runFixedSendLoad(node, target(client, topic), FIXED_RECORDS),
+      );
+      runs.push({ client, sending, sendingFixed, consuming: await runConsumeLoad(node, target(client, backlog), BACKLOG_RECORDS) });
     }
 });
 
 for (const [at, { name }] of sendLoads.entries()) reportLoad(name, ({ sending }) => sending.loads[at]);
 reportLoad("consuming", ({ consuming }) => consuming.loads[0]);
-report("peak memory while sending", "MiB", 0, ({ sending }) => sending.peakBytes / 2 ** 20);
+report(`peak memory for ${FIXED_RECORDS} records in batches`, "MiB", 0, ({ sendingFixed }) => sendingFixed.peakBytes / 2 ** 20);
+report("peak memory over all sends", "MiB", 0, ({ sending }) => sending.peakBytes / 2 ** 20);
 report("peak memory while consuming", "MiB", 0, ({ consuming }) => consuming.peakBytes / 2 ** 20);
 
 function target(client: string, topic: string): LoadTarget {

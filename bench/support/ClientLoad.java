@@ -45,26 +45,32 @@ public class ClientLoad {
     try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
       producer.send(new ProducerRecord<>(topic, new byte[100])).get();
       for (String shape : shapes) {
-        int callers = Integer.parseInt(shape.split("x")[0]), count = Integer.parseInt(shape.split("x")[1]);
-        measure(producer, topic, callers, count, seconds / 2);
-        loads.add(measure(producer, topic, callers, count, seconds));
+        String[] parts = shape.split("x");
+        int callers = Integer.parseInt(parts[0]), count = Integer.parseInt(parts[1]);
+        if (parts.length == 3) {
+          loads.add(measure(producer, topic, callers, count, Double.POSITIVE_INFINITY, Long.parseLong(parts[2])));
+          continue;
+        }
+        measure(producer, topic, callers, count, seconds / 2, Long.MAX_VALUE);
+        loads.add(measure(producer, topic, callers, count, seconds, Long.MAX_VALUE));
       }
     }
     return loads;
   }
 
   /** One thread acts for all callers: it sends `count` more records whenever as many were acknowledged. */
-  static String measure(KafkaProducer<byte[], byte[]> producer, String topic, int callers, int count, double seconds) throws Exception {
+  static String measure(KafkaProducer<byte[], byte[]> producer, String topic, int callers, int count, double seconds, long total)
+      throws Exception {
     var outcomes = new LinkedBlockingQueue<Object>();
     byte[] value = new byte[100];
     Mark start = Mark.now();
     long sent = 0, acknowledged = 0;
     do {
-      while (sent - acknowledged < callers * count && start.secondsAgo() < seconds)
+      while (sent - acknowledged < callers * count && start.secondsAgo() < seconds && sent < total)
         for (int n = 0; n < count; n++, sent++)
           producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> outcomes.add(error == null ? metadata : error));
       for (int n = 0; n < count && acknowledged < sent; n++, acknowledged++) if (outcomes.take() instanceof Exception error) throw error;
-    } while (acknowledged < sent || start.secondsAgo() < seconds);
+    } while (acknowledged < sent || (start.secondsAgo() < seconds && sent < total));
     return start.report(sent);
   }
 

@@ -19,8 +19,14 @@ const clients = {
   },
   async platformatic() {
     const consumer = new (require("@platformatic/kafka").Consumer)({ clientId: "bench", groupId: group, bootstrapBrokers: [address] });
-    // By default it commits after every fetch. The others commit every 5 s.
-    const stream = await consumer.consume({ topics: [topic], mode: "earliest", autocommit: 5_000 });
+    // By default it commits after every fetch, and fetches 50 MiB of a partition at a time, which is much slower.
+    const stream = await consumer.consume({
+      topics: [topic],
+      mode: "earliest",
+      autocommit: 5_000,
+      maxBytes: 4 << 20,
+      maxBytesPerPartition: 1 << 20,
+    });
     stream.on("data", ({ value }) => count(value));
   },
   async kafkajs() {

@@ -31,6 +31,11 @@ export function runSendLoads(node: string, target: LoadTarget): Promise<LoadRepo
   return run(node, "send", target, shapes);
 }
 
+/** Sends so many records in batches, for comparing memory at the same amount of work. */
+export function runFixedSendLoad(node: string, target: LoadTarget, records: number): Promise<LoadReport> {
+  return run(node, "send", target, [`1x1000x${records}`]);
+}
+
 /** @param records how many records the topic has */
 export function runConsumeLoad(node: string, target: LoadTarget, records: number): Promise<LoadReport> {
   return run(node, "consume", target, [`${records}`]);

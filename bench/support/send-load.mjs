@@ -1,6 +1,7 @@
 // Sends records of 100 bytes without keys through one client, and prints a `LoadReport` as JSON. It is JavaScript because the peers' types
 // are not installed in the repository.
-// send-load.mjs CLIENT PACKAGES_DIR ADDRESS TOPIC SECONDS CALLERSxRECORDS...
+// send-load.mjs CLIENT PACKAGES_DIR ADDRESS TOPIC SECONDS CALLERSxRECORDS[xTOTAL]...
+// A load with a total ends after so many records, whatever the time.
 import { createRequire } from "node:module";
 import { join } from "node:path";
 
@@ -50,13 +51,13 @@ const clients = {
 
 const { send, close } = await clients[client]();
 
-async function measure(callers, count, durationMs) {
+async function measure(callers, count, durationMs, total = Infinity) {
   const cpuBefore = process.cpuUsage();
   const startedMs = performance.now();
   let records = 0;
   await Promise.all(
     many(callers, async () => {
-      while (performance.now() - startedMs < durationMs) {
+      while (performance.now() - startedMs < durationMs && records < total) {
         await send(count);
         records += count;
       }
@@ -69,10 +70,10 @@ async function measure(callers, count, durationMs) {
 await send(1);
 const results = [];
 for (const load of loads) {
-  const [callers, count] = load.split("x").map(Number);
+  const [callers, count, total] = load.split("x").map(Number);
   // The first run warms up both sides.
-  await measure(callers, count, 500 * seconds);
-  results.push(await measure(callers, count, 1_000 * seconds));
+  if (total === undefined) await measure(callers, count, 500 * seconds);
+  results.push(await measure(callers, count, total === undefined ? 1_000 * seconds : Infinity, total));
 }
 await close();
 console.log(JSON.stringify({ loads: results, peakBytes: 1024 * process.resourceUsage().maxRSS }));

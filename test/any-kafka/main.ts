@@ -1,8 +1,9 @@
-// npm run suite any-kafka -- [--kafka VERSION | --kafka kfake] [--only FILE]… [-t NAME] [--long] | --install
+// npm run suite any-kafka -- [--kafka VERSION | --kafka kfake] [--only FILE]… [--except FILE,…] [-t NAME] [--long] | --install
 // Runs the tests in this folder on three brokers that it starts. With ANY_KAFKA=HOST:PORT[,…] it uses that cluster instead, and kills no
 // broker. --long adds the tests that CI has no time for. --install only downloads the releases.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
@@ -12,11 +13,13 @@ const { values } = parseArgs({
   options: {
     kafka: { type: "string", default: NEWEST_KAFKA },
     only: { type: "string", multiple: true, default: [] },
+    except: { type: "string" },
     "test-name": { type: "string", short: "t" },
     long: { type: "boolean", default: false },
     install: { type: "boolean", default: false },
   },
 });
+const files = chosenFiles();
 const missing = (values.kafka === "kfake" ? ["go"] : ["java", "mvn"]).find((program) => spawnSync(program, ["-h"]).error !== undefined);
 
 if (process.env["ANY_KAFKA"] !== undefined) process.exitCode = await runTests({});
@@ -29,10 +32,20 @@ else {
   process.exitCode = await runTests(server.environment);
 }
 
+/** Both options match parts of file names. */
+function chosenFiles(): string[] {
+  const { only, except } = values;
+  const files = readdirSync(import.meta.dirname)
+    .filter((file) => file.endsWith(".test.ts") && (only.length === 0 || only.some((part) => file.includes(part))))
+    .filter((file) => except?.split(",").some((part) => file.includes(part)) !== true);
+  if (files.length === 0) throw new Error("No test file in test/any-kafka matches --only and --except");
+  return files.map((file) => `test/any-kafka/${file}`);
+}
+
 async function runTests(environment: Readonly<Record<string, string>>): Promise<number> {
   const vitest = fileURLToPath(new URL("../../node_modules/vitest/vitest.mjs", import.meta.url));
   const name = values["test-name"] === undefined ? [] : ["-t", values["test-name"]];
-  const child = spawn(process.execPath, [vitest, "run", "--config", "test/any-kafka/vitest.config.ts", ...name, ...values.only], {
+  const child = spawn(process.execPath, [vitest, "run", "--config", "test/any-kafka/vitest.config.ts", ...name, ...files], {
     stdio: "inherit",
     env: { ...process.env, ...environment, ...(values.long ? { ANY_KAFKA_LONG: "true" } : {}), KAFKAJS_NO_PARTITIONER_WARNING: "1" },
   });
