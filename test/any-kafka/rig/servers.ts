@@ -31,6 +31,8 @@ const settings = {
   "broker.heartbeat.interval.ms": "500",
   "broker.session.timeout.ms": "4000",
   "replica.lag.time.max.ms": "5000",
+  // A coordinator waits this long for a frozen broker to take the markers of a transaction.
+  "request.timeout.ms": "5000",
   "group.min.session.timeout.ms": "1000",
   "group.consumer.heartbeat.interval.ms": "500",
   "group.consumer.min.heartbeat.interval.ms": "500",
