@@ -122,7 +122,7 @@ export class FetchResponseHandler {
     // whether the partition cannot be read at all.
     if (partition.fetchState.readReplica.fallBackToLeader(cluster.host.clock.monotonicMs()))
       return cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
-    const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster.logger);
+    const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster);
     if (reaction === "out-of-range") return onOutOfRange(partition);
     if (reaction !== "retry") return onFailed(partition, reaction);
     this.backOff(partition);

@@ -1,5 +1,6 @@
-import { type Logger, messageOf } from "@ottla/runtime";
+import { messageOf } from "@ottla/runtime";
 import { batches, errorName, errors, type ErrorName, type pb } from "@ottla/protocol";
+import type { Cluster } from "../connection/cluster.ts";
 import { ConsumeError } from "../errors.ts";
 import { AbortedRecords } from "../connection/aborted-records.ts";
 import type { Partition } from "./partition.ts";
@@ -10,6 +11,8 @@ import { errorOfResponse } from "../response-error.ts";
  * application must then decide how to continue.
  */
 const STORAGE_RETRY_MS = 10_000;
+/** Kafka reports an offline disk until the leader has moved, and a failed read from remote storage as UNKNOWN_SERVER_ERROR. */
+const KAFKA_RETRY_MS = 300_000;
 const NO_LEADER_EPOCH = -1;
 
 /** Errors that are not retriable in general, but are for a fetch: the broker may not know the topic yet. */
@@ -64,7 +67,7 @@ export function reactionToFetchError(
   partition: Partition,
   response: pb.FetchedPartition,
   nowMs: number,
-  logger: Logger,
+  { logger, knownProtocol }: Pick<Cluster, "logger" | "knownProtocol">,
 ): ConsumeError | "out-of-range" | "retry" {
   const cause = errorOfResponse(response, errors[errorName(response.errorCode)].meaning);
   const { error, message: why } = cause;
@@ -77,14 +80,18 @@ export function reactionToFetchError(
       cause,
     );
   const { fetchState } = partition;
-  if (error === "KAFKA_STORAGE_ERROR") {
+  const isKafka = knownProtocol === "kafka";
+  if (error === "KAFKA_STORAGE_ERROR" || (isKafka && error === "UNKNOWN_SERVER_ERROR")) {
     if (fetchState.storageErrorsSinceMs === null) {
       fetchState.storageErrorsSinceMs = nowMs;
       const { topic, partition: number, fetchOffset: offset } = partition;
       logger.warn({ topic: topic.name, partition: number, offset, error: why }, "the broker cannot read the partition; trying again");
     }
-    if (nowMs - fetchState.storageErrorsSinceMs < STORAGE_RETRY_MS) return "retry";
-    return failed(`${why} (this error has lasted ${STORAGE_RETRY_MS / 1000} s; seek past this offset to continue)`);
+    const retryMs = isKafka ? KAFKA_RETRY_MS : STORAGE_RETRY_MS;
+    if (nowMs - fetchState.storageErrorsSinceMs < retryMs) return "retry";
+    return failed(
+      `${why} (this error has lasted ${retryMs / 1000} s; ${isKafka ? "see the log of the broker" : "seek past this offset to continue"})`,
+    );
   }
   fetchState.storageErrorsSinceMs = null;
   if (error === "OFFSET_OUT_OF_RANGE") return "out-of-range";
