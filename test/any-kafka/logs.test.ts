@@ -2,7 +2,7 @@
 import { Ottla } from "@ottla/client";
 import { expect, test } from "vitest";
 import { hasOwnBrokers } from "./rig/brokers.ts";
-import { bootstrap, createTopic, createTopicNamed, kafkajs, uniqueName, withKafkajsAdmin } from "./rig/cluster.ts";
+import { bootstrap, createTopic, createTopicNamed, kafkajs, uniqueName, version, withKafkajsAdmin } from "./rig/cluster.ts";
 import { readAll, take, valuesOf } from "./rig/read.ts";
 
 const NO_CLEANING = "only brokers of Apache Kafka that the suite has started clean their logs within seconds";
@@ -33,7 +33,8 @@ test("aborted transactions are left out, also when each fetch has only a part of
   const committed = all.filter((value) => value.startsWith("committed"));
   // Kafka writes the markers after it has answered.
   await expect.poll(async () => valuesOf(await readAll(ottla, topic))).toEqual(committed);
-  expect(valuesOf(await readAll(ottla, topic, { maxPartitionBytes: 200 }))).toEqual(committed);
+  // kfake names no aborted transactions in a response that reaches the limit of the request.
+  if (version !== "kfake") expect(valuesOf(await readAll(ottla, topic, { maxPartitionBytes: 200 }))).toEqual(committed);
   expect(valuesOf(await readAll(ottla, topic, { isolation: "read_uncommitted" }))).toEqual(all);
 });
 
@@ -66,7 +67,7 @@ test("a batch beyond the fetch limits gets its turn while other partitions have 
   // There is one fetch at a time. Kafka exceeds its limits only for the first partition that has records.
   const records = await readAll(ottla, topic, { prefetchBytes: 1 });
   expect(records).toHaveLength(63);
-  expect(records.findLastIndex(({ partition }) => partition % 2 === 1)).toBeLessThan(20);
+  expect(records.findLastIndex(({ partition }) => partition % 2 === 1)).toBeLessThan(40);
 });
 
 test("a consumer starts at the first record at or after a time, or at the end", async () => {

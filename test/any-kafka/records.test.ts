@@ -6,7 +6,7 @@ import { CompressionTypes, type KafkaMessage } from "kafkajs";
 import { expect, test } from "vitest";
 import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
 import { SMALL_JVM } from "../../scripts/support/kafka/kafka-process.ts";
-import { bootstrap, createTopic, kafkajs, uniqueName } from "./rig/cluster.ts";
+import { bootstrap, createTopic, kafkajs, uniqueName, version } from "./rig/cluster.ts";
 import { readAll } from "./rig/read.ts";
 import { NEWEST_KAFKA } from "./rig/servers.ts";
 
@@ -78,7 +78,8 @@ test.each([
   expect((await readAll(ottla, theirs)).map(plain)).toEqual(sent);
 });
 
-test("records have the time of their append if the topic says so", async () => {
+test("records have the time of their append if the topic says so", async ({ skip }) => {
+  skip(version === "kfake", "kfake ignores message.timestamp.type");
   const topic = await createTopic("append-time", 1, { "message.timestamp.type": "LogAppendTime" });
   await using ottla = new Ottla({ bootstrap });
   const sent = await ottla.producer().sendAll(topic, samples("none").slice(1, 4));

@@ -1,5 +1,5 @@
 import type { Address, Runtime } from "@ottla/runtime";
-import type { kafka } from "@ottla/protocol";
+import { kafka } from "@ottla/protocol";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import type { KafkaTransport } from "./kafka-transport.ts";
 import { TopicIds } from "./topic-ids.ts";
@@ -24,6 +24,7 @@ export class KafkaCluster {
   readonly transportOf: KafkaClusterOptions["transportOf"];
   readonly onBroker: KafkaClusterOptions["onBroker"];
   readonly topicIds = new TopicIds();
+  readonly producerIds = new kafka.ProducerIdAliases();
   readonly #coordinators = new Map<string, number>();
   #versions: ApiVersions | null = null;
 

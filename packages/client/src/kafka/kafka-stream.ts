@@ -33,6 +33,7 @@ export interface KafkaStreamOptions {
   readonly logger: Logger;
   readonly clientId: string;
   readonly security: Security;
+  readonly producerIds: kafka.ProducerIdAliases;
   /** Called with the versions of each new connection. */
   readonly onVersions: (versions: ApiVersions) => void;
 }
@@ -48,18 +49,20 @@ export class KafkaStream implements Channel {
   readonly #requests: RequestStream<ResponseFrame>;
   readonly #label: string;
   readonly #clientId: string;
+  readonly #producerIds: kafka.ProducerIdAliases;
   readonly #clock: Clock;
   readonly #logger: Logger;
   #versions: ApiVersions | null = null;
   #usedMs = 0;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: BrokerLink, { host, logger, clientId, security, onVersions }: KafkaStreamOptions) {
+  constructor(link: BrokerLink, { host, logger, clientId, security, producerIds, onVersions }: KafkaStreamOptions) {
     const { address, label, checkCluster } = link;
     this.#clock = host.clock;
     this.#logger = logger;
     this.#label = label;
     this.#clientId = clientId;
+    this.#producerIds = producerIds;
     this.#requests = new RequestStream({
       ...link.streamOptions,
       dial: async () => {
@@ -98,7 +101,7 @@ export class KafkaStream implements Channel {
       return this.#encode(api, version, correlationId, body);
     }, options);
     try {
-      const response = kafka.decodeResponse(api, version, frame).body;
+      const response = kafka.decodeResponse(api, version, frame, (id) => this.#aliasOf(api, id)).body;
       this.#honorThrottling(api, response);
       return response;
     } catch (cause) {
@@ -128,9 +131,14 @@ export class KafkaStream implements Channel {
     this.#logger.warn({ broker: this.#label, request: api.name, throttleMs }, "a broker throttles this client, which exceeds its quota");
   }
 
+  #aliasOf({ key }: kafka.Api, producerId: bigint): number {
+    const isOwn = key === kafka.apis.initProducerId.key || key === kafka.apis.endTxn.key;
+    return isOwn ? this.#producerIds.remember(producerId) : this.#producerIds.aliasOf(producerId);
+  }
+
   #encode<W>(api: ClientApi<W, unknown>, version: number, correlationId: number, body: Body<W>): Frame {
     const request = isBuilder(body) ? body(version) : body;
-    return kafka.encodeRequest(api, version, { correlationId, clientId: this.#clientId }, request);
+    return kafka.encodeRequest(api, version, { correlationId, clientId: this.#clientId }, request, this.#producerIds);
   }
 
   #version(api: kafka.Api, { minVersion = 0, maxVersion = Number.POSITIVE_INFINITY }: VersionLimits): number {

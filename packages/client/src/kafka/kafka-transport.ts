@@ -39,10 +39,10 @@ export class KafkaTransport implements Transport {
   readonly #group: KafkaStream;
   readonly #spare: KafkaStream[] = [];
 
-  constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions">) {
+  constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions" | "producerIds">) {
     this.link = link;
     this.#cluster = cluster;
-    this.#options = { ...options, onVersions: (versions) => cluster.noteVersions(versions) };
+    this.#options = { ...options, producerIds: cluster.producerIds, onVersions: (versions) => cluster.noteVersions(versions) };
     this.produce = new KafkaProduceChannel(this.#newStream(), cluster);
     this.calls = this.#newStream();
     this.#group = this.#newStream();

@@ -3,6 +3,7 @@ import type { Api, ApiTraits } from "./api.ts";
 import { decodeResponseHeader, writeRequestHeader, writeResponseHeader, type RequestHeader, type ResponseHeader } from "./header.ts";
 import { MAX_REQUEST_ITEMS, MAX_RESPONSE_ITEMS } from "./limits.ts";
 import type { Message } from "./message.ts";
+import type { ProducerIdAliases } from "./producer-id-aliases.ts";
 import { Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
@@ -29,20 +30,25 @@ export function encodeRequest<Written>(
   version: number,
   header: Pick<RequestHeader, "correlationId" | "clientId" | "unknownTags">,
   request: Written,
+  producerIds?: ProducerIdAliases,
 ): Uint8Array[] {
+  writer.producerIds = producerIds;
   return encode(api, api.request, version, request, () => writeRequestHeader(writer, api, { ...header, apiVersion: version }));
 }
 
 /** Decodes a response with its header.
  * @param version the version of the request
+ * @param aliasProducerId replaces the producer ids that are not safe integers
  * @throws MalformedFrame */
 export function decodeResponse<Read>(
   api: Api<unknown, never, never, Read>,
   version: number,
   frame: Uint8Array,
+  aliasProducerId?: (id: bigint) => number,
 ): ResponseHeader & { readonly body: Read } {
   const header = decodeResponseHeader(api, version, frame);
   const reader = new Reader(frame, header.bodyAt, api.response.title(version), MAX_RESPONSE_ITEMS);
+  reader.aliasProducerId = aliasProducerId;
   return { ...header, body: decode(api, api.response, version, reader) };
 }
 
@@ -66,13 +72,14 @@ function decode<R>(api: ApiTraits, message: Message<R, never>, version: number, 
 }
 
 function encode<W>(api: ApiTraits, message: Message<unknown, W>, version: number, value: W, writeHeader: () => void): Uint8Array[] {
-  assertKnown(api, version);
   try {
+    assertKnown(api, version);
     writeHeader();
     message.write(version)(writer, value);
     return writer.finish();
   } finally {
     writer.reset();
+    writer.producerIds = undefined;
   }
 }
 

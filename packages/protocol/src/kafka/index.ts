@@ -14,6 +14,7 @@ export {
   encodeSubscription,
 } from "./consumer-protocol.ts";
 export { MalformedFrame } from "./malformed-frame.ts";
+export { ProducerIdAliases } from "./producer-id-aliases.ts";
 export type { KafkaAclCreation, KafkaAclFilter } from "./messages/acls.ts";
 export type { AlterConfigsRequest, AlterConfigsResponse } from "./messages/alter-configs.ts";
 export type { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } from "./messages/alter-partition-reassignments.ts";

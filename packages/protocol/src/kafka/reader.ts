@@ -4,6 +4,7 @@ import { UUID_BYTES, type Uuid } from "../ids.ts";
 import { readLenientText } from "../text.ts";
 import { MAX_TAGS } from "./limits.ts";
 import { MalformedFrame } from "./malformed-frame.ts";
+import { isProducerIdField } from "./producer-id-aliases.ts";
 import type { UnknownTag } from "./schema.ts";
 
 /**
@@ -19,6 +20,8 @@ export class Reader {
   #itemsLeft: number;
   #at: number;
   #end: number;
+  /** Gets the producer ids that are not safe integers. Without it they are malformed. */
+  aliasProducerId: ((id: bigint) => number) | undefined;
 
   constructor(bytes: Uint8Array, at: number, messageName: string, maxItems: number) {
     this.#bytes = bytes;
@@ -61,8 +64,10 @@ export class Reader {
 
   int64(field: string): number {
     const value = readInt64(this.#dataView, this.#advance(8, field));
-    if (!Number.isSafeInteger(value)) throw this.#malformed(field, `${this.#dataView.getBigInt64(this.#at - 8)} exceeds ±(2^53 - 1)`);
-    return value;
+    if (Number.isSafeInteger(value)) return value;
+    const exact = this.#dataView.getBigInt64(this.#at - 8);
+    if (this.aliasProducerId !== undefined && isProducerIdField(field)) return this.aliasProducerId(exact);
+    throw this.#malformed(field, `${exact} exceeds ±(2^53 - 1)`);
   }
 
   /** Reads a 64-bit number and clamps it to the safe integers. */

@@ -1,5 +1,6 @@
 import { dataView, writeInt64 } from "../batch/int64.ts";
 import type { Uuid } from "../ids.ts";
+import { isProducerIdField, type ProducerIdAliases } from "./producer-id-aliases.ts";
 import type { UnknownTag } from "./schema.ts";
 
 const SCRATCH_BYTES = 16 * 1024;
@@ -32,6 +33,7 @@ export class Writer {
    * scratch buffer.
    */
   #tagDepth = 0;
+  producerIds: ProducerIdAliases | undefined;
 
   bool(value: boolean, field: string): void {
     if (typeof value !== "boolean") throw unwritable(field, value, "true or false");
@@ -61,7 +63,9 @@ export class Writer {
   int64(value: number, field: string): void {
     if (!Number.isSafeInteger(value)) throw unwritable(field, value, "a safe integer");
     const at = this.#reserve(8);
-    writeInt64(this.#dataView, at, value);
+    const id = this.producerIds?.idOf(value);
+    if (id !== undefined && isProducerIdField(field)) this.#dataView.setBigInt64(at, id);
+    else writeInt64(this.#dataView, at, value);
   }
 
   /** Writes the largest and smallest safe integer as the largest and smallest 64-bit number, and other values unchanged. */

@@ -63,7 +63,7 @@ export async function fetchFromKafka(
         logStartOffset: answer.logStartOffset,
         leaderEpoch: epochs.get(answer.partitionIndex) ?? -1,
         leader: leaderHint(answer.currentLeader),
-        records: wholeBatches(answer.records ?? NO_RECORDS),
+        records: wholeBatches(answer.records ?? NO_RECORDS, cluster.producerIds),
         aborted: [...(answer.abortedTransactions ?? [])],
         divergesAt: answer.divergingEpoch.endOffset < 0 ? undefined : answer.divergingEpoch.endOffset,
         preferredReplica: answer.preferredReadReplica < 0 ? undefined : answer.preferredReadReplica,
@@ -72,8 +72,8 @@ export async function fetchFromKafka(
   return { correlationId: 0, errorCode: response.errorCode, errorMessage: errorText(response.errorCode), partitions };
 }
 
-/** Kafka cuts its response at a number of bytes, usually within a batch. */
-function wholeBatches(records: Uint8Array): Uint8Array {
+/** Kafka cuts its response at a number of bytes, usually within a batch. The whole ones get their aliases of producer ids. */
+function wholeBatches(records: Uint8Array, producerIds: kafka.ProducerIdAliases): Uint8Array {
   const view = new DataView(records.buffer, records.byteOffset, records.byteLength);
   let end = 0;
   while (end + BATCH_PREFIX_BYTES <= records.length) {
@@ -81,6 +81,7 @@ function wholeBatches(records: Uint8Array): Uint8Array {
     // The reader of the batches reports this as corruption.
     if (length < 0) return records;
     if (end + BATCH_PREFIX_BYTES + length > records.length) break;
+    producerIds.aliasFetchedBatch(records, view, end, end + BATCH_PREFIX_BYTES + length);
     end += BATCH_PREFIX_BYTES + length;
   }
   return records.subarray(0, end);

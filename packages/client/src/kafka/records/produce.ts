@@ -59,7 +59,10 @@ export class KafkaProduceChannel implements ProduceChannel {
   async request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse> {
     const { topics, unknown } = byTopic(this.#cluster.topicIds, request.partitions);
     const versions = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;
-    const response = await this.#stream.request(kafka.apis.produce, toKafka(request, topics.values()), { ...options, ...versions });
+    const response = await this.#stream.request(kafka.apis.produce, toKafka(request, topics.values(), this.#cluster.producerIds), {
+      ...options,
+      ...versions,
+    });
     for (const { nodeId, host, port } of response.nodeEndpoints) this.#cluster.onBroker(nodeId, { host, port });
     const partitions = unknown.map(({ topicId, partition }) =>
       pb.ProducedPartition.create({ topicId, partition, ...UNKNOWN_TOPIC, notAppended: true }),
@@ -96,11 +99,15 @@ export class KafkaProduceChannel implements ProduceChannel {
 
   post(request: ProduceRequest): Promise<void> {
     const { topics } = byTopic(this.#cluster.topicIds, request.partitions);
-    return this.#stream.post(kafka.apis.produce, toKafka(request, topics.values()), VERSIONS);
+    return this.#stream.post(kafka.apis.produce, toKafka(request, topics.values(), this.#cluster.producerIds), VERSIONS);
   }
 }
 
-function toKafka({ acks, timeoutMs, transactionalId }: ProduceRequest, topics: Iterable<TopicGroup<pb.ProducePartition>>) {
+function toKafka(
+  { acks, timeoutMs, transactionalId }: ProduceRequest,
+  topics: Iterable<TopicGroup<pb.ProducePartition>>,
+  producerIds: kafka.ProducerIdAliases,
+) {
   return {
     transactionalId: transactionalId === "" ? null : transactionalId,
     acks,
@@ -108,7 +115,7 @@ function toKafka({ acks, timeoutMs, transactionalId }: ProduceRequest, topics: I
     topicData: Array.from(topics, ({ name, id, partitions }) => ({
       name,
       topicId: id,
-      partitionData: partitions.map(({ partition, records }) => ({ index: partition, records })),
+      partitionData: partitions.map(({ partition, records }) => ({ index: partition, records: producerIds.withRealId(records) })),
     })),
   };
 }

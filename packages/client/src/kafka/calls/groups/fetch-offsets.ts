@@ -12,6 +12,8 @@ const UNSTABLE_PAUSES_MS = [10, 40, 150];
 const UNKNOWN_TIME = -1;
 
 type Wanted = { name: string; partitionIndexes: number[] }[] | null;
+const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: "", commitTimeMs: UNKNOWN_TIME, pending: false };
+
 type NamedOffset = Omit<pb.FetchedOffset, "topicId"> & { readonly name: string };
 
 /** A partition with an offset in an open transaction is `pending`, and has its last committed offset. */
@@ -42,8 +44,7 @@ export async function fetchOffsets(attempt: KafkaAttempt, { group, partitions }:
     const id = topics.get(name)?.id ?? topicIds.byName(name)?.id;
     return id === undefined ? [] : { ...offset, topicId: uuidToBytes(id) };
   });
-  const none = { offset: -1, leaderEpoch: -1, metadata: "", commitTimeMs: UNKNOWN_TIME, pending: false };
-  return { offsets: [...offsets, ...unknown.map(({ topicId, partition }) => ({ topicId, partition, ...none }))] };
+  return { offsets: [...offsets, ...unknown.map(({ topicId, partition }) => ({ topicId, partition, ...NO_OFFSET }))] };
 }
 
 async function request(attempt: KafkaAttempt, groupId: string, topics: Wanted, requireStable: boolean): Promise<NamedOffset[]> {
@@ -53,6 +54,9 @@ async function request(attempt: KafkaAttempt, groupId: string, topics: Wanted, r
   const response = await attempt.request(kafka.apis.offsetFetch, body, { to, ...VERSIONS });
   // From version 8 on the response is a list.
   const answer = response.groups[0] ?? response;
+  // Apache Kafka reports no offsets for a group that does not exist, and some other implementations this error.
+  if (errorName(answer.errorCode) === "GROUP_ID_NOT_FOUND")
+    return (topics ?? []).flatMap(({ name, partitionIndexes }) => partitionIndexes.map((partition) => ({ name, partition, ...NO_OFFSET })));
   attempt.check(answer.errorCode, what, { from: to });
   return answer.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex: partition, errorCode, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata }) => {
