@@ -1,6 +1,6 @@
 import { Ottla, ProduceError, SendAllError } from "@ottla/client";
 import { afterAll, expect, test, vi } from "vitest";
-import { bootstrap, createTopic } from "./rig/cluster.ts";
+import { bootstrap, createTopic, version } from "./rig/cluster.ts";
 
 const ottla = new Ottla({ bootstrap, protocol: "kafka", logger: false });
 afterAll(() => ottla.close());
@@ -12,11 +12,12 @@ async function valuesOf(topic: string): Promise<string[]> {
   return values;
 }
 
-test.each([
+test.for([
   ["MESSAGE_TOO_LARGE", { "max.message.bytes": "2000" }, { value: "x".repeat(3_000) }, "larger than"],
   ["INVALID_RECORD", { "cleanup.policy": "compact" }, { key: null }, "without key"],
   ["INVALID_TIMESTAMP", { "message.timestamp.before.max.ms": "3600000" }, { timestamp: 1 }, "out of range"],
-])("a record that gets %s fails alone, and the others keep their order", async (code, configs, fault, text) => {
+] as const)("a record that gets %s fails alone, and the others keep their order", async ([code, configs, fault, text], { skip }) => {
+  skip(version === "kfake", "kfake checks only the size of a batch, and does not say why it rejects one");
   const topic = await createTopic("producer", 1, configs);
   await using producer = ottla.producer();
   const numbers = Array.from({ length: 40 }, (_, index) => String(index));

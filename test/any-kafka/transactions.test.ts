@@ -152,7 +152,8 @@ test.concurrent.for(groupProtocols)(
 );
 
 // Concurrent, because by default Kafka looks for such transactions only every ten seconds.
-test.concurrent.for(["commit", "send"])("a producer continues after a timeout that it notices at a %s", async (step, { expect }) => {
+test.concurrent.for(["commit", "send"])("a producer continues after a timeout that it notices at a %s", async (step, { expect, skip }) => {
+  skip(version === "kfake" && step === "send", "on kfake this timeout looks like another instance");
   const topic = await createTopic("txn-timeout");
   await using plain = ottla.producer();
   await using producer = ottla.producer({ transactionalId: uniqueName("txn"), transactionTimeoutMs: 2_000 });

@@ -25,7 +25,7 @@ test("a producer id beyond the safe integers is sent back exactly, in requests a
   const sent = aliases.withRealId(batch);
   expect([dataView(sent).getBigInt64(field.producerId), batchCrcMatches(sent)]).toEqual([id, true]);
 
-  const damaged = sent.with(-1, 1);
+  const damaged = sent.with(sent.length - 1, 1);
   for (const fetched of [sent, damaged]) new ProducerIdAliases().aliasFetchedBatch(fetched, dataView(fetched), 0, fetched.length);
   expect([readBatchHeader(sent).producerId, batchCrcMatches(sent), batchCrcMatches(damaged)]).toEqual([producerId, true, false]);
 });
