@@ -32,7 +32,7 @@ export async function createTopics(
     ({ name, topicId, partitions, replicationFactor }) => ({
       name,
       // With `validateOnly` no topic is created, so it has no id.
-      id: topicId.length === 0 ? "" : uuidToText(uuidFromBytes(topicId)),
+      id: validateOnly && topicId.length === 0 ? "" : idOfCreated(cluster, name, topicId),
       partitions,
       replicationFactor,
       existed: false,
@@ -44,6 +44,12 @@ export async function createTopics(
   // Merge the two lists in the order of the response.
   const byName = new Map([...created, ...existing].map((topic) => [topic.name, topic]));
   return answer.topics.flatMap(({ name }) => byName.get(name) ?? []);
+}
+
+/** Before version 7 of CreateTopics, only the metadata has the id. Empty if no broker has shown the topic yet. */
+function idOfCreated(cluster: Cluster, name: string, reported: Uint8Array): string {
+  const id = reported.length > 0 ? uuidFromBytes(reported) : cluster.kafka.topicIds.byName(name)?.id;
+  return id === undefined ? "" : uuidToText(id);
 }
 
 /** Describes topics that the controllers reported as existing. Waits until the broker knows them too. */
