@@ -61,7 +61,7 @@ export class DialledSocket implements DialledConnection {
       budget: unlimitedBudget,
       onFrame: (frame) => this.#queue.push(frame),
       onGroup: (group) => this.#queue.pushGroup(group),
-      onMalformed: (head) => this.close({ code: "MALFORMED", message: invalidLength(head, maxFrameBytes) }),
+      onMalformed: (head) => this.#abort({ kind: "closed-here", code: "MALFORMED", message: invalidLength(head, maxFrameBytes) }),
       onNoMemory: (bytes) => this.close({ code: "MALFORMED", message: noMemoryFor(bytes) }),
       onWaiting() {},
       onResumed() {},

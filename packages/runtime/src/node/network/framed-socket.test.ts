@@ -52,3 +52,19 @@ test("a message for which there is no memory ends only the connection that sends
   await listener.close(0);
   await network.close();
 });
+
+test("a dialled connection carries small and large messages, and ends at one above its limit", async () => {
+  const echo = net.createServer((socket) => socket.on("error", () => {}).pipe(socket));
+  await once(echo.listen(0, "127.0.0.1"), "listening");
+  const network = new GrpcNetwork();
+  const address = { host: "127.0.0.1", port: (echo.address() as net.AddressInfo).port };
+  const connection = await network.dialFramed(address, { maxFrameBytes: 3_000_000, signal: new AbortController().signal });
+  const sent = [0, 5, 3_000_000, 70_000, 1].map((bytes, at) => Buffer.alloc(bytes, at));
+  for (const message of [...sent, Buffer.alloc(3_000_001)]) connection.send([message]).catch(() => {});
+  const intact: boolean[] = [];
+  for await (const frame of connection.frames) intact.push(sent[intact.length]?.equals(frame) === true);
+  expect(intact).toEqual(sent.map(() => true));
+  expect(await connection.closed).toMatchObject({ message: "announces a message of 3000001 bytes, and the limit is 3000000" });
+  await network.close();
+  echo.close();
+});
