@@ -30,6 +30,8 @@ export class ScriptedKafka implements AsyncDisposable {
   sessionLifetimeMs = 0;
   /** Answers a message of a SASL mechanism. */
   answerSasl: (message: string) => string = () => "";
+  /** The error messages of the next authentications. */
+  readonly saslRefusals: string[] = [];
   /** The time for the next response. */
   throttleTimeMs = 0;
   /** How many further connections it closes at once. */
@@ -100,6 +102,9 @@ export class ScriptedKafka implements AsyncDisposable {
       const { sessionLifetimeMs } = this;
       const message = Buffer.from(kafka.decodeRequest(saslAuthenticate, version, frame, bodyAt).authBytes).toString();
       this.saslMessages.push(message);
+      const errorMessage = this.saslRefusals.shift();
+      if (errorMessage !== undefined)
+        return respond(saslAuthenticate, { errorCode: errors.SASL_AUTHENTICATION_FAILED.code, errorMessage, authBytes: new Uint8Array() });
       session.isAuthenticating = false;
       session.expiresMs = sessionLifetimeMs === 0 ? Infinity : nowMs + sessionLifetimeMs;
       const authBytes = Buffer.from(this.answerSasl(message));

@@ -94,6 +94,15 @@ test("requests go on while the token function fails and the session is still val
   expect(server.logged).toContain("cannot get a new token; using the previous one meanwhile");
 });
 
+test("the temporary refusals of Amazon MSK are retried, and others are not", async () => {
+  await using server = await ScriptedKafka.start();
+  server.mechanisms = ["OAUTHBEARER"];
+  server.saslRefusals.push("[1f]: Too many connects", "[2e]: Session too short");
+  await server.run(server.client({ token: "t" }).connect());
+  server.saslRefusals.push("[3d]: Access denied");
+  await expect(server.run(server.client({ token: "t" }).connect())).rejects.toThrow("refuses the token: [3d]: Access denied");
+});
+
 test("PLAIN without TLS is used only on request", async () => {
   await using server = await ScriptedKafka.start();
   server.mechanisms = ["PLAIN"];

@@ -118,7 +118,8 @@ function whyUnsupported(label: string, versions: ApiVersions): ProtocolError | n
     );
   // The versions of Kafka 2.3. Other implementations report versions as low as these, although they are recent.
   if (produceVersion >= 7 && fetchVersion >= 11 && metadataVersion >= 7) return null;
-  return new ProtocolError("UNSUPPORTED_VERSION", `${label} is too old for this client, which supports Kafka 3.6 and later`);
+  const has = `its highest versions of Produce, Fetch and Metadata are ${produceVersion}, ${fetchVersion} and ${metadataVersion}; 7, 11 and 7 are needed`;
+  return new ProtocolError("UNSUPPORTED_VERSION", `${label} is too old for this client, which supports Kafka 3.6 and later: ${has}`);
 }
 
 /** An address may lead to another cluster than before, where a topic of the same name would take this client's records. */

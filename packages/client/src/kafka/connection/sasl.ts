@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/runtime";
+import { type Clock, NetworkError } from "@ottla/runtime";
 import { errorName, errors, kafka } from "@ottla/protocol";
 import type { SaslMechanism } from "../../connection/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
@@ -6,6 +6,8 @@ import type { Exchange } from "./mechanisms.ts";
 import type { OwnRequests } from "./own-requests.ts";
 
 const { saslHandshake, saslAuthenticate } = kafka.apis;
+/** Amazon MSK reports its limit of new connections, and AWS credentials that are about to be renewed, as failed authentications. */
+const TEMPORARY_REFUSAL = /Too many connects|Session too short/;
 
 /** How long an authentication is valid. Times are monotonic. */
 export interface SaslSession {
@@ -47,6 +49,8 @@ export async function authenticate(
   const completed = exchange(async (message) => {
     const startedMs = clock.monotonicMs();
     const response = await own.request(saslAuthenticate, version, { authBytes: Buffer.from(message) });
+    if (response.errorMessage !== null && TEMPORARY_REFUSAL.test(response.errorMessage))
+      throw new NetworkError({ kind: "rejected", message: response.errorMessage });
     if (response.errorCode !== 0) throw new SaslRefused("credentials", mechanisms, response.errorMessage ?? errorName(response.errorCode));
     // Kafka reports a negative lifetime for a token that has expired within the clock skew that it tolerates.
     session = { startedMs, lifetimeMs: response.sessionLifetimeMs === 0 ? Infinity : Math.max(0, response.sessionLifetimeMs) };
