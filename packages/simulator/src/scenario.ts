@@ -9,6 +9,8 @@ export interface KafkaScenario {
   readonly imitate: ImitatedCluster;
   /** The setting connections.max.idle.ms of the brokers. */
   readonly idleMs: number;
+  /** The assignor of classic groups; null for groups of KIP-848. */
+  readonly classicAssignor: "cooperative-sticky" | "range" | null;
 }
 
 /** Everything that a seed determines before a run begins. */
@@ -84,10 +86,10 @@ const idleTimesMs = [1_500, 600_000, 600_000];
 
 function drawKafka(seed: number): KafkaScenario {
   const random = new SeededRandom(seed ^ 0x6afa).fork();
-  return {
-    imitate: imitatedClusters[random.below(imitatedClusters.length)] ?? "kafka-4",
-    idleMs: idleTimesMs[random.below(idleTimesMs.length)] ?? 600_000,
-  };
+  const imitate = imitatedClusters[random.below(imitatedClusters.length)] ?? "kafka-4";
+  const idleMs = idleTimesMs[random.below(idleTimesMs.length)] ?? 600_000;
+  const assignor = random.below(3) === 0 ? "range" : "cooperative-sticky";
+  return { imitate, idleMs, classicAssignor: imitate === "kafka-4" ? null : assignor };
 }
 
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */

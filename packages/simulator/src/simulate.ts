@@ -221,7 +221,7 @@ class Simulation {
     const { clock } = this.#driver;
     const { programs, partitions, loss, damage, kafka } = this.#scenario;
     if (kafka !== null)
-      this.#trace.note(`the brokers imitate ${kafka.imitate}, and close connections that are idle for ${kafka.idleMs} ms`);
+      this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
     await this.#health.until("L10", FIRST_START_WITHIN_MS, "the first start of all nodes", () =>
       this.#cluster.machines.every(({ serving }) => serving),
@@ -265,6 +265,9 @@ class Simulation {
     const decided = (): boolean => logs.every(({ stableOffset, highWatermark }) => stableOffset === highWatermark);
     await this.#health.until("T3", DECIDED_WITHIN_MS, "the end of all programs", decided, "a transaction is still undecided");
     await this.#processors[0]?.finish();
+    // An imitated Kafka answers a commit before its markers are written.
+    if (this.#scenario.kafka !== null)
+      await this.#health.until("T3", DECIDED_WITHIN_MS, "the last commit", decided, "a transaction is still undecided");
   }
 
   /** Waits until the workers share the partitions evenly and have got the records that were there when the faults ended. */

@@ -74,6 +74,7 @@ export class Cluster {
   constructor(options: ClusterOptions) {
     const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false } = options;
     const imitation = options.imitate === undefined ? null : imitations[options.imitate];
+    const hasShortSessions = options.programMachines > 0 || imitation !== null;
     const random = new SeededRandom(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
     const voters = ids.slice(0, options.voters);
@@ -85,7 +86,7 @@ export class Cluster {
         beside: driver,
         windows: options.windows ?? false,
         trace,
-        settings: nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasPrograms: options.programMachines > 0 }),
+        settings: nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasShortSessions }),
         imitation,
         observer: options.observer(nodeId),
         onReplayed: (index, term, records) => options.onReplayed(nodeId, index, term, records),

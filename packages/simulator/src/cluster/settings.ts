@@ -7,15 +7,16 @@ export const KAFKA_PORT = 9092;
 const NODE_PORT = 9095;
 
 /**
- * Settings for groups of streams programs. The session timeout is shorter than usual, because the partitions of a dead process are not read
- * until its session expires, and a run lasts only a minute.
+ * For groups of streams programs, and all groups on the Kafka transport. It is shorter than usual, because the partitions of a dead process
+ * are not read until its session expires, and a run lasts only a minute.
  */
-const groupSettings: Settings = { "group.consumer.session.timeout.ms": 8_000, "group.consumer.heartbeat.interval.ms": 1_000 };
+export const SESSION_TIMEOUT_MS = 8_000;
+const groupSettings: Settings = { "group.consumer.session.timeout.ms": SESSION_TIMEOUT_MS, "group.consumer.heartbeat.interval.ms": 1_000 };
 
 export interface NodeSettingsOptions {
   readonly flushPolicy: string;
-  /** Whether programs of `@ottla/streams` run. */
-  readonly hasPrograms: boolean;
+  /** Whether the sessions of group members last {@link SESSION_TIMEOUT_MS}. */
+  readonly hasShortSessions: boolean;
   readonly racks: boolean;
   /** Whether brokers check retention often enough for it to take effect in a short run. */
   readonly hasRetention: boolean;
@@ -33,7 +34,7 @@ export function rackOf(nodeId: number): string {
 export function nodeSettings(
   nodeId: number,
   voters: readonly number[],
-  { flushPolicy, hasPrograms, racks, hasRetention }: NodeSettingsOptions,
+  { flushPolicy, hasShortSessions, racks, hasRetention }: NodeSettingsOptions,
 ): Settings {
   const host = `node${nodeId}`;
   const isVoter = voters.includes(nodeId);
@@ -55,7 +56,7 @@ export function nodeSettings(
     "controller.log.checkpoint.records": 60,
     "auto.create.topics.enable": false,
     "shutdown.timeout.ms": 5_000,
-    ...(hasPrograms ? groupSettings : {}),
+    ...(hasShortSessions ? groupSettings : {}),
     ...(hasRetention ? { "log.retention.check.interval.ms": 3_000 } : {}),
     ...(racks ? { "broker.rack": rackOf(nodeId), "replica.selector.class": RACK_AWARE_SELECTOR } : {}),
   };

@@ -19,7 +19,7 @@ export class Processor extends RestartingProgram {
 
   /** Processes the remaining records, up to the end of the topic. */
   async finish(): Promise<void> {
-    await this.connect(`${this.options.name}.last`, (ottla) => processAll(ottla, this.options.topic));
+    await this.connect(`${this.options.name}.last`, (ottla) => processAll(ottla, this.options));
   }
 
   /**
@@ -27,10 +27,10 @@ export class Processor extends RestartingProgram {
    * unless stopped.
    */
   protected async work(ottla: Ottla, _clientId: string, leavesAtMs: number): Promise<void> {
-    const { host, random, topic } = this.options;
+    const { host, random } = this.options;
     const leaving = new AbortController();
     const signal = AbortSignal.any([this.stopping, leaving.signal]);
-    await processAll(ottla, topic, signal, async () => {
+    await processAll(ottla, this.options, signal, async () => {
       if (this.faultsEnded) return;
       if (random.below(100) === 0) throw new Error("the processor fails on purpose");
       if (random.below(100) === 0) await this.loseConnection(2 * TRANSACTION_TIMEOUT_MS);
@@ -45,9 +45,9 @@ export class Processor extends RestartingProgram {
  * @param signal stops the consumer; without a signal it stops at the end of the topic
  * @param afterEach called after each record, within its transaction
  */
-async function processAll(ottla: Ottla, topic: string, signal?: AbortSignal, afterEach?: () => Promise<void>): Promise<void> {
+async function processAll(ottla: Ottla, { topic, member }: RestartingProgramOptions, signal?: AbortSignal, afterEach?: () => Promise<void>): Promise<void> {
   const end = signal === undefined ? { until: "end" as const } : { signal };
-  await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...end });
+  await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...member, ...end });
   await skippingDamage(consumer, topic, () =>
     consumer.runExactlyOnce({
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,

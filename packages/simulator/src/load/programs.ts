@@ -1,6 +1,6 @@
 import { SeededRandom } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
-import { rackOf } from "../cluster/settings.ts";
+import { rackOf, SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
 import type { Healing } from "../healing.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { Invariants } from "../invariants/invariants.ts";
@@ -10,6 +10,7 @@ import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender } from "./job-sender.ts";
 import { Processor } from "./processor.ts";
 import { Program } from "./program.ts";
+import type { MemberOptions } from "./restarting-program.ts";
 import { type RecordPosition, SimulatedShareConsumer } from "./sharer.ts";
 import { TableClient, TABLE_TOPIC } from "./table.ts";
 import { Worker } from "./worker.ts";
@@ -81,6 +82,11 @@ function rackFor({ racks, nodes }: Scenario, at: number): string {
   return racks ? rackOf(1 + (at % nodes)) : "";
 }
 
+function memberOptions({ kafka }: Scenario): MemberOptions {
+  const assignor = kafka?.classicAssignor ?? null;
+  return assignor === null ? {} : { assignor, sessionTimeoutMs: SESSION_TIMEOUT_MS };
+}
+
 /** Creates the client that keeps a key-value table in a compacted topic, on the machine of the last program. */
 export function createTableClient({ cluster, random, trace, scenario, invariants }: ProgramsContext): TableClient {
   const host = cluster.clients[scenario.programs - 1];
@@ -106,6 +112,7 @@ export function createWorkers({ cluster, random, trace, topic, scenario, invaria
       topic,
       access: cluster.access,
       random: new SeededRandom(random.below(2 ** 32)),
+      member: memberOptions(scenario),
       rack: rackFor(scenario, at),
       // Called when the worker gets records of a partition.
       onDelivered(clientId, partition, fromOffset, untilOffset) {
@@ -170,6 +177,7 @@ export function createProcessors({ cluster, random, trace, topic, scenario }: Pr
       trace,
       topic,
       access: cluster.access,
+      member: memberOptions(scenario),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
     processor.start();

@@ -1,12 +1,16 @@
-import { Ottla } from "@ottla/client";
+import { type ConsumerOptions, Ottla } from "@ottla/client";
 import { delay, type Host, type Random } from "@ottla/host";
 import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Trace } from "../trace.ts";
+
+/** The options with which a consumer chooses the protocol of its group. */
+export type MemberOptions = Pick<ConsumerOptions, "assignor" | "sessionTimeoutMs">;
 
 export interface RestartingProgramOptions {
   readonly name: string;
   readonly host: Host;
   readonly access: ClusterAccess;
+  readonly member?: MemberOptions;
   readonly random: Random;
   readonly trace: Trace;
   readonly topic: string;

@@ -36,6 +36,7 @@ export class Worker extends RestartingProgram<WorkerOptions> {
   async #consume(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void> {
     const { host, random, topic, rack, onDelivered } = this.options;
     await using consumer = ottla.consumer({
+      ...this.options.member,
       group: WORKER_GROUP,
       topics: [topic],
       rack,
