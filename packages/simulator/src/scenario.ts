@@ -9,6 +9,8 @@ export interface KafkaScenario {
   readonly imitate: ImitatedCluster;
   /** The setting connections.max.idle.ms of the brokers. */
   readonly idleMs: number;
+  /** How long a SASL session lasts; undefined without authentication. */
+  readonly saslSessionMs: number | undefined;
   /** The assignor of classic groups; null for groups of KIP-848. */
   readonly classicAssignor: "cooperative-sticky" | "range" | null;
 }
@@ -89,7 +91,8 @@ function drawKafka(seed: number): KafkaScenario {
   const imitate = imitatedClusters[random.below(imitatedClusters.length)] ?? "kafka-4";
   const idleMs = idleTimesMs[random.below(idleTimesMs.length)] ?? 600_000;
   const assignor = random.below(3) === 0 ? "range" : "cooperative-sticky";
-  return { imitate, idleMs, classicAssignor: imitate === "kafka-4" ? null : assignor };
+  const saslSessionMs = random.below(3) === 0 ? 4_000 : undefined;
+  return { imitate, idleMs, saslSessionMs, classicAssignor: imitate === "kafka-4" ? null : assignor };
 }
 
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */

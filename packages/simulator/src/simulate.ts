@@ -118,6 +118,7 @@ class Simulation {
       racks: scenario.racks,
       windows: scenario.windows,
       imitate: scenario.kafka?.imitate,
+      saslSessionMs: scenario.kafka?.saslSessionMs,
       hasRetention: scenario.sharers > 0,
       observer: (nodeId) => invariants.observer(nodeId),
       onBroker(broker) {
@@ -220,8 +221,7 @@ class Simulation {
   async #runScenario(): Promise<void> {
     const { clock } = this.#driver;
     const { programs, partitions, loss, damage, kafka } = this.#scenario;
-    if (kafka !== null)
-      this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
+    if (kafka !== null) this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
     await this.#health.until("L10", FIRST_START_WITHIN_MS, "the first start of all nodes", () =>
       this.#cluster.machines.every(({ serving }) => serving),

@@ -9,7 +9,7 @@ import { ProgramMachine } from "../machine/program-machine.ts";
 import { MachineNetwork } from "../machine/machine-network.ts";
 import type { Trace } from "../trace.ts";
 import { Links, type NetworkedMachine } from "./links.ts";
-import { GRPC_PORT, KAFKA_PORT, nodeSettings } from "./settings.ts";
+import { GRPC_PORT, KAFKA_PORT, login, nodeSettings, saslSettings } from "./settings.ts";
 
 /** The shortest time that a frame takes between two machines; the longest is twice that. */
 const NETWORK_MS = 0.2;
@@ -17,7 +17,7 @@ const NETWORK_MS = 0.2;
 const SYNC_MS = 1;
 
 /** The options with which a client reaches a cluster. */
-export type ClusterAccess = Pick<OttlaOptions, "bootstrap" | "protocol">;
+export type ClusterAccess = Pick<OttlaOptions, "bootstrap" | "protocol" | keyof typeof login>;
 
 export interface ClusterOptions {
   /** The host on which the simulation itself runs. All machines share its virtual clock and its network. */
@@ -39,6 +39,8 @@ export interface ClusterOptions {
   readonly hasRetention?: boolean;
   /** The cluster that the Kafka listeners imitate, and with it the protocol of {@link Cluster.access}; by default none. */
   readonly imitate?: ImitatedCluster | undefined;
+  /** How long a SASL session at the Kafka listeners lasts; by default they have no authentication. */
+  readonly saslSessionMs?: number | undefined;
   /** Returns the observer that is told of every change in the partition logs of a node. */
   observer(nodeId: number): LogObserver;
   /** Called with each broker that is started. */
@@ -72,7 +74,7 @@ export class Cluster {
   readonly grpcAccess: ClusterAccess;
 
   constructor(options: ClusterOptions) {
-    const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false } = options;
+    const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false, saslSessionMs } = options;
     const imitation = options.imitate === undefined ? null : imitations[options.imitate];
     const hasShortSessions = options.programMachines > 0 || imitation !== null;
     const random = new SeededRandom(seed);
@@ -86,7 +88,10 @@ export class Cluster {
         beside: driver,
         windows: options.windows ?? false,
         trace,
-        settings: nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasShortSessions }),
+        settings: {
+          ...nodeSettings(nodeId, voters, { flushPolicy, racks, hasRetention, hasShortSessions }),
+          ...(saslSessionMs !== undefined && saslSettings(saslSessionMs)),
+        },
         imitation,
         observer: options.observer(nodeId),
         onReplayed: (index, term, records) => options.onReplayed(nodeId, index, term, records),
@@ -119,8 +124,9 @@ export class Cluster {
     this.links = new Links([...this.allMachines, ...machinesOfClients], random.fork(), NETWORK_MS);
     // The protocol is named, so that a seed has no events of its detection.
     this.grpcAccess = { bootstrap: ids.map((nodeId) => `node${nodeId}:${GRPC_PORT}`), protocol: "grpc" };
-    this.access =
-      imitation === null ? this.grpcAccess : { bootstrap: ids.map((nodeId) => `node${nodeId}:${KAFKA_PORT}`), protocol: "kafka" };
+    const kafkaBootstrap = ids.map((nodeId) => `node${nodeId}:${KAFKA_PORT}`);
+    const kafkaAccess: ClusterAccess = { bootstrap: kafkaBootstrap, protocol: "kafka", ...(saslSessionMs !== undefined && login) };
+    this.access = imitation === null ? this.grpcAccess : kafkaAccess;
     this.links.apply();
   }
 

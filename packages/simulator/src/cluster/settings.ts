@@ -13,6 +13,18 @@ const NODE_PORT = 9095;
 export const SESSION_TIMEOUT_MS = 8_000;
 const groupSettings: Settings = { "group.consumer.session.timeout.ms": SESSION_TIMEOUT_MS, "group.consumer.heartbeat.interval.ms": 1_000 };
 
+/** The only user of Kafka listeners with SASL. */
+export const login = { user: "program", password: "simulated-password", saslMechanism: "PLAIN" } as const;
+
+/** Settings for Kafka listeners at which a client must authenticate again every `sessionMs`. */
+export function saslSettings(sessionMs: number): Settings {
+  return {
+    "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+    "sasl.initial.users": `${login.user}=${login.password}`,
+    "connections.max.reauth.ms": sessionMs,
+  };
+}
+
 export interface NodeSettingsOptions {
   readonly flushPolicy: string;
   /** Whether the sessions of group members last {@link SESSION_TIMEOUT_MS}. */

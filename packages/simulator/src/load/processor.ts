@@ -45,7 +45,12 @@ export class Processor extends RestartingProgram {
  * @param signal stops the consumer; without a signal it stops at the end of the topic
  * @param afterEach called after each record, within its transaction
  */
-async function processAll(ottla: Ottla, { topic, member }: RestartingProgramOptions, signal?: AbortSignal, afterEach?: () => Promise<void>): Promise<void> {
+async function processAll(
+  ottla: Ottla,
+  { topic, member }: RestartingProgramOptions,
+  signal?: AbortSignal,
+  afterEach?: () => Promise<void>,
+): Promise<void> {
   const end = signal === undefined ? { until: "end" as const } : { signal };
   await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...member, ...end });
   await skippingDamage(consumer, topic, () =>
