@@ -13,8 +13,8 @@ test("it ends with a warning before its test would time out", { timeout: 200_000
   expect(warnings).toHaveBeenCalledWith(expect.any(String), { code: "OTTLA_EXPLORE_CUT_SHORT" });
 });
 
-test("a program of @ottla/streams counts each order once, although it is killed", async () => {
-  await explore({ topics: ["orders", "counts"], seeds: 1, faultSeconds: 5 }, ({ spawn, crash, check }) => {
+test.each([{}, { imitate: "kafka-3.9" }] as const)("a program of @ottla/streams counts each order once, although it is killed (%j)", async (cluster) => {
+  await explore({ ...cluster, topics: ["orders", "counts"], seeds: 1, faultSeconds: 5 }, ({ spawn, crash, check }) => {
     spawn(
       "shop",
       async (ottla) => {

@@ -1,4 +1,5 @@
-import { type Consumer, Ottla } from "@ottla/client";
+import { type Consumer, Ottla, string } from "@ottla/client";
+import { run, stream } from "@ottla/streams";
 import { startCluster, useCluster } from "@ottla/test";
 import { describe, expect, test } from "vitest";
 
@@ -34,6 +35,18 @@ describe.each(["kafka-3.6", "kafka-4"] as const)("a service on an imitated %s", 
     expect(await ottla.admin().fetchGroupOffsets("billing", [{ topic: "orders", partition: 0 }])).not.toContainEqual(
       expect.objectContaining({ offset: 0 }),
     );
+  });
+});
+
+describe("a stream application on an imitated MSK Serverless", () => {
+  const cluster = useCluster({ imitate: "msk-serverless", topics: ["orders", "counts"] });
+
+  test.each([1, 2])("starts without state in test %i", async () => {
+    await using directory = await temporaryDirectory();
+    await cluster.send("orders", { key: "ann", value: "tea" });
+    const counts = stream("orders", string()).group().count().to("counts");
+    await using _app = await run(counts, { bootstrap: cluster.bootstrap, id: "counter", logger: false, stateDirectory: directory.path });
+    expect(await cluster.received("counts", 1)).toMatchObject([{ key: "ann", value: "1" }]);
   });
 });
 

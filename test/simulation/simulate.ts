@@ -112,7 +112,7 @@ function seeds(): IterableIterator<number> {
 }
 
 function loadOf(seed: number): Load {
-  if (values.mixed) return mixedLoad(seed, transport ?? "grpc");
+  if (values.mixed) return mixedLoad(seed, transport);
   if (regressions !== null) return regressions.get(seed) ?? {};
   return {
     ...(transport === undefined ? {} : { transport }),

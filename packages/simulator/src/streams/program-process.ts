@@ -2,6 +2,7 @@ import { ProtocolError } from "@ottla/client";
 import { type Clock, delay, messageOf, type Random } from "@ottla/host";
 import { type App, type ProgramPart, run } from "@ottla/streams";
 import type { Cluster } from "../cluster/cluster.ts";
+import { SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
 import { drawKeepUnsynced } from "../faults/fault.ts";
 import type { ProgramMachine } from "../machine/program-machine.ts";
 import type { Trace } from "../trace.ts";
@@ -107,9 +108,10 @@ export class ProgramProcess {
     try {
       if (this.#losesDisk) await host.disk.removeDirectory(STATE_DIRECTORY);
       this.#losesDisk = false;
-      const { bootstrap } = cluster.access;
+      const { access } = cluster;
+      const session = access.protocol === "kafka" ? { sessionTimeoutMs: SESSION_TIMEOUT_MS } : {};
       const logger = trace.logger(machine.hostName);
-      const app = await run(program, { host, bootstrap, logger, id: "sums", stateDirectory: STATE_DIRECTORY, commitInterval: commitMs });
+      const app = await run(program, { host, ...access, ...session, logger, id: "sums", stateDirectory: STATE_DIRECTORY, commitInterval: commitMs });
       if (endCount !== this.#endCount) return;
       this.#app = app;
       await app.finished;

@@ -9,7 +9,7 @@ import { currentProcess } from "./running-process.ts";
  * throws or rejects.
  * @param connection pass these options to `run` of `@ottla/streams`, or to another client, so that it uses the simulated machine
  */
-export type Program = (ottla: Ottla, connection: Pick<OttlaOptions, "bootstrap" | "host" | "logger">) => unknown;
+export type Program = (ottla: Ottla, connection: Pick<OttlaOptions, "bootstrap" | "protocol" | "host" | "logger">) => unknown;
 
 export interface SimulatedProcessOptions {
   readonly name: string;
@@ -60,8 +60,8 @@ export class SimulatedProcess {
     // Network faults that are in effect must apply to the new process too.
     cluster.links.apply();
     const thisProcess = { name, clock: host.clock, random: host.random };
-    const connection = { host, bootstrap: cluster.access.bootstrap, logger: silentLogger };
-    const ottla = new Ottla({ ...connection, ...cluster.access, clientId: clientIdOf(name) });
+    const connection = { host, ...cluster.access, logger: silentLogger };
+    const ottla = new Ottla({ ...connection, clientId: clientIdOf(name) });
     currentProcess
       .run(thisProcess, async () => {
         await program(ottla, connection);

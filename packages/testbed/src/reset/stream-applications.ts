@@ -4,6 +4,8 @@ import type { GroupListing, Ottla, TopicDescription } from "@ottla/client";
 const PROGRAM_SUFFIX = "-program";
 const OWN_TOPIC_PREFIX = "@topic/";
 const TIMES_SUFFIX = "-task-times";
+/** Only on the Kafka transport. An application without state has this topic too, which a reset then empties like any other. */
+const OFFSETS_SUFFIX = "-task-offsets";
 
 /**
  * Deletes the internal topics of stream applications that have stopped. Emptying them is not enough: an application trusts its local state
@@ -33,5 +35,5 @@ async function ownTopics(ottla: Ottla, id: string): Promise<string[]> {
     const text = String(key);
     if (text.startsWith(OWN_TOPIC_PREFIX)) listed.push(text.slice(OWN_TOPIC_PREFIX.length));
   }
-  return listed.length === 0 ? [] : [...listed, id + TIMES_SUFFIX, id + PROGRAM_SUFFIX];
+  return listed.length === 0 ? [] : [...listed, id + TIMES_SUFFIX, id + OFFSETS_SUFFIX, id + PROGRAM_SUFFIX];
 }
