@@ -80,12 +80,16 @@ export class JournalCopies {
   /** @returns the logs that have lost the only durable copy of a batch */
   onEmptied(path: string): Set<string> {
     const changed = new Set<string>();
-    for (const { log, batch } of this.#file(path).frames.flatMap(({ copies }) => copies)) {
-      if (batch.isOnlyInJournal !== true) continue;
+    const { frames } = this.#file(path);
+    this.#files.delete(path);
+    // If two logs hold the same bytes, the copy in this file may be that of the other log.
+    const syncedElsewhere = [...this.#files.values()].flatMap((file) => file.frames.slice(0, file.syncedCount));
+    const stillCopied = new Set(syncedElsewhere.flatMap(({ copies }) => copies.map(({ batch }) => batch)));
+    for (const { log, batch } of frames.flatMap(({ copies }) => copies)) {
+      if (batch.isOnlyInJournal !== true || stillCopied.has(batch)) continue;
       this.#logs.get(log)?.onJournalCopyLost(batch);
       changed.add(log);
     }
-    this.#files.delete(path);
     return changed;
   }
 
