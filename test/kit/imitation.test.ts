@@ -1,7 +1,10 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { type Consumer, Ottla, string } from "@ottla/client";
 import { run, stream } from "@ottla/streams";
 import { startCluster, useCluster } from "@ottla/test";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 
 /** Writes an invoice for each order, exactly once, until the consumer is closed. */
 function bill(consumer: Consumer): Promise<void> {
@@ -42,10 +45,11 @@ describe("a stream application on an imitated MSK Serverless", () => {
   const cluster = useCluster({ imitate: "msk-serverless", topics: ["orders", "counts"] });
 
   test.each([1, 2])("starts without state in test %i", async () => {
-    await using directory = await temporaryDirectory();
+    const stateDirectory = await mkdtemp(join(tmpdir(), "ottla-imitation-"));
+    onTestFinished(() => rm(stateDirectory, { recursive: true }));
     await cluster.send("orders", { key: "ann", value: "tea" });
     const counts = stream("orders", string()).group().count().to("counts");
-    await using _app = await run(counts, { bootstrap: cluster.bootstrap, id: "counter", logger: false, stateDirectory: directory.path });
+    await using _app = await run(counts, { bootstrap: cluster.bootstrap, id: "counter", logger: false, stateDirectory });
     expect(await cluster.received("counts", 1)).toMatchObject([{ key: "ann", value: "1" }]);
   });
 });

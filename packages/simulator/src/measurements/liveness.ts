@@ -95,8 +95,9 @@ export class Liveness {
     this.#countFaultChange(1);
     const led = this.#ledBy(fault.node);
     const timed = new Set([...this.#sentTo].filter((partition) => led.size === 0 || led.has(partition)));
+    const isKafka = this.#cluster.access.protocol === "kafka";
     const targets =
-      wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node) }) : [];
+      wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node), isKafka }) : [];
     // Sends are not measured if there is no partition to time, or if the oldest send has already waited longer than the limit: its client
     // is then still backing off from the previous fault.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);

@@ -12,13 +12,20 @@ export interface RecoveryTarget {
   readonly what: "next commit" | "led elsewhere" | "without leader" | "longest send";
 }
 
+/** On the Kafka transport, a client waits this much longer before it suspects a silent broker, because that may be far away. */
+const KAFKA_EXTRA_SILENCE_MS = 3_000;
+
 /**
  * Returns the targets for a single fault in a healthy cluster.
  * @param led whether the affected node led partitions
+ * @param isKafka whether the programs speak Kafka's protocol
  * @param quorum the node's role among the controllers; null if the controllers may need this node for a majority, in which case no target
  *   applies
  */
-export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quorum: "leader" | "voter" | null }): RecoveryTarget[] {
+export function targetsOf(
+  { kind }: Fault,
+  { led, quorum, isKafka }: { led: boolean; quorum: "leader" | "voter" | null; isKafka: boolean },
+): RecoveryTarget[] {
   if (quorum === null) return [];
   // If the node was also the controller leader, a new one has to be elected first, so the limits are higher.
   const ledControllers = quorum === "leader";
@@ -41,7 +48,11 @@ export function targetsOf({ kind }: Fault, { led, quorum }: { led: boolean; quor
         ...(led
           ? [
               { name: `L4 silent${suffix}`, limitMs: ledControllers ? 4_000 : 3_000, what: "led elsewhere" as const },
-              { name: `L5 longest send, leader silent${suffix}`, limitMs: ledControllers ? 5_000 : 4_000, what: "longest send" as const },
+              {
+                name: `L5 longest send, leader silent${suffix}${isKafka ? ", Kafka transport" : ""}`,
+                limitMs: (ledControllers ? 5_000 : 4_000) + (isKafka ? KAFKA_EXTRA_SILENCE_MS : 0),
+                what: "longest send" as const,
+              },
             ]
           : []),
       ];

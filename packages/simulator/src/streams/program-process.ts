@@ -111,7 +111,15 @@ export class ProgramProcess {
       const { access } = cluster;
       const session = access.protocol === "kafka" ? { sessionTimeoutMs: SESSION_TIMEOUT_MS } : {};
       const logger = trace.logger(machine.hostName);
-      const app = await run(program, { host, ...access, ...session, logger, id: "sums", stateDirectory: STATE_DIRECTORY, commitInterval: commitMs });
+      const app = await run(program, {
+        host,
+        ...access,
+        ...session,
+        logger,
+        id: "sums",
+        stateDirectory: STATE_DIRECTORY,
+        commitInterval: commitMs,
+      });
       if (endCount !== this.#endCount) return;
       this.#app = app;
       await app.finished;
