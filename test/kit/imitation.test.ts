@@ -1,13 +1,13 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Consumer, Ottla, string } from "@ottla/client";
+import { type Consumer, type ConsumerRecord, Ottla, string } from "@ottla/client";
 import { run, stream } from "@ottla/streams";
 import { startCluster, useCluster } from "@ottla/test";
 import { describe, expect, onTestFinished, test } from "vitest";
 
 /** Writes an invoice for each order, exactly once, until the consumer is closed. */
-function bill(consumer: Consumer): Promise<void> {
+function bill(consumer: Consumer<ConsumerRecord>): Promise<void> {
   return consumer.runExactlyOnce({ eachRecord: ({ key }, tx) => void tx.send("invoices", { key, value: "paid" }) });
 }
 

@@ -1,10 +1,13 @@
-import { type ConsumerOptions, Ottla } from "@ottla/client";
+import { Ottla } from "@ottla/client";
 import { delay, type Host, type Random } from "@ottla/host";
 import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Trace } from "../trace.ts";
 
 /** The options with which a consumer chooses the protocol of its group. */
-export type MemberOptions = Pick<ConsumerOptions, "assignor" | "sessionTimeoutMs">;
+export interface MemberOptions {
+  readonly assignor?: "cooperative-sticky" | "range";
+  readonly sessionTimeoutMs?: number;
+}
 
 export interface RestartingProgramOptions {
   readonly name: string;

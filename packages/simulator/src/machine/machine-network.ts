@@ -1,17 +1,16 @@
-import {
-  type Address,
-  type DialledConnection,
-  type DialOptions,
-  type FramedConnection,
-  type FramedDialOptions,
-  type FramedListenOptions,
-  type Listener,
-  type ListenOptions,
-  type MemoryNetwork,
-  type Network,
-  NetworkError,
-  type Service,
-  type Session,
+import type {
+  Address,
+  DialledConnection,
+  DialOptions,
+  FramedConnection,
+  FramedDialOptions,
+  FramedListenOptions,
+  Listener,
+  ListenOptions,
+  MemoryNetwork,
+  Network,
+  Service,
+  Session,
 } from "@ottla/host";
 import { intercepted } from "@ottla/testbed";
 import type { Trace } from "../trace.ts";
@@ -49,11 +48,6 @@ export class MachineNetwork implements Network {
 
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
     const connection = await this.#network.dialFramed(peer, options).finally(this.#onActivity);
-    // The memory network ignores TLS. A client that probes why a connection was closed would conclude that the broker requires it.
-    if (options.tls !== undefined) {
-      connection.close();
-      throw new NetworkError({ kind: "unreachable", code: "NO_TLS", message: "simulated brokers have no TLS" });
-    }
     const { closed } = connection;
     return { ...this.#observedFramed(connection, `${peer.host}:${peer.port}`), closed, close: (reason) => connection.close(reason) };
   }
