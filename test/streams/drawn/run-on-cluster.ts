@@ -1,6 +1,6 @@
 import { json, Ottla, type Producer, topic as topicOf } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost, messageOf, silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
+import { Node, type NodeInspector } from "@ottla/node";
 import { type App, run } from "@ottla/streams";
 import { type Case, factorOf, type InputRecord, KEYS, type Restart, TABLE_TOPIC } from "./case.ts";
 import { checkerOf, type Written } from "./compare.ts";
@@ -28,9 +28,12 @@ export async function runOnCluster(drawn: Case, protocol: Protocol = "grpc"): Pr
   const driver = memoryHost({ seed: drawn.seed, hostName: "driver" });
   const host = memoryHost({ seed: drawn.seed, beside: driver, hostName: "node" });
   const config = { "node.id": 1, "data.dir": "/data", "grpc.listeners": BOOTSTRAP, "http.listeners": "", "node.listeners": "node:9095" };
+  // Kafka responds to a commit before it writes the markers.
+  const markerDelayMs = protocol === "kafka" ? ([0, 5, 25, 200][drawn.seed % 4] ?? 0) : 0;
+  const inspector: NodeInspector = { broker: (broker) => void (broker.inspect().markers.delayMs = markerDelayMs) };
   const kafka = protocol === "kafka" && { listeners: KAFKA_BOOTSTRAP };
   await driver.clock.run(
-    Node.start({ host, config: { ...config, ...kafka, "controller.quorum.voters": "1@node:9095" }, logger: silentLogger }),
+    Node.start({ host, config: { ...config, ...kafka, "controller.quorum.voters": "1@node:9095" }, logger: silentLogger, inspector }),
   );
   return await driver.clock.run(drive(drawn, driver, protocol));
 }

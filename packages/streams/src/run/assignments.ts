@@ -1,7 +1,7 @@
 import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
 import { ottlaCommand } from "@ottla/protocol";
-import { ChangedTopicError } from "./errors.ts";
+import { ChangedTopicError, LostTopicError } from "./errors.ts";
 import type { Input } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
@@ -131,12 +131,16 @@ export class Assignments {
   /**
    * Checks that the input topics still have the same ids. A recreated topic may have another number of partitions, which would send a key
    * to another task.
-   * @throws ChangedTopicError; errors of the cluster
+   * @throws ChangedTopicError; LostTopicError; errors of the cluster
    */
   async #checkTopics(names: ReadonlySet<string>): Promise<void> {
     const { ottla, layout, signal } = this.#options;
-    for (const { name, id } of await ottla.admin().describeTopics([...names], { signal }))
+    // Kafka's requests may name a topic without its id, so nothing else fails if a changelog was deleted and then created automatically.
+    const all = new Set([...names, ...(layout.isOnKafka ? layout.ownTopicIds.keys() : [])]);
+    for (const { name, id } of await ottla.admin().describeTopics([...all], { signal })) {
       if ((layout.externalTopicIds.get(name) ?? id) !== id) throw new ChangedTopicError(name, "was deleted and created again");
+      if (layout.isOnKafka && (layout.ownTopicIds.get(name) ?? id) !== id) throw new LostTopicError(name, this.#options.id);
+    }
   }
 
   /**
