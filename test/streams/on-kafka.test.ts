@@ -136,3 +136,15 @@ describe("after the offsets of its group have expired", () => {
     await expect(cluster.start()).rejects.toThrow('neither has the topic "program-task-offsets"');
   });
 });
+
+test("a process does not restore from a changelog that was deleted and created again while it ran", async () => {
+  await using cluster = await imitated("kafka-3.9");
+  await cluster.process("a", "a1");
+  const first = await cluster.start();
+  const second = await cluster.start({ stateDirectory: join(cluster.directory, "other") });
+  await using _ = { [Symbol.asyncDispose]: async () => void (await Promise.all([first.close(), second.close()])) };
+  await cluster.admin.deleteTopics([CHANGELOG]);
+  await cluster.admin.createTopic({ name: CHANGELOG, partitions: 1 });
+  await first.close();
+  await expect(second.finished).rejects.toThrow(`The topic "${CHANGELOG}" of program "program" was deleted`);
+});

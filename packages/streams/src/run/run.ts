@@ -11,6 +11,7 @@ import { App, newProcessName } from "./app.ts";
 import { checkCompatibility } from "./compatibility.ts";
 import { GlobalTables } from "./global-tables.ts";
 import { prepareTopics } from "./layout.ts";
+import { waitForMarkers } from "./markers.ts";
 import { warnUser, warnOfLoops, warnOfRemovedRecords, warnOfTombstones } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "./options.ts";
 import { checkSameId, markProgramEnded } from "./same-id.ts";
@@ -51,6 +52,8 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     // Throws if the program does not fit the state that its earlier runs have left.
     await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger });
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
+    const read = new Set([...layout.externalTopicIds.keys(), ...Array.from(plan.globalTables, ({ topic }) => topic.name)]);
+    if (layout.isOnKafka) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort, too
     const globals = await GlobalTables.open(ottla, plan.globalTables);
     const app = new App({
       ottla,
