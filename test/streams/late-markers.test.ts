@@ -34,7 +34,11 @@ async function resultsOf(scenario: (ottla: Ottla, start: Start) => Promise<Async
 
 test("a global table has what was committed before the program started", async () => {
   const program = stream(visits)
-    .leftJoin(globalTable(names), (_, { key }) => key, (_, name) => name ?? "unknown")
+    .leftJoin(
+      globalTable(names),
+      (_, { key }) => key,
+      (_, name) => name ?? "unknown",
+    )
     .to(results);
   const found = await resultsOf(async (ottla, start) => {
     await ottla.producer().send(visits, { key: "a", value: "" });

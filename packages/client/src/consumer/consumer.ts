@@ -219,7 +219,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** Lets a group member start where `find` says in partitions without a committed offset.
    * @internal */
-  startUncommittedAt(find: NonNullable<Commits["findUncommitted"]>): void {
+  startUncommittedAt(find: (partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>): void {
     this.#requireCommits("find start offsets").findUncommitted = find;
   }
 
