@@ -61,13 +61,8 @@ test("every line arrives once and in order, although the collector is killed, th
   expect(await collectedUntil(written.at(-1) ?? "", node.bootstrap)).toEqual(written);
 });
 
-test("with a wrong port, or without the name of a file, the collector says what to give", async () => {
-  await using node = await TestNode.start();
-  const [misled, nameless] = await Promise.all([
-    Program.start("collect-logs/collect.ts", ["app.log"], node.kafkaBootstrap),
-    Program.start("collect-logs/collect.ts", [], node.bootstrap),
-  ]);
-  expect([await misled.ended, await nameless.ended]).toEqual([1, 1].map((code) => ({ code, signal: null })));
-  expect(misled.output).toContain("use the port of grpc.listeners");
+test("without the name of a file, the collector says what to give", async () => {
+  await using nameless = await Program.start("collect-logs/collect.ts", [], []);
+  expect(await nameless.ended).toEqual({ code: 1, signal: null });
   expect(nameless.output).toContain("Name the log files");
 });

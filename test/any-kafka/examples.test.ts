@@ -61,7 +61,7 @@ describe.concurrent("examples", () => {
     await loader.printed(/logs-\d+ is stored up to offset 2/);
   });
 
-  test("track-activity", async ({ expect }) => {
+  test("track-activity", async () => {
     await using _ = await borrow(/^strikes$/, "strike-counts", "strike-alerts");
     await using counter = await start("track-activity/count.ts");
     await using watcher = await start("track-activity/alert.ts");
@@ -75,7 +75,7 @@ describe.concurrent("examples", () => {
     await stop(counter, watcher);
   });
 
-  test("earthquake-swarms", async ({ expect }) => {
+  test("earthquake-swarms", async () => {
     await using _ = await borrow(/^(earthquakes$|earthquake-swarms|swarms$)/, "earthquake-swarms");
     await using program = await start("earthquake-swarms/main.ts");
     await program.printed(/: \d+ in [\d.]+ hours/);

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 
 const MARKER_DELAY_MS = 800;
 const bootstrap = "node:9092";
-const [visits, names, results] = [topic("visits", string()), topic("names", string()), topic("results", json())];
+const [visits, names, results] = [topic("visits", string()), topic("names", string()), topic("results", json<string>())];
 
 type Start = (machine: string, program: Parameters<typeof run>[0]) => ReturnType<typeof run>;
 

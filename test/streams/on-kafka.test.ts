@@ -137,6 +137,17 @@ describe("after the offsets of its group have expired", () => {
   });
 });
 
+test("a changelog that keeps tombstones only briefly gets a warning", async () => {
+  await using cluster = await imitated("kafka-3.9");
+  await cluster.admin.createTopic({
+    name: CHANGELOG,
+    partitions: 1,
+    configs: { "cleanup.policy": "compact", "delete.retention.ms": "1000" },
+  });
+  await (await cluster.start()).close();
+  expect(cluster.told).toEqual([expect.stringContaining(`delete.retention.ms of "${CHANGELOG}" is only 1000`)]);
+});
+
 test("a process does not restore from a changelog that was deleted and created again while it ran", async () => {
   await using cluster = await imitated("kafka-3.9");
   await cluster.process("a", "a1");

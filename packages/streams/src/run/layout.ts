@@ -115,7 +115,8 @@ export async function prepareTopics(
       const name = `${prefixed(store.name)}-changelog`;
       const leaderEpochOf = (partition: number): number => admin.knownLeaderEpoch({ topic: name, partition });
       const retention = inForce === null ? TOMBSTONE_RETENTION_MS : inForce.get(name)?.["delete.retention.ms"];
-      const tombstoneRetentionMs = retention === undefined ? null : Number(retention);
+      // Redpanda reports -1 if it keeps tombstones forever.
+      const tombstoneRetentionMs = retention === undefined ? null : Number(retention) < 0 ? Infinity : Number(retention);
       changelogs.set(store.name, { name, id: ownTopics.get(name) ?? "", tombstoneRetentionMs, leaderEpochOf });
     }
   }

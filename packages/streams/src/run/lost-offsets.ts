@@ -1,4 +1,4 @@
-import { type Admin, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
+import { type Admin, OptionError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { ottlaCommand } from "@ottla/protocol";
 import type { TopicLayout } from "./layout.ts";
@@ -34,7 +34,7 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
   const cause = layout.isOnKafka
     ? `The group "${id}" has none, and neither has the topic "${id}-task-offsets"`
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
-  const when = dateText(changedMs);
+  const when = changedMs === "unknown" ? "TIME" : dateText(changedMs);
   const topics = [...layout.inputs.keys()].flatMap((name) => ["--topic", name]);
   throw new OptionError(
     "id", // the option that the error is about
@@ -51,8 +51,8 @@ async function hasSavedOffsets(options: OffsetsOptions): Promise<boolean> {
   return (await saved.find(inputs)).length > 0;
 }
 
-/** The time of the latest record in the changelogs; null if there are no committed ones. */
-async function lastChangeMs(ottla: Ottla, { changelogs }: TopicLayout): Promise<number | null> {
+/** The time of the latest record in the changelogs; null if there are no committed ones, "unknown" if the brokers cannot look it up. */
+async function lastChangeMs(ottla: Ottla, { changelogs }: TopicLayout): Promise<number | "unknown" | null> {
   const admin = ottla.admin();
   const names = Array.from(changelogs.values(), ({ name }) => name);
   const partitions = (await admin.describeTopics(names)).flatMap(({ name, partitions }) =>
@@ -63,10 +63,14 @@ async function lastChangeMs(ottla: Ottla, { changelogs }: TopicLayout): Promise<
   // The changelogs may have only records of an aborted transaction, from a process that was killed before its first commit. The consumer
   // skips them.
   await using consumer = ottla.consumer({ assign: used, offsetReset: "earliest", until: "end", count: 1 });
-  for await (const { timestamp } of consumer) {
-    const latest = await admin.listOffsets(used.map((each) => ({ ...each, at: "max" })));
-    return Math.max(timestamp, ...latest.map((each) => each.timestamp));
-  }
+  for await (const { timestamp } of consumer)
+    try {
+      const latest = await admin.listOffsets(used.map((each) => ({ ...each, at: "max" })));
+      return Math.max(timestamp, ...latest.map((each) => each.timestamp));
+    } catch (error) {
+      if (error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION") return "unknown";
+      throw error;
+    }
   return null;
 }
 
