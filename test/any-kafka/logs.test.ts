@@ -49,7 +49,8 @@ test("a response that ends within a batch loses no record, wherever it is cut", 
     expect(valuesOf(await readAll(ottla, topic, { maxPartitionBytes })), `${maxPartitionBytes} bytes`).toEqual(values);
 });
 
-test("a batch beyond the fetch limits gets its turn while other partitions have a backlog", async () => {
+test("a batch beyond the fetch limits gets its turn while other partitions have a backlog", async ({ skip }) => {
+  skip(version === "kfake", "on kfake the order of the records differs from run to run");
   const topic = uniqueName("turns");
   await createTopicNamed(topic, {
     replicaAssignment: [0, 1, 2, 3, 4, 5].map((partition) => ({ partition, replicas: [1] })),

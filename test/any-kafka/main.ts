@@ -47,10 +47,17 @@ async function runTests(environment: Readonly<Record<string, string>>): Promise<
   const name = values["test-name"] === undefined ? [] : ["-t", values["test-name"]];
   const child = spawn(process.execPath, [vitest, "run", "--config", "test/any-kafka/vitest.config.ts", ...name, ...files], {
     stdio: "inherit",
+    // In a process group of its own, so that the programs that an interrupted test has started can be ended.
+    detached: true,
     env: { ...process.env, ...environment, ...(values.long ? { ANY_KAFKA_LONG: "true" } : {}), KAFKAJS_NO_PARTITIONER_WARNING: "1" },
   });
   // This process outlives the tests, so that it stops the brokers.
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => child.kill(signal));
   await once(child, "exit");
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+  } catch {
+    // No process is left in the group.
+  }
   return child.exitCode ?? 1;
 }
