@@ -57,7 +57,7 @@ These tests use a TLS-only node, and a user with only the permissions that the t
 
 ${securityTable}
 
-A dash means that the client does not have the feature. SCRAM is part of Kafka's protocol, so gRPC clients send their password as \`Basic\`. kcat supports only unsigned tokens.
+A dash means that the client does not have the feature. SCRAM is part of Kafka's protocol, so gRPC clients send their password as \`Basic\`; \`@ottla/client\` has SCRAM on a Kafka listener. kcat supports only unsigned tokens.
 
 ## Consumer groups
 
