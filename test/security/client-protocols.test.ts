@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import net from "node:net";
 import { join } from "node:path";
+import tls from "node:tls";
 import { Ottla, type OttlaOptions } from "@ottla/client";
 import { type Logger, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
@@ -101,6 +102,23 @@ test("the protocol is detected with and without TLS and SASL, and the node logs 
   expect(detected).toEqual(["grpc", "grpc", ...Array<string>(6).fill("kafka")]);
   expect(nodeWarnings).toEqual([]);
 });
+
+test.each([undefined, "kafka"] as const)(
+  "with the protocol %s, the handshake names the server, by which proxies route",
+  async (protocol) => {
+    const { cert, key } = await files.authority.issue({ subject: "CN=proxy", names: ["broker.example"] });
+    const names = new Set<unknown>();
+    const endpoint = tls.createServer({ cert, key }, (socket) => {
+      names.add(socket.servername);
+      const upstream = net.connect(Number(at.plain.split(":")[1]), "127.0.0.1").on("error", () => {});
+      socket.on("error", () => {}).on("close", () => upstream.destroy());
+      socket.pipe(upstream).pipe(socket);
+    });
+    using proxy = await serve((socket) => endpoint.emit("connection", socket));
+    await connect({ bootstrap: proxy.bootstrap, protocol, tls: { ca, serverName: "broker.example" } });
+    expect([...names]).toEqual(["broker.example"]);
+  },
+);
 
 test("a list with listeners of both kinds means gRPC", async () => {
   expect(await protocolOf({ bootstrap: [at.plain, at.grpc] })).toBe("grpc");

@@ -22,3 +22,8 @@ export const patience: Readonly<Record<Protocol, Patience>> = {
   grpc: { connectMs: 3_000, connectAttemptMs: 1_000, dialSuspectMs: 500, minAttemptMs: 0, extraSilenceMs: 0 },
   kafka: { connectMs: 10_000, connectAttemptMs: 3_000, dialSuspectMs: 3_000, minAttemptMs: 3_000, extraSilenceMs: 2_000 },
 };
+
+/** A broker gets less time than the client has, so that its error arrives before the client itself gives up. */
+export function timeoutForBroker(timeoutMs: number): number {
+  return Math.ceil(timeoutMs * 0.9);
+}

@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 import { ClosedError, connectionError } from "../errors.ts";
 import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";
 
-/** More than any broker sends: the largest batch (64 MiB) and the fields around it. */
+/** More than a broker sends over gRPC: the largest batch (64 MiB) and the fields around it. */
 export const MAX_FRAME_BYTES = 68 * 1024 * 1024;
 
 /** A gRPC session, or a connection that carries Kafka's messages. */

@@ -1,6 +1,7 @@
 import type { Runtime, Session } from "@ottla/runtime";
 import { pb, ProtocolError, services } from "@ottla/protocol";
 import { abortable } from "../connection/abortable.ts";
+import { timeoutForBroker } from "../connection/patience.ts";
 import type { RequestOptions } from "../connection/pending-requests.ts";
 import { MAX_FRAME_BYTES, RequestStream } from "../connection/request-stream.ts";
 import type { Security } from "../connection/security.ts";
@@ -16,9 +17,6 @@ import type {
 } from "../connection/transport.ts";
 import { errorOfResponse } from "../response-error.ts";
 import { produceFrame } from "./produce-frame.ts";
-
-/** The broker gets this share of the timeout, so that its error arrives before the client itself gives up. */
-const BROKER_SHARE = 0.9;
 
 interface GrpcTransportOptions {
   readonly host: Runtime;
@@ -63,7 +61,7 @@ export class GrpcTransport implements Transport {
 
   async call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>> {
     const { label } = this.#link;
-    const timeoutMs = Math.ceil(limits.timeoutMs * BROKER_SHARE);
+    const timeoutMs = timeoutForBroker(limits.timeoutMs);
     const response = await this.calls.request((correlationId) => [pb.CallRequest.encode({ correlationId, timeoutMs, call })], {
       ...limits,
       what: name,

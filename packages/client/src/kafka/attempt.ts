@@ -1,12 +1,11 @@
 import { errorName, errors, kafka, ProtocolError } from "@ottla/protocol";
+import { timeoutForBroker } from "../connection/patience.ts";
 import type { AttemptLimits } from "../connection/transport.ts";
 import { ConnectionError } from "../errors.ts";
 import type { Coordinator, KafkaCluster } from "./kafka-cluster.ts";
 import type { Body, ClientApi, VersionLimits } from "./kafka-stream.ts";
 import type { KafkaTransport, Lane } from "./kafka-transport.ts";
 
-/** The broker gets this share of the time that is left, so that its error arrives before the client itself gives up. */
-const BROKER_SHARE = 0.9;
 /** The `keyType` of FindCoordinator. */
 const KEY_TYPE = { group: 0, transaction: 1 };
 
@@ -39,7 +38,7 @@ export class KafkaAttempt {
 
   /** The value for the field `timeoutMs` of a request. */
   get brokerTimeoutMs(): number {
-    return Math.ceil(this.limits.timeoutMs * BROKER_SHARE);
+    return timeoutForBroker(this.limits.timeoutMs);
   }
 
   /** Sends one request. The error codes in its response are left to the caller: see {@link check}.

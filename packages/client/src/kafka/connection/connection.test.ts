@@ -31,6 +31,13 @@ test("with the protocol kafka, a host without a port means 9092", async () => {
   await server.run(server.client({ bootstrap: "kafka", protocol: "kafka" }).connect());
 });
 
+test("a host without dialFramed speaks gRPC, and rejects the protocol kafka", async () => {
+  await using server = await ScriptedKafka.start();
+  Object.assign(server.host.network, { dialFramed: undefined });
+  expect(await server.run(server.client().protocol())).toBe("grpc");
+  expect(() => server.client({ protocol: "kafka" })).toThrow("its network has no method dialFramed");
+});
+
 test("a throttled client waits, and the wait is no timeout", async () => {
   await using server = await ScriptedKafka.start();
   const ottla = server.client();
