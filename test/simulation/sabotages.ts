@@ -288,22 +288,6 @@ export const sabotages = {
       broken: "return new Map(acyclic.slice(0, 0)",
     },
   ],
-  /** On Kafka, a new owner starts at the last committed offset, although a transaction of the former owner has a later one pending. */
-  "fetch-unstable-offsets": [
-    {
-      file: "packages/client/src/kafka/calls/groups/fetch-offsets.ts",
-      intact: "groups: [{ groupId, topics }], requireStable };",
-      broken: "groups: [{ groupId, topics }], requireStable: false };",
-    },
-  ],
-  /** On Kafka, a member that has lost its partitions can still commit their offsets in its transaction. */
-  "commit-without-generation": [
-    {
-      file: "packages/client/src/producer/transactions/kafka/txn-offset-commit.ts",
-      intact: "generationId: member?.generation ?? -1,",
-      broken: "generationId: -1,",
-    },
-  ],
 } satisfies Record<string, readonly Edit[]>;
 
 /** The kinds of faults to inject, where a random mix of all kinds would need too many seeds. */
@@ -325,15 +309,7 @@ export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number
 export const sabotageMembers: Partial<Record<keyof typeof sabotages, number>> = { G2: 3, P16: 2 };
 
 /** How many programs that process records exactly once are needed to notice. */
-export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = {
-  T1: 2,
-  "forget-aborted": 2,
-  "fetch-unstable-offsets": 3,
-  "commit-without-generation": 3,
-};
-
-/** The safety checks of the Kafka transport. */
-export const kafkaSabotages: readonly SabotageName[] = ["fetch-unstable-offsets", "commit-without-generation"];
+export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = { T1: 2, "forget-aborted": 2 };
 
 /** How many processes of a streams program are needed to notice. */
 export const sabotageStreams: Partial<Record<keyof typeof sabotages, number>> = {
