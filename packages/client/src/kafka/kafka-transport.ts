@@ -1,4 +1,6 @@
+import { deadline, Limiter } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
+import { abortable } from "../connection/abortable.ts";
 import type { RequestOptions } from "../connection/pending-requests.ts";
 import type {
   AnswerTo,
@@ -10,6 +12,7 @@ import type {
   ProduceChannel,
   Transport,
 } from "../connection/transport.ts";
+import { connectionError } from "../errors.ts";
 import { KafkaAttempt } from "./attempt.ts";
 import { translateCall } from "./calls/table.ts";
 import type { KafkaCluster } from "./kafka-cluster.ts";
@@ -19,14 +22,16 @@ import { KafkaProduceChannel } from "./records/produce.ts";
 
 /** How many connections of ended `parked` requests are kept for the next ones. */
 const MAX_SPARE_STREAMS = 8;
+const MAX_ADMIN_REQUESTS = 8;
 
 /**
  * Kafka handles the requests of a connection one at a time, so each lane has its own:
  * - `calls`: requests that a broker responds to quickly, such as Metadata;
  * - `group`: heartbeats and commits, which nothing else may delay;
- * - `parked`: requests that the broker holds, such as Fetch and JoinGroup. Each has a connection to itself.
+ * - `parked`: requests that the broker holds, such as Fetch and JoinGroup. Each has a connection to itself;
+ * - `admin`: like `parked`, but only a few at a time, because a program may make any number of admin calls at once.
  */
-export type Lane = "calls" | "group" | "parked";
+export type Lane = "calls" | "group" | "parked" | "admin";
 
 /** The connections to one broker that speaks the Kafka protocol. */
 export class KafkaTransport implements Transport {
@@ -38,6 +43,7 @@ export class KafkaTransport implements Transport {
   readonly #options: KafkaStreamOptions;
   readonly #group: KafkaStream;
   readonly #spare: KafkaStream[] = [];
+  readonly #adminRequests = new Limiter(MAX_ADMIN_REQUESTS);
 
   constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions" | "producerIds">) {
     this.link = link;
@@ -58,7 +64,29 @@ export class KafkaTransport implements Transport {
 
   request<W, R>(lane: Lane, api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
     if (lane === "parked") return this.#requestAlone(api, body, options);
+    if (lane === "admin") return this.#requestInTurn(api, body, options);
     return (lane === "group" ? this.#group : this.calls).request(api, body, options);
+  }
+
+  /** Waits for at most half of the timeout: a change that is sent too late for its response would be repeated, and then fail as made. */
+  async #requestInTurn<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
+    const { clock } = this.#options.host;
+    const { what, timeoutMs, signal } = options;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    const wait = deadline(clock, timeoutMs / 2, what, signal);
+    const response = this.#adminRequests.run(() => {
+      wait.cancel();
+      wait.signal.throwIfAborted();
+      return this.#requestAlone(api, body, { ...options, timeoutMs: Math.max(1, untilMs - clock.monotonicMs()) });
+    });
+    try {
+      return await abortable(response, wait.signal);
+    } catch (error) {
+      if (!wait.signal.aborted || signal?.aborted) throw error;
+      const { label } = this.link;
+      const message = `${what}: could not be sent, because ${label} is busy with ${MAX_ADMIN_REQUESTS} other admin calls of this client`;
+      throw connectionError(label, message, { sent: false, error: "REQUEST_TIMED_OUT" });
+    }
   }
 
   async #requestAlone<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {

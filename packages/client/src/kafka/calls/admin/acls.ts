@@ -6,7 +6,7 @@ import { outcomeOf } from "./outcomes.ts";
 const ANY = 1;
 const PERMISSION = { deny: 2, allow: 3 };
 /** Version 0 has no prefixes. */
-const ROUTE: Route = { minVersion: 1, lane: "parked" };
+const ROUTE: Route = { minVersion: 1, lane: "admin" };
 
 type KafkaAcl = Omit<kafka.KafkaAclCreation, "resourcePatternType"> & { readonly patternType: number };
 

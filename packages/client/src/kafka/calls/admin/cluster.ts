@@ -67,7 +67,7 @@ async function quorumIfTold(attempt: KafkaAttempt): Promise<pb.DescribeQuorumAns
 }
 
 export async function describeQuorum(attempt: KafkaAttempt): Promise<pb.DescribeQuorumAnswer> {
-  const response = await attempt.request(kafka.apis.describeQuorum, { topics: [METADATA_LOG] }, { lane: "parked" });
+  const response = await attempt.request(kafka.apis.describeQuorum, { topics: [METADATA_LOG] }, { lane: "admin" });
   attempt.check(response.errorCode, "Cannot describe the quorum", { message: response.errorMessage });
   const log = response.topics[0]?.partitions[0];
   if (log === undefined) throw new ProtocolError("UNKNOWN_SERVER_ERROR", "Cannot describe the quorum: the broker's response is empty");
@@ -100,7 +100,7 @@ export async function changeVoters(attempt: KafkaAttempt, { change, nodeId }: pb
   if (removed.directoryId.length === 0)
     throw new ProtocolError("UNSUPPORTED_VERSION", `${what}: the cluster has a static quorum (controller.quorum.voters)`);
   const request = { clusterId: null, voterId: nodeId, voterDirectoryId: uuidFromBytes(removed.directoryId) };
-  const { errorCode, errorMessage: message } = await attempt.request(kafka.apis.removeRaftVoter, request, { lane: "parked" });
+  const { errorCode, errorMessage: message } = await attempt.request(kafka.apis.removeRaftVoter, request, { lane: "admin" });
   attempt.check(errorCode, what, { message });
   return { members: (await describeQuorum(attempt)).members };
 }
@@ -126,14 +126,14 @@ export async function removeBroker(attempt: KafkaAttempt, { nodeId }: pb.RemoveB
   const held = topics.find(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(nodeId)));
   if (held !== undefined)
     throw new ProtocolError("INVALID_REQUEST", `${what}: it holds replicas of topic "${held.name}"; move them with reassignPartitions`);
-  const { errorCode, errorMessage: message } = await attempt.request(kafka.apis.unregisterBroker, { brokerId: nodeId }, { lane: "parked" });
+  const { errorCode, errorMessage: message } = await attempt.request(kafka.apis.unregisterBroker, { brokerId: nodeId }, { lane: "admin" });
   attempt.check(errorCode, what, { message });
   return {};
 }
 
 /** Describes the log directories of the attempt's broker, which may have several. Kafka tells only the sizes of their partitions. */
 export async function describeLogDirs(attempt: KafkaAttempt): Promise<pb.DescribeLogDirsAnswer[]> {
-  const { errorCode, results } = await attempt.request(kafka.apis.describeLogDirs, { topics: null }, { lane: "parked" });
+  const { errorCode, results } = await attempt.request(kafka.apis.describeLogDirs, { topics: null }, { lane: "admin" });
   attempt.check(errorCode, `Cannot describe the log directories of ${attempt.broker.link.label}`);
   const ids = await idsOf(
     attempt,

@@ -65,7 +65,7 @@ export async function alterConfigs(
     };
     if (node !== null) await requireBroker(attempt, node);
     const to = node === null ? undefined : { node };
-    const { responses } = await attempt.request(kafka.apis.incrementalAlterConfigs, request, { to, lane: "parked" });
+    const { responses } = await attempt.request(kafka.apis.incrementalAlterConfigs, request, { to, lane: "admin" });
     return responses.map((one) => ({ type: one.resourceType, name: one.resourceName, ...outcomeOf(one) }));
   });
   return { resources: inOrderOf(resources, (await Promise.all(results)).flat()) };

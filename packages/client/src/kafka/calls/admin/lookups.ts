@@ -19,7 +19,7 @@ export function metadataOf(attempt: KafkaAttempt, names: readonly string[] = [])
 export async function toController(attempt: KafkaAttempt): Promise<Route> {
   const { controllerId: node } = await metadataOf(attempt);
   if (node < 0) throw new ProtocolError("NOT_CONTROLLER", "The cluster has no controller at the moment");
-  return { to: { node }, lane: "parked" };
+  return { to: { node }, lane: "admin" };
 }
 
 /** Sends something to each live broker, and joins the results. */

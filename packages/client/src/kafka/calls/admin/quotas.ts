@@ -24,7 +24,7 @@ export async function alterQuotas(attempt: KafkaAttempt, { changes, validateOnly
       ...remove.map((key) => ({ key, value: 0, remove: true })),
     ],
   }));
-  const response = await attempt.request(kafka.apis.alterClientQuotas, { entries, validateOnly }, { lane: "parked" });
+  const response = await attempt.request(kafka.apis.alterClientQuotas, { entries, validateOnly }, { lane: "admin" });
   // The response has an order of its own.
   const results = new Map(response.entries.map((result) => [keyOf(result.entity), result]));
   const unknown = { errorCode: errors.UNKNOWN_SERVER_ERROR.code };

@@ -74,7 +74,7 @@ export async function deleteRecords(attempt: KafkaAttempt, call: pb.DeleteRecord
     timeoutMs: attempt.brokerTimeoutMs,
   };
   // The leader holds the request until its followers have deleted the records too.
-  const response = await attempt.request(kafka.apis.deleteRecords, request, { lane: "parked" });
+  const response = await attempt.request(kafka.apis.deleteRecords, request, { lane: "admin" });
   const deleted = response.topics.flatMap(({ name, partitions }) => {
     const topicId = topics.get(name)?.topicId;
     if (topicId === undefined) return [];
