@@ -1,16 +1,21 @@
 import { hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
-import { type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
+import { escapeControlCharacters, type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
 import type { Sasl, SaslMechanism } from "../../connection/sasl-options.ts";
 
 const NONCE_BYTES = 24;
 /** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */
 const MAX_ITERATIONS = 1_000_000;
+const MAX_QUOTE_LENGTH = 500;
 
 /** Sends one message of the mechanism, and resolves to the broker's. */
 type Send = (message: string) => Promise<string>;
 
 /** The client's side of one authentication. */
-export type Exchange = (send: Send) => Promise<void>;
+export interface Exchange {
+  run(send: Send): Promise<void>;
+  /** Makes a text of the broker fit for errors and logs. It may repeat the message that it refuses, with the password or token. */
+  quote(text: string): string;
+}
 
 /** The broker's messages do not complete the exchange. The text follows the name of the broker. */
 export class ExchangeFailed extends Error {}
@@ -19,21 +24,34 @@ export class ExchangeFailed extends Error {}
 export async function prepareExchange(host: Runtime, mechanism: SaslMechanism, secret: Sasl["secret"]): Promise<Exchange> {
   if ("token" in secret) return oauthBearer(await secret.token(), secret.extensions);
   const scram = scramMechanisms.find(({ name }) => name === mechanism);
-  if (scram !== undefined) return (send) => scramExchange(host, scram, secret, send);
+  // SCRAM does not send the password.
+  if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, send), quote: shortened };
   // RFC 4616
-  return async (send) => void (await send(`\0${secret.user}\0${secret.password}`));
+  return { run: async (send) => void (await send(`\0${secret.user}\0${secret.password}`)), quote: hiding(secret.password) };
+}
+
+function shortened(text: string): string {
+  return escapeControlCharacters(text.slice(0, MAX_QUOTE_LENGTH));
+}
+
+/** Leaves a short secret alone where it is only a part of a word, because the gaps would give it away. */
+function hiding(secret: string): Exchange["quote"] {
+  const isWord = /^\w{0,7}$/.test(secret);
+  return (text) => shortened(secret === "" ? text : text.replaceAll(isWord ? new RegExp(`\\b${secret}\\b`, "g") : secret, "[hidden]"));
 }
 
 /** RFC 7628 */
 function oauthBearer(token: string, extensions: Readonly<Record<string, string>>): Exchange {
   const pairs = Object.entries({ auth: `Bearer ${token}`, ...extensions }).map(([name, value]) => `${name}=${value}\x01`);
-  return async (send) => {
+  const quote = hiding(token);
+  const run = async (send: Send): Promise<void> => {
     // A broker that rejects the token answers with an error in JSON, and fails the authentication once that is acknowledged.
     const answer = await send(`n,,\x01${pairs.join("")}\x01`);
     if (!/"status"\s*:/.test(answer)) return;
     await send("\x01");
-    throw new ExchangeFailed(`rejects the token: ${answer.slice(0, 500)}`);
+    throw new ExchangeFailed(`rejects the token: ${quote(answer)}`);
   };
+  return { run, quote };
 }
 
 /** RFC 5802, without channel binding. Like Kafka's clients, it takes passwords as they are, without SASLprep. */

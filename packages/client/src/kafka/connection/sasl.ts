@@ -46,12 +46,12 @@ export async function authenticate(
       errorName(errorCode),
     );
   let session: SaslSession = { startedMs: 0, lifetimeMs: Infinity };
-  const completed = exchange(async (message) => {
+  const completed = exchange.run(async (message) => {
     const startedMs = clock.monotonicMs();
     const response = await own.request(saslAuthenticate, version, { authBytes: Buffer.from(message) });
-    if (response.errorMessage !== null && TEMPORARY_REFUSAL.test(response.errorMessage))
-      throw new NetworkError({ kind: "rejected", message: response.errorMessage });
-    if (response.errorCode !== 0) throw new SaslRefused("credentials", mechanisms, response.errorMessage ?? errorName(response.errorCode));
+    const refusal = response.errorMessage === null ? errorName(response.errorCode) : exchange.quote(response.errorMessage);
+    if (TEMPORARY_REFUSAL.test(response.errorMessage ?? "")) throw new NetworkError({ kind: "rejected", message: refusal });
+    if (response.errorCode !== 0) throw new SaslRefused("credentials", mechanisms, refusal);
     // Kafka reports a negative lifetime for a token that has expired within the clock skew that it tolerates.
     session = { startedMs, lifetimeMs: response.sessionLifetimeMs === 0 ? Infinity : Math.max(0, response.sessionLifetimeMs) };
     return Buffer.from(response.authBytes).toString();
