@@ -84,13 +84,28 @@ export function assignTasks<T>(
   }
   const mayGet = (allocation: Allocation<T>, task: Task<T>): boolean =>
     allocation.member.tasks?.keepsCopies !== true || isPrepared(allocation, task);
-  const receivers = (task: Task<T>): Allocation<T>[] => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? [];
+  const receivers = sharingLists((task: Task<T>) => candidates.get(task)?.filter((allocation) => mayGet(allocation, task)) ?? []);
   // Balances the counts: one task moves at a time, until none can go to a member that has at least two fewer.
   for (let moved = true; moved;) {
     const fewest = Math.min(...allocations.map(({ size }) => size));
     moved = allocations.some((allocation) => allocation.size >= fewest + 2 && moveOneTask(allocation, receivers));
   }
   return new Map(allocations.map(({ member, assigned }) => [member.id, partitionsOf(member, assigned)]));
+}
+
+/** Remembers the receivers of each task. Successive tasks of a stage that have the same receivers get the same array. */
+function sharingLists<T>(receiversOf: (task: Task<T>) => readonly Allocation<T>[]): (task: Task<T>) => readonly Allocation<T>[] {
+  const byTask = new Map<Task<T>, readonly Allocation<T>[]>();
+  const lastOfStage = new Map<Stage<T>, readonly Allocation<T>[]>();
+  return (task) => {
+    const known = byTask.get(task);
+    if (known !== undefined) return known;
+    const [found, last] = [receiversOf(task), lastOfStage.get(task.stage)];
+    const list = last?.length === found.length && last.every((allocation, at) => allocation === found[at]) ? last : found;
+    lastOfStage.set(task.stage, list);
+    byTask.set(task, list);
+    return list;
+  };
 }
 
 /** Leaves each task with its current owner.
@@ -164,8 +179,13 @@ function leastLoaded<T>(allocations: readonly Allocation<T>[], { stage }: Task<T
  */
 function moveOneTask<T>(from: Allocation<T>, receiversOf: (task: Task<T>) => readonly Allocation<T>[]): boolean {
   let best: { readonly task: Task<T>; readonly to: Allocation<T>; readonly gap: number } | undefined;
+  const tried = new Set<readonly Allocation<T>[]>();
   for (const task of from.assigned) {
-    const to = leastLoaded(receiversOf(task), task);
+    const receivers = receiversOf(task);
+    // An earlier task of this stage with the same receivers is as good.
+    if (tried.has(receivers)) continue;
+    tried.add(receivers);
+    const to = leastLoaded(receivers, task);
     if (to === undefined || to.size + 2 > from.size) continue;
     const gap = from.countOf(task.stage) - to.countOf(task.stage);
     if (best === undefined || gap > best.gap) best = { task, to, gap };
