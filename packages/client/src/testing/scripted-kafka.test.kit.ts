@@ -34,6 +34,8 @@ export class ScriptedKafka implements AsyncDisposable {
   readonly saslRefusals: string[] = [];
   /** The time for the next response. */
   throttleTimeMs = 0;
+  /** The responses to further APIs, by their keys. */
+  readonly #responses = new Map<number, (version: number, correlationId: number) => { frame: Uint8Array[]; mutedMs: number }>();
   /** How many further connections it closes at once. */
   closesNext = 0;
   /** Replaces the next response. */
@@ -60,6 +62,11 @@ export class ScriptedKafka implements AsyncDisposable {
     const client = new Ottla({ bootstrap: "kafka:9092", host: this.host, logger, ...options });
     this.#clients.push(client);
     return client;
+  }
+
+  /** Answers each request of an API, and then reads nothing from its connection for `busyMs`. */
+  on<R>(api: kafka.Api<unknown, R>, body: () => NoInfer<R>, busyMs = 0): void {
+    this.#responses.set(api.key, (version, id) => ({ frame: kafka.encodeResponse(api, version, id, body()), mutedMs: busyMs }));
   }
 
   run<T>(promise: Promise<T>): Promise<T> {
@@ -110,11 +117,14 @@ export class ScriptedKafka implements AsyncDisposable {
       const authBytes = Buffer.from(this.answerSasl(message));
       return respond(saslAuthenticate, { errorCode: 0, errorMessage: null, authBytes, sessionLifetimeMs });
     }
+    const scripted = this.#responses.get(apiKey);
+    if (scripted !== undefined) return scripted(version, correlationId);
     if (apiKey !== metadata.key || session.isAuthenticating || nowMs > session.expiresMs) return null;
     const partitions = [{ errorCode: 0, partitionIndex: 0, leaderId: 1, leaderEpoch: 0, replicaNodes: [1], isrNodes: [1] }];
     const body = {
       brokers: [{ nodeId: 1, host: this.advertisedHost, port: 9092 }],
       clusterId: this.clusterId,
+      controllerId: 1,
       topics: [{ errorCode: 0, name: "orders", topicId: TOPIC_ID, partitions }],
     };
     if (correlationId < 0) return respond(metadata, body);

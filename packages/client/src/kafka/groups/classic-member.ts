@@ -151,14 +151,18 @@ export class ClassicMember implements Member {
       const attempt = new AbortController();
       [this.#joining, this.#settled, this.#mustRejoin] = [attempt, null, false];
       const stopListening = onAbort(signal, () => attempt.abort());
+      const hadId = this.id !== "";
       try {
         await this.#rebalance(attempt.signal);
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;
         this.#mustRejoin = true;
-        if (nameOf(error) === "MEMBER_ID_REQUIRED") continue;
-        if (!attempt.signal.aborted) this.#onError(error);
+        if (nameOf(error) === "MEMBER_ID_REQUIRED") {
+          // A coordinator that asks again and again must not be answered without a pause.
+          if (!hadId && this.id !== "") continue;
+          this.failure = error;
+        } else if (!attempt.signal.aborted) this.#onError(error);
         await delay(clock, backoffMs(random, ++failures, RETRY), signal).catch(() => {});
       } finally {
         stopListening();

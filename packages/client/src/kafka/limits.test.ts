@@ -1,0 +1,43 @@
+import { errors, kafka } from "@ottla/protocol";
+import { expect, test } from "vitest";
+import { ScriptedKafka } from "../testing/scripted-kafka.test.kit.ts";
+
+const { createTopics, findCoordinator, heartbeat, joinGroup, leaveGroup } = kafka.apis;
+
+test("concurrent admin calls share a few connections, and each is sent once although it waits for longer than an attempt", async () => {
+  await using server = await ScriptedKafka.start();
+  let requests = 0;
+  const topics = [{ name: "orders", errorCode: 0, errorMessage: null }];
+  server.on(createTopics, () => (requests++, { topics }), 2_000);
+  const admin = server.client().admin();
+  await server.run(Promise.all(Array.from({ length: 64 }, () => admin.createTopic({ name: "orders" }))));
+  expect(requests).toBe(64);
+  expect(server.connections.length).toBeLessThanOrEqual(12);
+});
+
+test.each([
+  ["OAUTHBEARER", { token: "s3cret" }],
+  ["OAUTHBEARER", { token: "a.s3cret$&.b" }],
+  ["PLAIN", { user: "ann", password: "s3cret", tls: true }],
+])("a refusal of %s that repeats the credentials %j is reported without them", async (mechanism, login) => {
+  await using server = await ScriptedKafka.start();
+  server.mechanisms = [mechanism];
+  server.saslRefusals.push(`cannot parse \0${"token" in login ? login.token : login.password}\x01`);
+  await expect(server.run(server.client(login).connect())).rejects.toThrow(/cannot parse \\u0000\[hidden\]\\u0001$/);
+});
+
+test("a member pauses between its attempts if the coordinator keeps asking for a member id", async () => {
+  await using server = await ScriptedKafka.start();
+  const coordinator = { nodeId: 1, host: "kafka", port: 9092, errorCode: 0, errorMessage: null };
+  const errorCode = errors.MEMBER_ID_REQUIRED.code;
+  let joins = 0;
+  server.on(findCoordinator, () => ({ ...coordinator, coordinators: [{ key: "billing", ...coordinator }] }));
+  server.on(joinGroup, () => (joins++, { errorCode, generationId: -1, protocolName: "", leader: "", memberId: "m", members: [] }), 1);
+  server.on(heartbeat, () => ({ errorCode: errors.REBALANCE_IN_PROGRESS.code }));
+  server.on(leaveGroup, () => ({ errorCode: 0, members: [] }));
+  const consumer = server.client().consumer({ group: "billing", topics: ["orders"], groupProtocol: "classic" });
+  consumer.run({ eachRecord() {} }).catch(() => {});
+  await server.host.clock.advance(3_000);
+  expect(joins).toBeGreaterThan(2);
+  expect(joins).toBeLessThan(30);
+});
