@@ -14,7 +14,13 @@ const headerGetter = {
 
 /** The context in a record's headers. It inherits nothing from the active one, which belongs to whatever has started the consumer. */
 export function contextOf({ propagation, ROOT_CONTEXT }: OpenTelemetryApi, headers: readonly Header[]): object {
-  return headers.length === 0 ? ROOT_CONTEXT : propagation.extract(ROOT_CONTEXT, headers, headerGetter);
+  if (headers.length === 0) return ROOT_CONTEXT;
+  try {
+    return propagation.extract(ROOT_CONTEXT, headers, headerGetter);
+  } catch {
+    // Any producer can write a header at which a propagator throws, and no consumer would ever get past that record.
+    return ROOT_CONTEXT;
+  }
 }
 
 export function headersOf({ propagation }: OpenTelemetryApi, context: object): readonly Header[] {
