@@ -168,6 +168,17 @@ describe("64-bit numbers", () => {
   const deletedTo = (bytes: string) =>
     decodeRequest(apis.deleteRecords, 0, hex(int32(1), "0001 74", int32(1), int32(0), bytes, int32(0)), 0).topics[0]?.partitions[0]?.offset;
 
+  test("become the nearest safe integer in fields where brokers send such values", () => {
+    const largest = "7fffffffffffffff";
+    const session = decodeResponse(apis.saslAuthenticate, 1, hex(int32(1), "0000 ffff", int32(0), largest)).body;
+    const directories = hex(int32(1), "00", int32(0), "0000 02 0000 02 64 01", largest, largest, "00 00");
+    const [directory] = decodeResponse(apis.describeLogDirs, 4, directories).body.results;
+    const offsets = hex(int32(1), int32(1), "0001 74", int32(1), int32(0), "0000", largest, "0000000000000005");
+    const listed = decodeResponse(apis.listOffsets, 1, offsets).body.topics[0]?.partitions[0];
+    for (const value of [session.sessionLifetimeMs, directory?.totalBytes, directory?.usableBytes, listed?.timestamp])
+      expect(value).toBe(Number.MAX_SAFE_INTEGER);
+  });
+
   test("become the nearest safe integer in fields where clients send the largest value", () => {
     expect(fetchOffset("7fffffffffffffff")).toBe(Number.MAX_SAFE_INTEGER);
     expect(deletedTo("7fffffffffffffff")).toBe(Number.MAX_SAFE_INTEGER);

@@ -1,6 +1,6 @@
 import { defineApi } from "../api.ts";
 import type { Infer, Input } from "../infer.ts";
-import { array, bool, int16, int32, int64, nullable, since, string, struct } from "../schema.ts";
+import { array, bool, int16, int32, int64, nullable, saturatingInt64, since, string, struct } from "../schema.ts";
 import { throttleTimeMs } from "./shared.ts";
 
 /**
@@ -22,8 +22,9 @@ const response = struct({
           partitions: array(struct({ partitionIndex: int32, partitionSize: int64, offsetLag: int64, isFutureKey: bool })),
         }),
       ),
-      totalBytes: since(4, int64, -1),
-      usableBytes: since(4, int64, -1),
+      // Kafka reports the largest 64-bit number for a file system without a limit, such as Amazon EFS.
+      totalBytes: since(4, saturatingInt64, -1),
+      usableBytes: since(4, saturatingInt64, -1),
       isCordoned: since(5, bool),
     }),
   ),

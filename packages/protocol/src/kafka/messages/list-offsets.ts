@@ -35,7 +35,7 @@ const response = struct({
           partitionIndex: int32,
           errorCode: int16,
           oldStyleOffsets: between(0, 0, array(int64)),
-          timestamp: since(1, int64, -1),
+          timestamp: since(1, saturatingInt64, -1),
           offset: since(1, int64, -1),
           leaderEpoch: since(4, int32, -1),
         }),

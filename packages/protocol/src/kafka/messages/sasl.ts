@@ -1,5 +1,5 @@
 import { defineApi } from "../api.ts";
-import { array, bytes, int16, int32, int64, int8, nullable, since, string, struct } from "../schema.ts";
+import { array, bytes, int16, int32, int8, nullable, saturatingInt64, since, string, struct } from "../schema.ts";
 import { throttleTimeMs } from "./shared.ts";
 
 /** New in version 1: the SASL tokens follow in SaslAuthenticate requests. In version 0 they follow as raw frames. */
@@ -23,7 +23,7 @@ export const saslAuthenticate = defineApi({
     errorCode: int16,
     errorMessage: nullable(string),
     authBytes: bytes,
-    sessionLifetimeMs: since(1, int64),
+    sessionLifetimeMs: since(1, saturatingInt64),
   }),
 });
 
