@@ -1,5 +1,5 @@
 import { hashOf } from "@ottla/runtime";
-import { type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { type Uuid, uuidFromBytes, uuidToText } from "@ottla/protocol";
 
 /** The topics that metadata responses named longest ago are forgotten first. */
 const MAX_TOPICS = 200_000;
@@ -12,6 +12,16 @@ export interface KnownTopic {
   readonly id: Uuid;
   /** True if the cluster has no topic ids. The id is then a hash of the name, and must not be sent. */
   readonly isMadeUp: boolean;
+}
+
+function madeUpId(name: string): Uuid {
+  return uuidFromBytes(hashOf("sha256", Buffer.from(name)).subarray(0, 16));
+}
+
+/** Whether an id that was stored earlier is that of the same topic. One from before the cluster had topic ids fits any topic of its name.
+ * @internal */
+export function isSameTopicId(name: string, stored: string | undefined, current: string | undefined): boolean {
+  return stored === current || stored === uuidToText(madeUpId(name));
 }
 
 /** The client's messages name topics by id, and many of Kafka's by name. This has the pairs from all metadata responses. */
@@ -28,14 +38,19 @@ export class TopicIds {
     return this.#byId.get(typeof id === "string" ? id : uuidFromBytes(id));
   }
 
+  /**
+   * While a cluster is upgraded to a release with topic ids, only some brokers report them. A topic keeps the kind of id that it had first,
+   * because another id would mean that it was deleted and created again.
+   */
   note(name: string, reportedId: Uuid): KnownTopic {
+    const known = this.#byName.get(name);
     const isMadeUp = reportedId === NO_TOPIC_ID;
-    const id = isMadeUp ? uuidFromBytes(hashOf("sha256", Buffer.from(name)).subarray(0, 16)) : reportedId;
+    const topic =
+      known !== undefined && (known.isMadeUp || isMadeUp) ? known : { name, id: isMadeUp ? madeUpId(name) : reportedId, isMadeUp };
     this.#forget(name);
     if (this.#byName.size >= MAX_TOPICS) this.#forget(this.#byName.keys().next().value ?? name);
-    const topic = { name, id, isMadeUp };
     this.#byName.set(name, topic);
-    this.#byId.set(id, topic);
+    this.#byId.set(topic.id, topic);
     return topic;
   }
 
