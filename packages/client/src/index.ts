@@ -95,6 +95,7 @@ export {
 } from "./errors.ts";
 export type { SecurityOptions, TlsOptions } from "./connection/security.ts";
 export type { Protocol } from "./connection/transport.ts";
+export { isSameTopicId } from "./kafka/topic-ids.ts";
 export { Ottla, type OttlaOptions } from "./ottla.ts";
 export type {
   OffsetSource,

@@ -1,4 +1,4 @@
-import { OptionError, type Ottla } from "@ottla/client";
+import { isSameTopicId, OptionError, type Ottla } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
@@ -48,10 +48,11 @@ export async function checkCompatibility({ ottla, clock, logger, plan, layout, i
 
   checkStores(stores, recorded, id);
   for (const [name, topicId] of layout.ownTopicIds)
-    if ((recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId) !== topicId) throw new LostTopicError(name, id);
+    if (!isSameTopicId(name, recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId, topicId)) throw new LostTopicError(name, id);
   // Earlier versions did not record the ids of input topics.
   const hasInputIds = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX));
-  const isNew = (name: string): boolean => hasInputIds && recorded.get(INPUT_TOPIC_PREFIX + name) !== layout.externalTopicIds.get(name);
+  const isNew = (name: string): boolean =>
+    hasInputIds && !isSameTopicId(name, recorded.get(INPUT_TOPIC_PREFIX + name), layout.externalTopicIds.get(name));
   // Throws if the program has state but its committed offsets are missing, unless all its input topics are new.
   await checkOffsets({ ottla, clock, layout, id, isNew });
   warnOfChangedSteps(recorded, plan, id, logger);

@@ -1,4 +1,4 @@
-import { json, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
+import { isSameTopicId, json, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
@@ -69,7 +69,7 @@ export class SavedOffsets {
     return partitions.flatMap(({ topic: name, partition }) => {
       const key = partitionName({ topic: name, partition });
       const saved = all.get(key);
-      if (saved === undefined || saved.topicId !== this.#idOf(name)) return [];
+      if (saved === undefined || !isSameTopicId(name, saved.topicId, this.#idOf(name))) return [];
       this.#found.set(key, saved);
       return [{ topic: name, partition, offset: saved.offset }];
     });
