@@ -87,7 +87,7 @@ export class SubscribedTopics {
         if (known !== undefined) found.set(name, known);
       } else if (!others.has(name)) throw new ProtocolError(error, errorMessage);
       else {
-        const what = `this consumer leads group "${this.#settings.group}", but cannot assign a topic of another member: ${errorMessage}`;
+        const what = `this consumer leads group "${this.#settings.group}", but cannot assign a topic of another member (${error})`;
         this.#cluster.warnOnce({ group: this.#settings.group, topic: name }, what);
       }
     }
