@@ -133,7 +133,9 @@ describe("after the offsets of its group have expired", () => {
     await cluster.process("a", "a1");
     await cluster.admin.deleteGroups(["program"]);
     await cluster.admin.deleteTopics(["program-task-offsets"]);
-    await expect(cluster.start()).rejects.toThrow('neither has the topic "program-task-offsets"');
+    await expect(cluster.start()).rejects.toThrow(
+      /neither has the topic "program-task-offsets".*admin\.resetGroupOffsets\("program", \["letters"/,
+    );
   });
 });
 

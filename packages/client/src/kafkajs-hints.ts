@@ -2,10 +2,15 @@ const clientHints = {
   brokers: 'use bootstrap, as in new Ottla({ bootstrap: ["broker-1:9092", "broker-2:9092"] })',
   ssl: "use tls: true, or tls: { ca, cert, key }",
   sasl: "use user and password, or token",
+  username: "use user",
   connectionTimeout: "leave it out: requestTimeoutMs limits a call, including the time to connect",
   retry: "leave it out: calls are retried until requestTimeoutMs, and sends until the producer's deliveryTimeoutMs",
   logLevel: "use logger, which takes a pino logger or false",
   logCreator: "use logger, which takes a pino logger or false",
+};
+
+const tlsHints = {
+  rejectUnauthorized: "leave it out: certificates are always checked, so give the certificate of their issuer as ca",
 };
 
 const producerHints = {
@@ -37,10 +42,22 @@ const runHints = {
   eachBatchAutoResolve: "leave it out: a batch counts as processed when eachBatch resolves",
 };
 
+const newTopicHints = {
+  topic: "use name",
+  numPartitions: "use partitions",
+  replicaAssignment: "use assignments",
+  configEntries: 'use configs, as in configs: { "retention.ms": "-1" }',
+};
+
 const hints = new Map(
-  Object.entries({ "the client": clientHints, "the producer": producerHints, "the consumer": consumerHints, run: runHints }).map(
-    ([what, byOption]) => [what, new Map(Object.entries(byOption))],
-  ),
+  Object.entries({
+    "the client": clientHints,
+    tls: tlsHints,
+    "the topic": newTopicHints,
+    "the producer": producerHints,
+    "the consumer": consumerHints,
+    run: runHints,
+  }).map(([what, byOption]) => [what, new Map(Object.entries(byOption))]),
 );
 
 /** What to write in place of an option of kafkajs; undefined for other names, and for those that are nearly the same as ours.

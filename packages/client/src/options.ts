@@ -33,8 +33,7 @@ export function enumOption<T>(option: string, value: T | undefined, defaultValue
 export function rejectUnknownOptions(what: string, options: object, known: readonly string[]): void {
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
-    const hint = kafkajsHint(what, name);
-    if (hint !== undefined) throw new OptionError(name, `Cannot use ${what} option ${name}: that is an option of kafkajs; ${hint}`);
+    rejectKafkajsOption(what, name);
     const nearest =
       known.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? known.find((candidate) => isSimilar(candidate, name));
     throw new OptionError(
@@ -42,6 +41,12 @@ export function rejectUnknownOptions(what: string, options: object, known: reado
       `Cannot use ${what} option ${name}: there is no such option; ${nearest === undefined ? `the options are ${known.join(", ")}` : `did you mean ${nearest}?`}`,
     );
   }
+}
+
+/** @throws OptionError with what to write instead, if the option is one of kafkajs */
+export function rejectKafkajsOption(what: string, name: string): void {
+  const hint = kafkajsHint(what, name);
+  if (hint !== undefined) throw new OptionError(name, `Cannot use ${what} option ${name}: that is an option of kafkajs; ${hint}`);
 }
 
 /** Formats a value for an error message. */

@@ -16,6 +16,8 @@ test.each<[string, unknown, string]>([
     "localhost:9093,9193",
     'Cannot use bootstrap entry "9193": it is a port without a host; give "localhost:9193"',
   ],
+  ["a listener of Kafka", "PLAINTEXT://kafka:9092", 'it must be host:port; leave out "PLAINTEXT://"'],
+  ["a secured listener of Kafka", "SASL_SSL://kafka:9092", 'leave out "SASL_SSL://", and set tls: true, user and password'],
   ["a colon and a port", ":9093", 'Cannot use bootstrap entry ":9093": it is a port without a host; give "localhost:9093"'],
 ])("a client whose bootstrap is %s says what to give", (_, bootstrap, message) => {
   const make = (): Ottla => new Ottla({ bootstrap: bootstrap as string });

@@ -31,6 +31,15 @@ function parseAddress(entry: unknown, defaultPort: number): Address {
       "bootstrap",
       `Cannot use bootstrap entry ${describeValue(entry)}: it is a port without a host; give "localhost:${portOnly}"`,
     );
+  const scheme = typeof entry === "string" ? /^\s*(\w+):\/\//.exec(entry)?.[1] : undefined;
+  if (scheme !== undefined) {
+    const needed = [...(/SSL$/i.test(scheme) ? ["tls: true"] : []), ...(/^SASL/i.test(scheme) ? ["user and password"] : [])];
+    const instead = needed.length === 0 ? "" : `, and set ${needed.join(", ")}`;
+    throw new OptionError(
+      "bootstrap",
+      `Cannot use bootstrap entry ${describeValue(entry)}: it must be host:port; leave out "${scheme}://"${instead}`,
+    );
+  }
   // The groups: 1 an IPv6 address in brackets, or 2 a host name or IPv4 address; 3 the optional port.
   const parts = typeof entry === "string" ? /^\s*(?:\[([0-9a-fA-F:.]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?\s*$/.exec(entry) : null;
   const host = parts?.[1] ?? parts?.[2];

@@ -194,6 +194,7 @@ const opensslCommandByLabel: Readonly<Record<string, string>> = { CERTIFICATE: "
 
 /** Explains what the text is instead of PEM, and what to do. */
 function explainMissingPem(text: unknown, label: string): string {
+  if (Array.isArray(text)) return 'it is a list; give one text, as from list.join("\\n")';
   const other = typeof text === "string" ? /-----BEGIN ([A-Z ]+)-----/.exec(text)?.[1] : undefined;
   if (other !== undefined) return `it contains a "${other}", so perhaps two files are swapped`;
   // A DER file usually begins with the bytes 0x30 0x82. Decoded as UTF-8, these become "0" and the replacement character.

@@ -66,9 +66,14 @@ export function isTooLarge(error: ErrorName): boolean {
   return error === "MESSAGE_TOO_LARGE" || error === "RECORD_LIST_TOO_LARGE";
 }
 
+/** Kafka sends no text with this error. */
+const TOO_LARGE_ON_KAFKA =
+  "the batch is larger than max.message.bytes of the topic, about 1 MB by default; send smaller records, or raise that setting";
+
 export function responseError(answer: pb.ProducedPartition, broker: string): ProtocolError {
   const error = errorName(answer.errorCode);
-  return new ProtocolError(error, `${broker}: ${answer.errorMessage === "" ? errors[error].meaning : answer.errorMessage}`, {
+  const meaning = error === "MESSAGE_TOO_LARGE" ? TOO_LARGE_ON_KAFKA : errors[error].meaning;
+  return new ProtocolError(error, `${broker}: ${answer.errorMessage === "" ? meaning : answer.errorMessage}`, {
     notAppended: answer.notAppended,
     ...detailsOf(answer),
   });
@@ -96,7 +101,7 @@ export function deliveryError(
     queue.topic.name,
     queue.partition,
     maybeAppended ? "unknown" : "not-appended",
-    `Cannot deliver ${count} to ${where}: ${why}. ${advice}`,
+    `Cannot deliver ${count} to ${where}: ${why.replace(/\.$/, "")}. ${advice}`,
     cause,
   );
 }

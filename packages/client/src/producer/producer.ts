@@ -160,6 +160,10 @@ export class Producer implements AsyncDisposable {
    * transaction timed out; or when the cluster did not confirm the commit in time
    */
   transaction<T>(callback: (transaction: Transaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
+    if (typeof callback !== "function") {
+      const form = "transaction(async (tx) => …) commits when the callback returns, and aborts when it throws";
+      return Promise.reject(new OptionError("callback", `Cannot begin a transaction without a callback: ${form}`));
+    }
     if (this.#transactions !== null) return this.#transactions.run(callback, options.signal);
     const fix = 'set one: producer({ transactionalId: "payments-1" })';
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));

@@ -1,4 +1,5 @@
 import { OptionError } from "../errors.ts";
+import { describeValue } from "../options.ts";
 import { string, type Codec } from "./codec.ts";
 
 /** The name of a topic with the codecs of its keys and values. Created by {@link topic}. */
@@ -20,6 +21,7 @@ export function topic<V, K>(name: string, value: Codec<V>, options?: { key: Code
 /** Refuses an empty name, because brokers ignore it and would never answer. Other invalid names are refused by the brokers.
  * @throws OptionError */
 export function checkedName(name: string): string {
+  if (typeof name !== "string") throw new OptionError("topic", `Cannot use topic ${describeValue(name)}: a topic name must be a string`);
   if (name === "") throw new OptionError("topic", 'Cannot use topic "": a topic name must not be empty');
   return name;
 }

@@ -1,7 +1,6 @@
 import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
-import { ottlaCommand } from "@ottla/protocol";
-import { ChangedTopicError, LostTopicError } from "./errors.ts";
+import { ChangedTopicError, howToCreate, LostTopicError } from "./errors.ts";
 import type { Input } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
@@ -158,7 +157,7 @@ export class Assignments {
         else
           logger.error(
             { program: id, topic },
-            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${ottlaCommand("topic create", [topic])}`,
+            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${howToCreate([topic], layout.isOnKafka)}`,
           );
       }
   }

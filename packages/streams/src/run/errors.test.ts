@@ -2,5 +2,8 @@ import { expect, test } from "vitest";
 import { MissingTopicError } from "./errors.ts";
 
 test("the command in the error creates every missing topic", () => {
-  expect(new MissingTopicError(["orders", "customers"]).message).toMatch(/: ottla topic create orders customers$/);
+  expect(new MissingTopicError(["orders", "customers"], false).message).toMatch(/: ottla topic create orders customers$/);
+  expect(new MissingTopicError(["orders", "customers"], true).message).toContain(
+    'admin.createTopics([{ name: "orders" }, { name: "customers" }])',
+  );
 });

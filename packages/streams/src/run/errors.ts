@@ -41,12 +41,18 @@ export class LostTopicError extends Error {
   }
 }
 
+/** A command that creates the topics, or a call on Kafka, where the `ottla` command does not work. */
+export function howToCreate(names: readonly string[], isOnKafka: boolean): string {
+  if (!isOnKafka) return ottlaCommand("topic create", names);
+  return `admin.createTopics([${names.map((name) => `{ name: ${JSON.stringify(name)} }`).join(", ")}])`;
+}
+
 /** The program reads a topic that does not exist. */
 export class MissingTopicError extends OptionError {
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], isOnKafka: boolean) {
     const all = names.map((name) => `"${name}"`).join(", ");
     // The first argument names the invalid option.
-    super("program", `Cannot read ${all}: the cluster has no such topic; create it first: ${ottlaCommand("topic create", names)}`);
+    super("program", `Cannot read ${all}: the cluster has no such topic; create it first: ${howToCreate(names, isOnKafka)}`);
   }
 }
 

@@ -86,7 +86,8 @@ export async function prepareTopics(
   const isOnKafka = (await ottla.protocol()) === "kafka";
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
   const external = new Set(stages.flatMap(({ sourceSteps }) => [...sourceSteps.keys()]).filter((name) => isInternal.get(name) !== true));
-  const described = await describeExisting(admin, external, new Set(Array.from(globalTables, ({ topic }) => topic.name)));
+  const globals = new Set(Array.from(globalTables, ({ topic }) => topic.name));
+  const described = await describeExisting(admin, external, globals, isOnKafka);
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
   const prefixed = (name: string): string => `${id}-${name}`;
   const inputs = new Map<string, { stage: Stage; name: string; partitions: number; isInternal: boolean }>();
@@ -145,17 +146,22 @@ function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number
   if (smaller !== undefined && stage.stores.length > 0)
     throw new OptionError(
       "program",
-      `Cannot process "${largest.name}" and "${smaller.name}" together: they have ${largest.partitions} and ${smaller.partitions} partitions, so equal keys would be in different partitions. Add partitions while the topic is empty (ottla topic alter), or repartition one of them with keyBy`,
+      `Cannot process "${largest.name}" and "${smaller.name}" together: they have ${largest.partitions} and ${smaller.partitions} partitions, so equal keys would be in different partitions. Add partitions while the topic is empty (admin.createPartitions), or repartition one of them with keyBy`,
     );
   return largest.partitions;
 }
 
 /** Describes the topics `names`. The topics of global tables, `globals`, are only checked to exist.
  * @throws MissingTopicError */
-async function describeExisting(admin: Admin, names: ReadonlySet<string>, globals: ReadonlySet<string>): Promise<TopicDescription[]> {
+async function describeExisting(
+  admin: Admin,
+  names: ReadonlySet<string>,
+  globals: ReadonlySet<string>,
+  isOnKafka: boolean,
+): Promise<TopicDescription[]> {
   const existing = new Set(await admin.listTopics());
   const missing = [...names, ...globals].filter((name) => !existing.has(name));
-  if (missing.length > 0) throw new MissingTopicError(missing);
+  if (missing.length > 0) throw new MissingTopicError(missing, isOnKafka);
   return await admin.describeTopics([...names]);
 }
 

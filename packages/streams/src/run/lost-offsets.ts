@@ -34,11 +34,14 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
   const cause = layout.isOnKafka
     ? `The group "${id}" has none, and neither has the topic "${id}-task-offsets"`
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
-  const when = changedMs === "unknown" ? "TIME" : dateText(changedMs);
-  const topics = [...layout.inputs.keys()].flatMap((name) => ["--topic", name]);
+  const inputs = [...layout.inputs.keys()];
+  const [timestamp, date] = changedMs === "unknown" ? ["TIME", "TIME"] : [changedMs, dateText(changedMs)];
+  const reset = layout.isOnKafka
+    ? `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`
+    : ottlaCommand("group reset-offsets", [id], [...inputs.flatMap((name) => ["--topic", name]), "--to-datetime", date]);
   throw new OptionError(
     "id", // the option that the error is about
-    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${ottlaCommand("group reset-offsets", [id], [...topics, "--to-datetime", when])}`,
+    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${reset}`,
   );
 }
 

@@ -3,7 +3,10 @@ import { expect, test } from "vitest";
 import type { Delivery } from "./delivery.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 
-test("a topic that accepts no records is logged while the program waits for it", async () => {
+test.each([
+  [false, "ottla topic describe out shows why"],
+  [true, "check that its partitions have a leader and min.insync.replicas"],
+])("a topic that accepts no records is logged while the program waits for it (on Kafka: %s)", async (isOnKafka, advice) => {
   const { clock } = memoryHost();
   const logged: string[] = [];
   let finishSend = (): void => {};
@@ -14,7 +17,7 @@ test("a topic that accepts no records is logged while the program waits for it",
       await work(send, send);
     },
   } as Delivery;
-  const watched = withStuckTopicErrors(delivery, "p", clock, { ...silentLogger, error: (_, text) => void logged.push(text) });
+  const watched = withStuckTopicErrors(delivery, "p", clock, { ...silentLogger, error: (_, text) => void logged.push(text) }, isOnKafka);
   const committed = watched.commit(async (send) => {
     await send("good", []);
     await send("out", []);
@@ -23,7 +26,7 @@ test("a topic that accepts no records is logged while the program waits for it",
   await clock.advance(14_900);
   expect(logged).toEqual([]);
   await clock.advance(60_000);
-  expect(logged).toEqual(['the program is blocked, because "out" has accepted no records for 15 s; ottla topic describe out shows why']);
+  expect(logged).toEqual([`the program is blocked, because "out" has accepted no records for 15 s; ${advice}`]);
   finishSend();
   await committed;
 });

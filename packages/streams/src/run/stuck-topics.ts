@@ -8,7 +8,7 @@ const CHECK_MS = 5_000;
 
 /** Wraps a `Delivery`, which sends and commits a program's output, so that it logs an error, at most once per transaction,
  * if a topic accepts no records for a long time. A stuck topic blocks the whole program. */
-export function withStuckTopicErrors(delivery: Delivery, program: string, clock: Clock, logger: Logger): Delivery {
+export function withStuckTopicErrors(delivery: Delivery, program: string, clock: Clock, logger: Logger, isOnKafka: boolean): Delivery {
   return {
     ...delivery,
     async commit(work) {
@@ -32,7 +32,10 @@ export function withStuckTopicErrors(delivery: Delivery, program: string, clock:
         }
         const { topic } = first;
         const what = `the program is blocked, because "${topic}" has accepted no records for ${STUCK_MS / 1_000} s`;
-        logger.error({ program, topic }, `${what}; ${ottlaCommand("topic describe", [topic])} shows why`);
+        const advice = isOnKafka
+          ? "check that its partitions have a leader and min.insync.replicas"
+          : `${ottlaCommand("topic describe", [topic])} shows why`;
+        logger.error({ program, topic }, `${what}; ${advice}`);
       };
       let timer = clock.after(CHECK_MS, check);
       try {

@@ -1,5 +1,7 @@
 import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
+import { OptionError } from "../../errors.ts";
+import { rejectKafkajsOption } from "../../options.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
@@ -16,6 +18,7 @@ export async function createTopics(
   { validateOnly = false, ifNotExists = false }: CreateOptions,
   limits: CallLimits,
 ): Promise<CreatedTopic[]> {
+  requireList(topics, "create", 'createTopics([{ name: "orders", partitions: 3 }])');
   const remaining = countdown(cluster, limits);
   const answer = await cluster.call(
     "createTopics",
@@ -68,6 +71,7 @@ async function existingTopics(cluster: Cluster, names: readonly string[], limits
 }
 
 export async function deleteTopics(cluster: Cluster, names: readonly string[], limits: CallLimits): Promise<void> {
+  requireList(names, "delete", 'deleteTopics(["orders"])');
   const remaining = countdown(cluster, limits);
   const answer = await cluster.call(
     "deleteTopics",
@@ -159,7 +163,15 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
 }
 
 /** As in Kafka's CreateTopics, -1 means that the cluster's default or the explicit assignments decide. */
-function toNewTopic({ name, partitions = -1, replicationFactor = -1, assignments = [], configs = {} }: NewTopic): pb.NewTopic {
+/** kafkajs takes an object with the list in it. */
+function requireList(topics: unknown, verb: string, example: string): void {
+  if (!Array.isArray(topics)) throw new OptionError("topics", `Cannot ${verb} topics: give them as a list, as in ${example}`);
+}
+
+function toNewTopic(topic: NewTopic): pb.NewTopic {
+  const { name, partitions = -1, replicationFactor = -1, assignments = [], configs = {} } = topic;
+  // Other properties are ignored, so that any object with a name can be passed.
+  for (const option of Object.keys(topic)) if (option !== "topic" || name === undefined) rejectKafkajsOption("the topic", option);
   return {
     name: checkedName(name),
     partitions: assignments.length > 0 ? -1 : partitions,

@@ -140,6 +140,8 @@ function checkedTopics(topics: readonly (string | Topic<unknown, unknown>)[]): r
     );
   const names = new Set<string>();
   for (const topic of topics) {
+    if (topic instanceof RegExp)
+      throw new OptionError("topics", `Cannot use topics: a regular expression must stand alone, as in topics: ${String(topic)}`);
     const name = checkedName(topicName(topic));
     if (names.has(name)) throw new OptionError("topics", `Cannot use topics: it names "${name}" twice`);
     names.add(name);

@@ -48,7 +48,7 @@ async function openAnonymous(options: Options): Promise<KafkaConnection> {
     // A listener with SASL closes the connection at the first request that needs authentication.
     const offered = isClosedByPeer(error) ? await askForMechanisms(options) : null;
     if (offered === null) throw error;
-    const fix = "use the options user and password, or token (on the command line: --user and --password-file)";
+    const fix = "use the options user and password, or token";
     throw new ProtocolError("SASL_AUTHENTICATION_FAILED", `${options.label} requires authentication with ${offered.join(" or ")}: ${fix}`);
   }
 }
