@@ -96,6 +96,7 @@ export class Session implements AsyncDisposable {
   /** Deletes processed records from the repartition topics. */
   readonly #purge: RepartitionPurger;
   readonly #ending = new AbortController();
+  #isClosing = false;
   /** The monotonic time since which at least one input has been behind; null if no input is behind. */
   #behindSinceMs: number | null = null;
   /** Resolves when the transaction in progress has ended. */
@@ -277,6 +278,7 @@ export class Session implements AsyncDisposable {
 
   /** Finishes the transaction in progress and leaves the group. */
   async close(): Promise<void> {
+    this.#isClosing = true;
     this.#committer.shouldCommitSoon = true;
     await this.#standbys[Symbol.asyncDispose]();
     await this.#consumer.close();
@@ -318,7 +320,8 @@ export class Session implements AsyncDisposable {
   /** Runs transactions back to back while there is work, and waits otherwise. */
   async #work(): Promise<void> {
     const { clock } = this.#options;
-    while (!this.#ending.signal.aborted) {
+    // Transactions that begin during `close` would be empty and wait for nothing, so they would keep the event loop from finishing it.
+    while (!this.#ending.signal.aborted && !this.#isClosing) {
       if (this.#committer.failure !== null) throw this.#committer.failure.error;
       if (this.#tasks.grownTopic !== null) throw new ChangedTopicError(this.#tasks.grownTopic, "has got more partitions");
       const tasks = this.#tasks.all;
