@@ -2,18 +2,11 @@ import { isSameTopicId, json, type Ottla, type OutgoingRecord, topic, type Topic
 import { type Clock, delay } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
-import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
+import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
 /** The delay before reading on, while an open transaction hides the last records. */
 const RETRY_MS = 50;
-/** Each transaction writes to the topic, and only the last record of each key matters. */
-const CONFIGS = {
-  "cleanup.policy": "compact",
-  "segment.bytes": String(1 << 20),
-  "min.cleanable.dirty.ratio": "0.1",
-  "message.timestamp.after.max.ms": "9223372036854775807",
-} as const;
 
 /** The value of a record. Its key is the name of the input partition. */
 interface SavedOffset {
@@ -50,7 +43,7 @@ export class SavedOffsets {
   /** Creates the topic if it does not exist. */
   async open(): Promise<void> {
     const { ottla, clock } = this.#options;
-    const topics: OwnTopic[] = [{ name: this.topic, partitions: 1, configs: CONFIGS }];
+    const topics: OwnTopic[] = [{ name: this.topic, partitions: 1, configs: PROGRESS_TOPIC_CONFIGS }];
     await createOwnTopics(ottla, topics);
     await checkSettingsInForce(ottla.admin(), clock, topics);
   }

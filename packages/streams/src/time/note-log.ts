@@ -1,6 +1,6 @@
 import { type Consumer, type GroupMember, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
 import type { TopicLayout } from "../run/layout.ts";
-import { createOwnTopics } from "../run/own-topics.ts";
+import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../run/own-topics.ts";
 import type { TaskNote } from "./task-notes.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the
@@ -8,16 +8,6 @@ import type { TaskNote } from "./task-notes.ts";
 
 /** The key of an announcement is this prefix and the name of the process. No task's name begins with the prefix. */
 const PROCESS_PREFIX = "@";
-/**
- * Notes are written all the time, and only the last one of each task matters, so segments are small and compacted soon. Timestamps in the
- * future are allowed without limit: otherwise a broker whose clock is behind would reject notes, and the program would fail.
- */
-const CONFIGS = {
-  "cleanup.policy": "compact",
-  "segment.bytes": String(1 << 20),
-  "min.cleanable.dirty.ratio": "0.1",
-  "message.timestamp.after.max.ms": "9223372036854775807",
-} as const;
 
 /** A record of the topic: the progress of a task, or the announcement of a process. */
 interface WrittenNote {
@@ -44,7 +34,7 @@ export function noteTopic<V>(id: string): Topic<V, string> {
 
 /** Creates the topic of the notes if it does not exist. */
 export async function createNoteTopic(ottla: Ottla, id: string): Promise<void> {
-  await createOwnTopics(ottla, [{ name: noteTopic(id).name, partitions: 1, configs: CONFIGS }]);
+  await createOwnTopics(ottla, [{ name: noteTopic(id).name, partitions: 1, configs: PROGRESS_TOPIC_CONFIGS }]);
 }
 
 export interface NoteLogOptions {

@@ -1,6 +1,7 @@
 import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { OptionError } from "../../errors.ts";
+import { KAFKA_INTERNAL_TOPICS } from "../../kafka/internal-topics.ts";
 import { rejectKafkajsOption } from "../../options.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { countdown } from "../call-options.ts";
@@ -8,9 +9,6 @@ import { waitForBrokers } from "../propagation.ts";
 import { requireSuccess } from "../results.ts";
 import type { CreatedTopic, CreateOptions, NewTopic, TopicDescription } from "./api.ts";
 import { withTopics } from "./resolve.ts";
-
-/** Kafka keeps the state of groups and transactions in these topics. They are described only on request. */
-const KAFKA_INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
 export async function createTopics(
   cluster: Cluster,

@@ -1,12 +1,11 @@
 import { errorName, errors, ProtocolError, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupSettings } from "../../consumer/group/settings.ts";
+import { KAFKA_INTERNAL_TOPICS } from "../internal-topics.ts";
 
 const MIN_POLL_MS = 5_000;
 /** A pattern needs the metadata of all topics, so a large cluster is asked less often. */
 const POLL_MS_PER_PARTITION = 3;
-/** Kafka's own topics, which no pattern matches. */
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
 /** Existing topics by name. */
 export type TopicSnapshot = ReadonlyMap<string, { readonly id: Uuid; readonly partitionCount: number }>;
@@ -64,7 +63,7 @@ export class SubscribedTopics {
 
   isOwn(name: string): boolean {
     const { expression } = this.#settings;
-    return expression === null ? this.#ownNames.has(name) : expression.test(name) && !INTERNAL_TOPICS.has(name);
+    return expression === null ? this.#ownNames.has(name) : expression.test(name) && !KAFKA_INTERNAL_TOPICS.has(name);
   }
 
   async #fetch(ofOthers: readonly string[], signal: AbortSignal): Promise<TopicSnapshot> {
