@@ -333,6 +333,8 @@ export class Cluster {
     const unreachable = cause === null || cause instanceof ConnectionError ? this.connectionErrors : null;
     const why = unreachable ?? cause?.message ?? "no broker answered";
     const hint = unreachable !== null ? `. Is a broker running at ${this.#options.bootstrap.map(formatAddress).join(", ")}?` : "";
-    return new ProtocolError(cause?.error ?? "REQUEST_TIMED_OUT", `Cannot call ${name} within ${timeoutMs} ms: ${why}${hint}`, { cause });
+    return new ProtocolError(cause?.error ?? "REQUEST_TIMED_OUT", `Cannot call ${name} within ${Math.round(timeoutMs)} ms: ${why}${hint}`, {
+      cause,
+    });
   }
 }

@@ -2,7 +2,7 @@ import { errorName, errors, kafka, ProtocolError } from "@ottla/protocol";
 import { timeoutForBroker } from "../connection/patience.ts";
 import type { AttemptLimits } from "../connection/transport.ts";
 import { ConnectionError } from "../errors.ts";
-import type { Coordinator, KafkaCluster } from "./kafka-cluster.ts";
+import type { CoordinatorKey, KafkaCluster } from "./kafka-cluster.ts";
 import type { Body, ClientApi, VersionLimits } from "./kafka-stream.ts";
 import type { KafkaTransport, Lane } from "./kafka-transport.ts";
 
@@ -11,7 +11,7 @@ const KEY_TYPE = { group: 0, transaction: 1 };
 
 export interface Route extends VersionLimits {
   /** By default the broker that the attempt was given. */
-  readonly to?: Coordinator | { readonly node: number } | undefined;
+  readonly to?: CoordinatorKey | { readonly node: number } | undefined;
   /** `calls` by default. */
   readonly lane?: Lane | undefined;
 }
@@ -56,7 +56,7 @@ export class KafkaAttempt {
   /** Throws the error of a response, if it has one.
    * @param what begins the message, such as `Cannot join group "billing"`
    * @param options.from the coordinator that responded; it is looked up again if the error says that it has moved */
-  check(errorCode: number, what: string, { message, from }: { message?: string | null; from?: Coordinator } = {}): void {
+  check(errorCode: number, what: string, { message, from }: { message?: string | null; from?: CoordinatorKey } = {}): void {
     if (errorCode === 0) return;
     const error = errorName(errorCode);
     if (from !== undefined && (error === "NOT_COORDINATOR" || error === "COORDINATOR_NOT_AVAILABLE")) this.cluster.forgetCoordinator(from);
@@ -64,7 +64,7 @@ export class KafkaAttempt {
   }
 
   /** Returns the node id of a coordinator. */
-  async coordinator(coordinator: Coordinator): Promise<number> {
+  async coordinator(coordinator: CoordinatorKey): Promise<number> {
     const known = this.cluster.knownCoordinator(coordinator);
     if (known !== undefined && this.cluster.transportOf(known) !== undefined) return known;
     const [key, keyType, label] =

@@ -7,8 +7,8 @@ import { TopicIds } from "./topic-ids.ts";
 /** An admin may ask about any number of groups. A coordinator that was forgotten is found again. */
 const MAX_COORDINATORS = 10_000;
 
-/** The broker that keeps the state of a group or of a transactional id. */
-export type Coordinator = { readonly group: string } | { readonly transactionalId: string };
+/** Names the coordinator, the broker that keeps the state, of a group or of a transactional id. */
+export type CoordinatorKey = { readonly group: string } | { readonly transactionalId: string };
 
 export interface KafkaClusterOptions {
   readonly host: Runtime;
@@ -53,20 +53,20 @@ export class KafkaCluster {
     return this.#versions?.featureLevel(name) ?? 0;
   }
 
-  knownCoordinator(coordinator: Coordinator): number | undefined {
+  knownCoordinator(coordinator: CoordinatorKey): number | undefined {
     return this.#coordinators.get(keyOf(coordinator));
   }
 
-  setCoordinator(coordinator: Coordinator, nodeId: number): void {
+  setCoordinator(coordinator: CoordinatorKey, nodeId: number): void {
     if (this.#coordinators.size >= MAX_COORDINATORS) this.#coordinators.clear();
     this.#coordinators.set(keyOf(coordinator), nodeId);
   }
 
-  forgetCoordinator(coordinator: Coordinator): void {
+  forgetCoordinator(coordinator: CoordinatorKey): void {
     this.#coordinators.delete(keyOf(coordinator));
   }
 }
 
-function keyOf(coordinator: Coordinator): string {
+function keyOf(coordinator: CoordinatorKey): string {
   return "group" in coordinator ? `g${coordinator.group}` : `t${coordinator.transactionalId}`;
 }

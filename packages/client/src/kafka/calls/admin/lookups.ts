@@ -1,6 +1,6 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { KafkaAttempt, Route } from "../../attempt.ts";
-import type { Coordinator } from "../../kafka-cluster.ts";
+import type { CoordinatorKey } from "../../kafka-cluster.ts";
 import { metadata } from "../metadata.ts";
 
 export interface NamedPartitions {
@@ -32,7 +32,7 @@ export async function fromEachBroker<T>(attempt: KafkaAttempt, send: (node: numb
 export async function fromCoordinators<T>(
   attempt: KafkaAttempt,
   keys: Iterable<string>,
-  coordinatorOf: (key: string) => Coordinator,
+  coordinatorOf: (key: string) => CoordinatorKey,
   send: (node: number, keys: string[]) => Promise<T[]>,
 ): Promise<T[]> {
   const keysByNode = new Map<number, string[]>();
