@@ -156,7 +156,7 @@ async function watch(
 ): Promise<void> {
   const { Ottla } = await import("@ottla/client");
   const security = securityOf({}, env);
-  await using ottla = new Ottla({ ...security, bootstrap, clientId: "ottla-cluster" });
+  await using ottla = new Ottla({ ...security, bootstrap, protocol: "grpc", clientId: "ottla-cluster" });
   const poller = new StatusPoller(
     ottla,
     cluster.nodes.map(({ plan: { nodeId, http } }) => ({ nodeId, http, isHttps })),

@@ -63,7 +63,8 @@ async function takeOver(id: number, member: MemberInfo, beat: number): Promise<v
 async function standInFor(id: number, { options, started }: MemberInfo): Promise<StandIn | undefined> {
   const { Ottla } = await import("../ottla.ts");
   if (members.has(id) && !clients.has(id)) {
-    const ottla = new Ottla({ ...options, logger: false });
+    // Share groups need gRPC, which has no use for the SASL options.
+    const ottla = new Ottla({ ...options, protocol: "grpc", saslMechanism: undefined, saslExtensions: undefined, logger: false });
     clients.set(id, { ottla, standIn: ottla.standIn(started) });
   }
   return clients.get(id)?.standIn;

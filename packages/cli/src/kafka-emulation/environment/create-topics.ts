@@ -20,7 +20,7 @@ export async function createTopics(
   const [user] = config.grpcSecurityProtocol.startsWith("SASL") ? initialUsers(config.saslInitialUsers) : [];
   const tls = speaksTls(config.grpcSecurityProtocol) ? { tls: true } : {};
   try {
-    await using ottla = new Ottla({ bootstrap, clientId: "ottla-create-topics", logger: false, ...user, ...tls });
+    await using ottla = new Ottla({ bootstrap, protocol: "grpc", clientId: "ottla-create-topics", logger: false, ...user, ...tls });
     const created = await ottla.admin().createTopics(topics, { ifNotExists: true, timeoutMs: CREATE_TIMEOUT_MS, signal });
     logger.info(
       {},
