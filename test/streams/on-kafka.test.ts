@@ -14,7 +14,7 @@ const counts = stream(letters)
   .to(counted);
 const CHANGELOG = "program-counts-changelog";
 
-async function imitated(imitate: ImitatedCluster) {
+async function imitated(imitate: ImitatedCluster | null) {
   const node = await TestNode.start({}, imitate);
   const { ottla } = node;
   const admin = ottla.admin();
@@ -36,6 +36,7 @@ async function imitated(imitate: ImitatedCluster) {
     told,
     start,
     directory: node.directory,
+    kafkaBootstrap: node.kafkaBootstrap,
     /** Sends letters, and runs a program until it has written the result `last`.
      * @returns all results so far */
     async process(values: string, last: string, ...startWith: Parameters<typeof start>): Promise<string[]> {
@@ -117,6 +118,16 @@ describe("after the offsets of its group have expired", () => {
     expect(await cluster.process("c", "c", { guarantee }, copy)).toEqual(["a", "b", "c"]);
     await cluster.admin.commitGroupOffsets("program", [{ topic: letters.name, partition: 0, offset: 1 }]);
     expect(await cluster.process("d", "d", { guarantee }, copy)).toEqual(["a", "b", "c", "b", "c", "d"]);
+  });
+
+  test("a program that has moved between the two protocols counts no record twice", async () => {
+    await using cluster = await imitated(null);
+    const onKafka = { bootstrap: cluster.kafkaBootstrap };
+    await cluster.process("a", "a1", onKafka);
+    await cluster.admin.deleteGroups(["program"]);
+    await cluster.process("ab", "b1");
+    await cluster.admin.deleteGroups(["program"]);
+    expect(await cluster.process("c", "c1", onKafka)).toEqual(["a1", "a2", "b1", "c1"]);
   });
 
   test("an input topic that was created again is read from its beginning", async () => {

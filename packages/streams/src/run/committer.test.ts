@@ -54,6 +54,7 @@ function counting(clock: Clock, idleMs = Infinity) {
     delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1 }),
     layout: {
       isOnKafka: false,
+      savesOffsets: false,
       inputs: new Map(),
       fullName: ({ topic }) => topic,
       ownTopicIds: new Map(),

@@ -1,4 +1,4 @@
-import { type Admin, type CallOptions, OptionError, type Ottla, type TopicDescription } from "@ottla/client";
+import { type Admin, type CallOptions, OptionError, type Ottla } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
@@ -14,6 +14,11 @@ import { checkSettingsInForce } from "./settings-in-force.ts";
 export interface TopicLayout {
   /** Whether the topics are reached with Kafka's protocol, so that the cluster may be any Kafka. */
   readonly isOnKafka: boolean;
+  /**
+   * Whether the program keeps a copy of its offsets in a topic. One that has ever run on Kafka's protocol does so over gRPC too, because an
+   * outdated copy would make it process records twice.
+   */
+  readonly savesOffsets: boolean;
   /**
    * All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without
    * the prefix.
@@ -47,6 +52,11 @@ export interface Changelog {
 export function committedPosition(changelog: Changelog, partition: number, offset: number, writtenMs: number): ChangelogPosition {
   const leaderEpoch = changelog.leaderEpochOf(partition);
   return { changelog: changelog.id, offset, writtenMs, ...(leaderEpoch >= 0 && { history: { leaderEpoch, endOffset: offset + 1 } }) };
+}
+
+/** @param id the id of the program */
+export function savedOffsetsTopic(id: string): string {
+  return `${id}-task-offsets`;
 }
 
 /** How long compaction is asked to keep the tombstones of a changelog. */
@@ -86,8 +96,11 @@ export async function prepareTopics(
   const isOnKafka = (await ottla.protocol()) === "kafka";
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
   const external = new Set(stages.flatMap(({ sourceSteps }) => [...sourceSteps.keys()]).filter((name) => isInternal.get(name) !== true));
-  const globals = new Set(Array.from(globalTables, ({ topic }) => topic.name));
-  const described = await describeExisting(admin, external, globals, isOnKafka);
+  const listed = new Set(await admin.listTopics());
+  // The topics of global tables are only checked to exist.
+  const missing = [...external, ...new Set(Array.from(globalTables, ({ topic }) => topic.name))].filter((name) => !listed.has(name));
+  if (missing.length > 0) throw new MissingTopicError(missing, isOnKafka);
+  const described = await admin.describeTopics([...external]);
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
   const prefixed = (name: string): string => `${id}-${name}`;
   const inputs = new Map<string, { stage: Stage; name: string; partitions: number; isInternal: boolean }>();
@@ -123,6 +136,7 @@ export async function prepareTopics(
   }
   return {
     isOnKafka,
+    savesOffsets: isOnKafka || listed.has(savedOffsetsTopic(id)),
     inputs,
     ownTopicIds: ownTopics,
     externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),
@@ -149,20 +163,6 @@ function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number
       `Cannot process "${largest.name}" and "${smaller.name}" together: they have ${largest.partitions} and ${smaller.partitions} partitions, so equal keys would be in different partitions. Add partitions while the topic is empty (admin.createPartitions), or repartition one of them with keyBy`,
     );
   return largest.partitions;
-}
-
-/** Describes the topics `names`. The topics of global tables, `globals`, are only checked to exist.
- * @throws MissingTopicError */
-async function describeExisting(
-  admin: Admin,
-  names: ReadonlySet<string>,
-  globals: ReadonlySet<string>,
-  isOnKafka: boolean,
-): Promise<TopicDescription[]> {
-  const existing = new Set(await admin.listTopics());
-  const missing = [...names, ...globals].filter((name) => !existing.has(name));
-  if (missing.length > 0) throw new MissingTopicError(missing, isOnKafka);
-  return await admin.describeTopics([...names]);
 }
 
 /** @throws OptionError if an existing topic has another partition count */

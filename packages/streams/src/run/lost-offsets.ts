@@ -30,8 +30,8 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
   const changedMs = await lastChangeMs(ottla, layout);
   // Another process may have committed the program's first transaction since the check above.
   if (changedMs === null || (await hasOffsets())) return;
-  if (layout.isOnKafka && (await hasSavedOffsets(options))) return;
-  const cause = layout.isOnKafka
+  if (layout.savesOffsets && (await hasSavedOffsets(options))) return;
+  const cause = layout.savesOffsets
     ? `The group "${id}" has none, and neither has the topic "${id}-task-offsets"`
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
   const inputs = [...layout.inputs.keys()];

@@ -1,7 +1,7 @@
 import { isSameTopicId, json, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import { partitionName } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
+import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
 import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
@@ -37,7 +37,7 @@ export class SavedOffsets {
 
   constructor(options: SavedOffsetsOptions) {
     this.#options = options;
-    this.topic = `${options.id}-task-offsets`;
+    this.topic = savedOffsetsTopic(options.id);
   }
 
   /** Creates the topic if it does not exist. */

@@ -91,7 +91,7 @@ export class Session implements AsyncDisposable {
   /** Commits output, state changes and offsets, exactly once or at least once. */
   readonly #delivery: Delivery;
   readonly #committer: Committer;
-  /** null over gRPC, where the offsets do not expire. */
+  /** null if the program has only run over gRPC, where the offsets do not expire. */
   readonly #savedOffsets: SavedOffsets | null;
   /** Deletes processed records from the repartition topics. */
   readonly #purge: RepartitionPurger;
@@ -132,7 +132,7 @@ export class Session implements AsyncDisposable {
     // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a
     // second time.
     this.#consumer.keepOffsets();
-    const savedOffsets = layout.isOnKafka ? new SavedOffsets({ ottla, clock, id, layout }) : null;
+    const savedOffsets = layout.savesOffsets ? new SavedOffsets({ ottla, clock, id, layout }) : null;
     if (savedOffsets !== null) this.#consumer.startUncommittedAt((partitions, limit) => savedOffsets.find(partitions, limit));
     this.#savedOffsets = savedOffsets;
     if (options.telemetry !== null) this.#consumer.reportLag(options.telemetry);

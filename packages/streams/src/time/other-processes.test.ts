@@ -15,6 +15,7 @@ test("a process that was restarted with an earlier version is recognized by its 
     const log = { hasAnnounced, isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
     const layout = {
       isOnKafka: false,
+      savesOffsets: false,
       inputs: new Map(),
       ownTopicIds: new Map(),
       externalTopicIds: new Map(),
