@@ -31,6 +31,11 @@ export async function explainNoAnswer(target: Target, error: unknown): Promise<u
     );
   if (code === "HTTP1") return wrongPort(`speaks HTTP/1.1 (perhaps it is Ottla's http.listeners, 9094 by default): ${ports}`);
   if (code === "NOT_KAFKA" || code === "MALFORMED") return wrongPort(`is not a broker (${message}): ${ports}`);
+  // Not in Kafka's terms, because the address may be that of a frozen Ottla node.
+  if (error.reason.kind === "timeout" && error.reason.symptom === undefined) {
+    const symptom = "accepts connections, but did not answer in time";
+    return new NetworkError({ kind: "timeout", symptom, message: `${label} ${symptom}` });
+  }
   const isClosed = isClosedByPeer(error);
   if (code === "TLS_REQUIRED" || (isClosed && tls === null && (await speaksTls(target)) && (await closesAgain(target))))
     return unusable(tlsRequiredError(label));
