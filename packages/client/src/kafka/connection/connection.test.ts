@@ -20,6 +20,18 @@ test("detection goes on past a dead address and a silent one", async () => {
   await server.run(server.client({ bootstrap: "dead:9092,silent:9092,kafka:9092" }).connect({ timeoutMs: 2_000 }));
 });
 
+test("a frozen address is reported without naming a protocol", async () => {
+  await using server = await ScriptedKafka.start();
+  const ottla = server.client({ bootstrap: "kafka:9092" });
+  const { network } = server.host;
+  const dialFramed = network.dialFramed.bind(network);
+  network.dialFramed = async (...args) => {
+    const connection = await dialFramed(...args);
+    return { frames: connection.frames, closed: connection.closed, close: () => connection.close(), send: () => Promise.resolve() };
+  };
+  await expect(server.run(ottla.connect({ timeoutMs: 5_000 }))).rejects.toThrow("it accepts connections, but did not answer in time");
+});
+
 test("connections that break before the first response are not taken for a listener with TLS", async () => {
   await using server = await ScriptedKafka.start();
   server.closesNext = 7;
