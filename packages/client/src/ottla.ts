@@ -4,6 +4,7 @@ import { Admin } from "./admin/admin.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
 import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
+import { canDetectProtocol } from "./connection/own-network.ts";
 import { parseSecurity, securityOptionNames, type SecurityOptions } from "./connection/security.ts";
 import type { Protocol } from "./connection/transport.ts";
 import type { Assignable, RecordOf } from "./consumer/api.ts";
@@ -88,8 +89,7 @@ export class Ottla implements AsyncDisposable {
       throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
     const named = options.protocol === undefined ? null : enumOption<Protocol>("protocol", options.protocol, "grpc", ["grpc", "kafka"]);
     const bootstrap = parseBootstrap(options.bootstrap, named);
-    // A host of an earlier release can only dial gRPC.
-    const protocol = named ?? (options.host !== undefined && options.host.network.dialFramed === undefined ? "grpc" : null);
+    const protocol = named ?? (options.host === undefined || canDetectProtocol(options.host.network) ? null : "grpc");
     const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
       min: 100,
       max: 3_600_000,

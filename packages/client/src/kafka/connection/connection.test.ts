@@ -50,6 +50,15 @@ test("a host without dialFramed speaks gRPC, and rejects the protocol kafka", as
   expect(() => server.client({ protocol: "kafka" })).toThrow("its network has no method dialFramed");
 });
 
+test("a host that redirects only dial speaks gRPC, without a detection that would bypass it", async () => {
+  await using server = await ScriptedKafka.start();
+  const { network } = server.host;
+  const dial = network.dial.bind(network);
+  network.dial = (peer, ...rest) => dial({ ...peer, host: "elsewhere" }, ...rest);
+  expect(await server.run(server.client().protocol())).toBe("grpc");
+  expect(server.connections).toEqual([]);
+});
+
 test("a throttled client waits, and the wait is no timeout", async () => {
   await using server = await ScriptedKafka.start();
   const ottla = server.client();
