@@ -58,6 +58,8 @@ export class PendingRecords {
 
   #settle(batch: Batch): void {
     batch.settled = true;
+    // A batch in V8's old generation would keep the calls and their results alive until a full collection, which makes the heap grow.
+    batch.deliveries.length = 0;
     this.#bytes -= batch.bytes;
     // A watcher waits for several batches: see `allSettled`.
     for (const watcher of batch.watchers) if (--watcher.remaining === 0) watcher.done();
