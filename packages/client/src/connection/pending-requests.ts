@@ -52,13 +52,13 @@ export class PendingRequests<A> {
    * @returns the correlation id */
   add(
     options: RequestOptions,
-    settle: Pick<PendingRequest<A>, "resolve" | "reject">,
+    { resolve, reject }: Pick<PendingRequest<A>, "resolve" | "reject">,
     timedOut: (id: number, request: PendingRequest<A>) => void,
   ): number {
     const { signal } = options;
     this.#correlationId = this.#correlationId === MAX_CORRELATION_ID ? 1 : this.#correlationId + 1;
     const id = this.#correlationId;
-    const request: PendingRequest<A> = { options, ...settle, startedMs: this.#clock.monotonicMs(), sent: false, cleanUp: () => {} };
+    const request: PendingRequest<A> = { options, resolve, reject, startedMs: this.#clock.monotonicMs(), sent: false, cleanUp: () => {} };
     let countedPausesMs = this.#pausesMs - Math.max(0, this.#pausedUntilMs - request.startedMs);
     const onTimer = (): void => {
       const extraMs = this.#pausesMs - countedPausesMs;

@@ -22,9 +22,16 @@ export function byTopic<P extends { readonly topicId: Uint8Array }>(
   const unknown: P[] = [];
   for (const partition of partitions) {
     const topic = ids.byId(partition.topicId);
+    // The topic's fields are listed, because V8 is slow to add properties after a spread, and this runs for every request.
     if (topic === undefined) unknown.push(partition);
     else if (topics.get(topic.name)?.partitions.push(partition) === undefined)
-      topics.set(topic.name, { ...topic, topicId: partition.topicId, partitions: [partition] });
+      topics.set(topic.name, {
+        name: topic.name,
+        id: topic.id,
+        isMadeUp: topic.isMadeUp,
+        topicId: partition.topicId,
+        partitions: [partition],
+      });
   }
   return { topics, unknown };
 }

@@ -58,10 +58,11 @@ export class KafkaProduceChannel implements ProduceChannel {
 
   async request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse> {
     const { topics, unknown } = byTopic(this.#cluster.topicIds, request.partitions);
-    const versions = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;
+    const { minVersion, maxVersion } = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;
     const response = await this.#stream.request(kafka.apis.produce, toKafka(request, topics.values(), this.#cluster.producerIds), {
+      minVersion,
+      maxVersion,
       ...options,
-      ...versions,
     });
     for (const { nodeId, host, port } of response.nodeEndpoints) this.#cluster.onBroker(nodeId, { host, port });
     const partitions = unknown.map(({ topicId, partition }) =>
@@ -112,7 +113,7 @@ function toKafka(
     transactionalId: transactionalId === "" ? null : transactionalId,
     acks,
     timeoutMs,
-    topicData: Array.from(topics, ({ name, id, partitions }) => ({
+    topicData: [...topics].map(({ name, id, partitions }) => ({
       name,
       topicId: id,
       partitionData: partitions.map(({ partition, records }) => ({ index: partition, records: producerIds.withRealId(records) })),
