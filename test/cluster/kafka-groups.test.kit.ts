@@ -5,6 +5,7 @@ import { kafka } from "@ottla/protocol";
 import { Gate, ProcessClock } from "@ottla/testbed";
 
 export const PARTITIONS = 4;
+const LONG_TIMEOUT_MS = 300_000;
 const config = {
   "data.dir": "/data",
   listeners: "node:9092",
@@ -14,7 +15,11 @@ const config = {
   "log.cache.bytes": 1 << 20,
 };
 
-export type Options = Partial<GroupConsumerOptions> & { readonly eachRecord?: (record: ConsumerRecord) => Promise<void> | void };
+export type Options = Partial<GroupConsumerOptions> & {
+  readonly eachRecord?: (record: ConsumerRecord) => Promise<void> | void;
+  /** Copies the records to this topic exactly once, with timeouts that outlast every session. */
+  readonly copyTo?: string;
+};
 
 /** A process on a machine of its own that reads topic `t` as a member of group `g`, through the Kafka listener. */
 export class Worker {
@@ -25,6 +30,10 @@ export class Worker {
   readonly eventLoop = new Gate();
   /** Holds its SyncGroup requests. */
   readonly syncs = new Gate();
+  /** Holds the request at which the process froze, as a slow network does. */
+  readonly lateRequest = new Gate();
+  /** The event loop is held from the next request with this API key on. */
+  freezesAt: number | null = null;
   /** Its partitions, such as `t-0`. */
   readonly held = new Set<string>();
   readonly events: string[] = [];
@@ -33,13 +42,14 @@ export class Worker {
   /** Resolves with the error of `run`, or with null. */
   readonly ended: Promise<unknown>;
 
-  constructor(host: MemoryHost, { eachRecord, ...options }: Options) {
+  constructor(host: MemoryHost, { eachRecord, copyTo, ...options }: Options) {
     this.host = host;
     const dialFramed = host.network.dialFramed.bind(host.network);
     host.network.dialFramed = async (...args) => this.#held(await dialFramed(...args));
     const logger: Logger = { ...silentLogger, error: (_, message) => void this.errors.push(message) };
     const clock = new ProcessClock(host.clock, this.eventLoop);
-    this.ottla = new Ottla({ bootstrap: "node:9092", protocol: "kafka", host: { ...host, clock }, logger });
+    const timeout = copyTo === undefined ? {} : { requestTimeoutMs: LONG_TIMEOUT_MS };
+    this.ottla = new Ottla({ bootstrap: "node:9092", protocol: "kafka", host: { ...host, clock }, logger, ...timeout });
     const note = (what: "got" | "gave" | "lost") => (partitions: readonly TopicPartition[]) => {
       this.events.push(`${what} ${partitions.length}`);
       for (const { topic, partition } of partitions) this.held[what === "got" ? "add" : "delete"](`${topic}-${partition}`);
@@ -50,7 +60,14 @@ export class Worker {
       await eachRecord?.(record);
       this.processed.push(String(record.value));
     };
-    this.ended = this.consumer.run({ eachRecord: process }).then(
+    const running =
+      copyTo === undefined
+        ? this.consumer.run({ eachRecord: process })
+        : this.consumer.runExactlyOnce({
+            transactionTimeoutMs: LONG_TIMEOUT_MS,
+            eachRecord: (record, tx) => tx.send(copyTo, { value: record.value }).then(() => process(record)),
+          });
+    this.ended = running.then(
       () => null,
       (error: unknown) => error,
     );
@@ -69,7 +86,7 @@ export class Worker {
   }
 
   #held(connection: DialledConnection): DialledConnection {
-    const { eventLoop, syncs } = this;
+    const { eventLoop, syncs, lateRequest } = this;
     async function* frames(): AsyncGenerator<Uint8Array, void> {
       for await (const frame of connection.frames) {
         await eventLoop.pass();
@@ -81,10 +98,17 @@ export class Worker {
       frames: frames(),
       closed: connection.closed.then((reason) => eventLoop.pass().then(() => reason)),
       close: (reason) => connection.close(reason),
-      async send(frame) {
-        if (syncs.isOpen) return connection.send(frame);
+      send: async (frame) => {
+        if (syncs.isOpen && this.freezesAt === null) return connection.send(frame);
         const copy = Buffer.concat(frame);
-        if (kafka.decodeRequestHeader(copy).apiKey === kafka.apis.syncGroup.key) await syncs.pass();
+        const { apiKey } = kafka.decodeRequestHeader(copy);
+        if (apiKey === kafka.apis.syncGroup.key) await syncs.pass();
+        if (apiKey === this.freezesAt) {
+          this.freezesAt = null;
+          eventLoop.hold();
+          lateRequest.hold();
+          await lateRequest.pass();
+        }
         return connection.send([copy]);
       },
     };
