@@ -1,6 +1,7 @@
 import type { runSeed } from "../../packages/quorum/src/raft/simulation/index.ts";
 import { withoutGuard } from "../../scripts/raft-guards.ts";
 import {
+  kafkaSabotages,
   sabotageFaults,
   sabotageJournalBytes,
   sabotageMembers,
@@ -47,6 +48,8 @@ const CLUSTER_GUARDS = [
   "acknowledge-across-a-gap",
   "T1",
   "forget-aborted",
+  "fetch-unstable-offsets",
+  "commit-without-generation",
   "restore-without-the-last-change",
   "keep-state-before-the-transaction",
   "time-of-the-fastest",
@@ -119,10 +122,11 @@ async function withoutClusterGuard(name: SabotageName, first: number, count: num
 }
 
 /** The faults and programs with which the missing safety check is noticed soon. */
-function loadFor(name: SabotageName): Pick<Job, "only" | "journalBytes" | "workers" | "processors" | "streams" | "sharers"> {
+function loadFor(name: SabotageName): Pick<Job, "transport" | "only" | "journalBytes" | "workers" | "processors" | "streams" | "sharers"> {
   const only = sabotageFaults[name];
   const journalBytes = sabotageJournalBytes[name];
   return {
+    transport: kafkaSabotages.includes(name) ? "kafka" : "grpc",
     workers: sabotageMembers[name] ?? 0,
     processors: sabotageProcessors[name] ?? 0,
     sharers: sabotageSharers[name] ?? 0,

@@ -288,6 +288,22 @@ export const sabotages = {
       broken: "return new Map(acyclic.slice(0, 0)",
     },
   ],
+  /** On Kafka, a new owner starts at the last committed offset, although a transaction of the former owner has a later one pending. */
+  "fetch-unstable-offsets": [
+    {
+      file: "packages/client/src/kafka/calls/groups/fetch-offsets.ts",
+      intact: "groups: [{ groupId, topics }], requireStable };",
+      broken: "groups: [{ groupId, topics }], requireStable: false };",
+    },
+  ],
+  /** On Kafka, a member that has lost its partitions can still commit their offsets in its transaction. */
+  "commit-without-generation": [
+    {
+      file: "packages/client/src/producer/transactions/kafka/txn-offset-commit.ts",
+      intact: "generationId: member?.generation ?? -1,",
+      broken: "generationId: -1,",
+    },
+  ],
 } satisfies Record<string, readonly Edit[]>;
 
 /** The kinds of faults to inject, where a random mix of all kinds would need too many seeds. */
@@ -296,6 +312,9 @@ export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<
   S1: ["failing disk"],
   "ignore-a-failed-journal-sync": ["failing journal"],
   "keep-the-journal-id": ["isolate", "cut from", "power loss", "kill"],
+  // A harmless kind: the processors make the fault themselves, and the next owner of their partitions needs a cluster that works.
+  "fetch-unstable-offsets": ["passing topic"],
+  "commit-without-generation": ["passing topic"],
 };
 
 /** The size of the write journal, where the drawn sizes would need too many seeds. A large journal keeps old entries, a tiny one leaves gaps. */
@@ -309,7 +328,15 @@ export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number
 export const sabotageMembers: Partial<Record<keyof typeof sabotages, number>> = { G2: 3, P16: 2 };
 
 /** How many programs that process records exactly once are needed to notice. */
-export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = { T1: 2, "forget-aborted": 2 };
+export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = {
+  T1: 2,
+  "forget-aborted": 2,
+  "fetch-unstable-offsets": 3,
+  "commit-without-generation": 3,
+};
+
+/** The safety checks of the Kafka transport. */
+export const kafkaSabotages: readonly SabotageName[] = ["fetch-unstable-offsets", "commit-without-generation"];
 
 /** How many processes of a streams program are needed to notice. */
 export const sabotageStreams: Partial<Record<keyof typeof sabotages, number>> = {

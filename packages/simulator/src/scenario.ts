@@ -13,6 +13,8 @@ export interface KafkaScenario {
   readonly saslSessionMs: number | undefined;
   /** The assignor of classic groups; null for groups of KIP-848. */
   readonly classicAssignor: "cooperative-sticky" | "range" | null;
+  /** Whether transactions of processors outlast their sessions, so that a partition gets a new owner while one is open. */
+  readonly hasLongTransactions: boolean;
 }
 
 /** Everything that a seed determines before a run begins. */
@@ -92,7 +94,8 @@ function drawKafka(seed: number): KafkaScenario {
   const idleMs = idleTimesMs[random.below(idleTimesMs.length)] ?? 600_000;
   const assignor = random.below(3) === 0 ? "range" : "cooperative-sticky";
   const saslSessionMs = random.below(3) === 0 ? 4_000 : undefined;
-  return { imitate, idleMs, saslSessionMs, classicAssignor: imitate === "kafka-4" ? null : assignor };
+  const hasLongTransactions = random.below(3) > 0;
+  return { imitate, idleMs, saslSessionMs, hasLongTransactions, classicAssignor: imitate === "kafka-4" ? null : assignor };
 }
 
 /** Draws a scenario at random from the seed; by default with three nodes and 60 s of faults. */

@@ -13,7 +13,7 @@ import { checkHistory, connect, readResults } from "./final-check.ts";
 import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
 import { JOBS_TOPIC, type JobSender, jobSettings } from "./load/job-sender.ts";
-import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS } from "./load/processor.ts";
+import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
 import { jobSenderOf, createProcessors, createPrograms, createShareConsumers, createTableClient, createWorkers } from "./load/programs.ts";
 import type { SimulatedShareConsumer } from "./load/sharer.ts";
 import { fastCleanerSettings, TABLE_TOPIC, type TableClient, tableSettings } from "./load/table.ts";
@@ -39,8 +39,8 @@ const FIRST_START_WITHIN_MS = 30_000;
  * vanished member.
  */
 const SHARED_WITHIN_MS = 60_000;
-/** Within this time an open transaction must time out, and its partitions must get the abort marker (T3). */
-const DECIDED_WITHIN_MS = TRANSACTION_TIMEOUT_MS + 2_000;
+/** Within this time after the timeout of an open transaction, its partitions must get the abort marker (T3). */
+const ABORTED_WITHIN_MS = 2_000;
 
 /**
  * Runs one seed: a cluster of real nodes on simulated machines, with client programs and faults. Invariants are checked after every step,
@@ -263,11 +263,18 @@ class Simulation {
   async #finishResults(): Promise<void> {
     const logs = [...this.#invariants.committedLogs.values()];
     const decided = (): boolean => logs.every(({ stableOffset, highWatermark }) => stableOffset === highWatermark);
-    await this.#health.until("T3", DECIDED_WITHIN_MS, "the end of all programs", decided, "a transaction is still undecided");
+    const withinMs = transactionTimeoutMsOf(this.#scenario) + ABORTED_WITHIN_MS;
+    await this.#health.until("T3", withinMs, "the end of all programs", decided, "a transaction is still undecided");
     await this.#processors[0]?.finish();
     // An imitated Kafka answers a commit before its markers are written.
     if (this.#scenario.kafka !== null)
-      await this.#health.until("T3", DECIDED_WITHIN_MS, "the last commit", decided, "a transaction is still undecided");
+      await this.#health.until(
+        "T3",
+        TRANSACTION_TIMEOUT_MS + ABORTED_WITHIN_MS,
+        "the last commit",
+        decided,
+        "a transaction is still undecided",
+      );
   }
 
   /** Waits until the workers share the partitions evenly and have got the records that were there when the faults ended. */

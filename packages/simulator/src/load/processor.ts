@@ -1,4 +1,7 @@
 import type { Ottla } from "@ottla/client";
+import { kafka } from "@ottla/protocol";
+import { SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
+import type { Scenario } from "../scenario.ts";
 import { skippingDamage } from "./damaged-offsets.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
@@ -7,14 +10,37 @@ const PROCESSOR_GROUP = "processors";
 export const RESULTS_TOPIC = "payments";
 /** When a processor dies in a transaction, readers of the results wait until the transaction times out. */
 export const TRANSACTION_TIMEOUT_MS = 5_000;
+const LONG_TRANSACTION_TIMEOUT_MS = 3 * SESSION_TIMEOUT_MS;
+/** Long enough for the session to expire, and for the next owner of the partitions to begin. */
+const STALL_MS = { min: SESSION_TIMEOUT_MS + 2_000, max: 2 * SESSION_TIMEOUT_MS };
+/** One in this many of the requests that finish a transaction is stalled. */
+const STALL_ODDS = 8;
+
+export function transactionTimeoutMsOf(scenario: Scenario): number {
+  return scenario.kafka?.hasLongTransactions === true ? LONG_TRANSACTION_TIMEOUT_MS : TRANSACTION_TIMEOUT_MS;
+}
+
+interface ProcessorOptions extends RestartingProgramOptions {
+  readonly transactionTimeoutMs: number;
+}
 
 /**
  * A simulated consumer group member that writes one result for each record, exactly once. At times it fails, is closed and starts again, or
  * loses its connection in the middle of a transaction.
  */
-export class Processor extends RestartingProgram {
-  constructor(options: RestartingProgramOptions) {
+export class Processor extends RestartingProgram<ProcessorOptions> {
+  constructor(options: ProcessorOptions) {
     super(options, "process"); // the prefix of this program's error messages
+  }
+
+  /** At times disconnects the machine beyond its session, just before the offsets of a transaction or its commit are sent. */
+  stallAtTimes(request: readonly Uint8Array[]): void {
+    const { host, random, cutOff } = this.options;
+    const { apiKey } = kafka.decodeRequestHeader(Buffer.concat(request));
+    if (apiKey !== kafka.apis.txnOffsetCommit.key && apiKey !== kafka.apis.endTxn.key) return;
+    if (this.faultsEnded || random.below(STALL_ODDS) > 0) return;
+    cutOff(true);
+    host.clock.after(STALL_MS.min + random.below(STALL_MS.max - STALL_MS.min), () => cutOff(false));
   }
 
   /** Processes the remaining records, up to the end of the topic. */
@@ -47,7 +73,7 @@ export class Processor extends RestartingProgram {
  */
 async function processAll(
   ottla: Ottla,
-  { topic, member }: RestartingProgramOptions,
+  { topic, member, transactionTimeoutMs }: ProcessorOptions,
   signal?: AbortSignal,
   afterEach?: () => Promise<void>,
 ): Promise<void> {
@@ -55,7 +81,7 @@ async function processAll(
   await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...member, ...end });
   await skippingDamage(consumer, topic, () =>
     consumer.runExactlyOnce({
-      transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+      transactionTimeoutMs,
       async eachRecord({ partition, offset, leaderEpoch }, tx) {
         void tx.send(RESULTS_TOPIC, { value: `${partition}-${offset}-${leaderEpoch}`, partition });
         await afterEach?.();

@@ -8,7 +8,7 @@ import type { Liveness } from "../measurements/liveness.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender } from "./job-sender.ts";
-import { Processor } from "./processor.ts";
+import { Processor, transactionTimeoutMsOf } from "./processor.ts";
 import { Program } from "./program.ts";
 import type { MemberOptions } from "./restarting-program.ts";
 import { type RecordPosition, SimulatedShareConsumer } from "./sharer.ts";
@@ -170,6 +170,8 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
 export function createProcessors({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
   const firstMachine = scenario.programs + scenario.workers;
+  const hasLongTransactions = scenario.kafka?.hasLongTransactions === true;
+  const transactionTimeoutMs = transactionTimeoutMsOf(scenario);
   return cluster.clients.slice(firstMachine, firstMachine + scenario.processors).map((host, at) => {
     const identity = { name: `x${at + 1}`, host, random: new SeededRandom(random.below(2 ** 32)) };
     const processor = new Processor({
@@ -178,8 +180,13 @@ export function createProcessors({ cluster, random, trace, topic, scenario }: Pr
       topic,
       access: cluster.access,
       member: memberOptions(scenario),
+      transactionTimeoutMs,
+      // A commit has to outlast the session too.
+      ...(hasLongTransactions ? { requestTimeoutMs: transactionTimeoutMs } : {}),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
     });
+    // The others must be there to take over.
+    if (hasLongTransactions && at === 0) host.network.beforeRequest = (frame) => processor.stallAtTimes(frame);
     processor.start();
     return processor;
   });

@@ -14,6 +14,8 @@ export interface RestartingProgramOptions {
   readonly host: Host;
   readonly access: ClusterAccess;
   readonly member?: MemberOptions;
+  /** 10 s by default. */
+  readonly requestTimeoutMs?: number;
   readonly random: Random;
   readonly trace: Trace;
   readonly topic: string;
@@ -68,8 +70,8 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
   protected abstract work(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void>;
 
   protected async connect(clientId: string, use: (ottla: Ottla) => Promise<void>): Promise<void> {
-    const { host, access, trace } = this.options;
-    const ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs: 10_000 });
+    const { host, access, trace, requestTimeoutMs = 10_000 } = this.options;
+    const ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs });
     try {
       await use(ottla);
     } finally {

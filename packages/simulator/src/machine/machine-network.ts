@@ -21,6 +21,8 @@ export type ImitateKafka = (connection: FramedConnection) => FramedConnection;
 /** The network of a simulated machine. It records in the trace of the run every frame that the machine sends on a session (a two-way stream
  * to a named service, like a gRPC call). */
 export class MachineNetwork implements Network {
+  /** Called before each Kafka request that the machine sends. */
+  beforeRequest: ((frame: readonly Uint8Array[]) => void) | null = null;
   readonly #network: MemoryNetwork;
   readonly #trace: Trace;
   readonly #onActivity: () => void;
@@ -49,7 +51,16 @@ export class MachineNetwork implements Network {
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
     const connection = await this.#network.dialFramed(peer, options).finally(this.#onActivity);
     const { closed } = connection;
-    return { ...this.#observedFramed(connection, `${peer.host}:${peer.port}`), closed, close: (reason) => connection.close(reason) };
+    const { frames, send } = this.#observedFramed(connection, `${peer.host}:${peer.port}`);
+    return {
+      frames,
+      closed,
+      send: (frame) => {
+        this.beforeRequest?.(frame);
+        return send(frame);
+      },
+      close: (reason) => connection.close(reason),
+    };
   }
 
   probe(peer: Address, signal: AbortSignal): Promise<void> {
