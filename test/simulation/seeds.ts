@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 import type { Job } from "./simulator-worker.ts";
 
 /** The programs that use the cluster, in addition to those that every run has. */
-export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows" | "journalBytes" | "transport">;
+export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "windows" | "journalBytes" | "transport"> &
+  Partial<Pick<Job, "faultsMs">>;
 
 const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
 const grpcLoads: readonly Load[] = [...groupLoads, { sharers: 3 }];
@@ -27,14 +28,17 @@ export function regressionSeeds(): ReadonlyMap<number, Load> {
   return new Map(
     Array.from(text.matchAll(/^(\d+)((?: --windows| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
       Number(seed),
-      Object.fromEntries(
-        Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => [
-          { members: "workers", journal: "journalBytes" }[name] ?? name,
-          name === "transport" ? value : value === undefined ? true : Number(value),
-        ]),
-      ),
+      Object.fromEntries(Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => fieldOf(name, value))),
     ]),
   );
+}
+
+/** The field of a job that an option sets. */
+function fieldOf(option: string, value: string | undefined): [name: string, value: unknown] {
+  if (value === undefined) return [option, true];
+  if (option === "transport") return [option, value];
+  if (option === "seconds") return ["faultsMs", 1000 * Number(value)];
+  return [{ members: "workers", journal: "journalBytes" }[option] ?? option, Number(value)];
 }
 
 /** Counts up from the first seed, for `count` seeds or until `performance.now()` reaches `untilMs`. */

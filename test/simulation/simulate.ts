@@ -128,9 +128,9 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
   return {
     seed,
     nodes: countOption("nodes", values.nodes),
+    faultsMs: 1000 * countOption("seconds", values.seconds),
     ...loadOf(seed),
     ...(journalBytes === undefined ? {} : { journalBytes }),
-    faultsMs: 1000 * countOption("seconds", values.seconds),
     without: leftOut,
     listen: values.trace !== undefined,
     ...(only === undefined ? {} : { only: only as NonNullable<Job["only"]> }),

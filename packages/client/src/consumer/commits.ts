@@ -258,10 +258,13 @@ export class Commits {
   ): Promise<pb.CommitOffsetsAnswer> {
     const committer = this.#committer;
     const removalsAtStart = committer?.removalCount;
-    for (;;) {
-      const member = committer?.identity();
+    const throwIfRemoved = (): void => {
       if (committer?.removalCount !== removalsAtStart)
         throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
+    };
+    for (;;) {
+      const member = committer?.identity();
+      throwIfRemoved();
       const commit = nextCommit();
       const isStale = (error: ErrorName): boolean => committer?.isStale(error) === true;
       try {
@@ -271,6 +274,9 @@ export class Commits {
             transaction?.commitOffsets(this.#cluster, { ...commit, member }, guarded) ??
             this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded),
         );
+        // A classic member that rejoins may keep its generation. The group then accepts these offsets, although the member has already
+        // started its partitions again at older ones.
+        if (transaction !== undefined) throwIfRemoved();
         if (!answer.offsets.some(({ errorCode }) => isStale(errorName(errorCode)))) return answer;
       } catch (error) {
         if (!(error instanceof ProtocolError) || !isStale(error.error)) throw error;
