@@ -160,12 +160,13 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
   }));
 }
 
-/** As in Kafka's CreateTopics, -1 means that the cluster's default or the explicit assignments decide. */
 /** kafkajs takes an object with the list in it. */
 function requireList(topics: unknown, verb: string, example: string): void {
-  if (!Array.isArray(topics)) throw new OptionError("topics", `Cannot ${verb} topics: give them as a list, as in ${example}`);
+  if (typeof topics === "object" && topics !== null && "topics" in topics)
+    throw new OptionError("topics", `Cannot ${verb} topics: give them as a list, as in ${example}`);
 }
 
+/** As in Kafka's CreateTopics, -1 means that the cluster's default or the explicit assignments decide. */
 function toNewTopic(topic: NewTopic): pb.NewTopic {
   const { name, partitions = -1, replicationFactor = -1, assignments = [], configs = {} } = topic;
   // Other properties are ignored, so that any object with a name can be passed.
