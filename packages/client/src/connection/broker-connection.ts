@@ -145,6 +145,7 @@ export class BrokerConnection {
       nodeId,
       address,
       label,
+      isSuspect: () => this.suspect,
       dial: (open) => this.#dial(open),
       checkCluster: (clusterId) => {
         const message = this.#options.checkCluster(clusterId, label);

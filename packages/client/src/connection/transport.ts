@@ -62,6 +62,8 @@ export interface BrokerLink {
   readonly address: { readonly host: string; readonly port: number };
   readonly label: string;
   readonly streamOptions: Pick<RequestStreamOptions<never>, "broker" | "clock" | "onFrame" | "onRequest" | "onBroken">;
+  /** Whether the broker seems to be down. */
+  readonly isSuspect: () => boolean;
   /** Runs `open` after the backoff and within the timeout for connecting, and records its failure.
    * @throws ConnectionError */
   dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T>;

@@ -1,5 +1,5 @@
 import { errorName, errors, kafka, ProtocolError } from "@ottla/protocol";
-import { timeoutForBroker } from "../connection/patience.ts";
+import { patience, timeoutForBroker } from "../connection/patience.ts";
 import type { AttemptLimits } from "../connection/transport.ts";
 import { ConnectionError } from "../errors.ts";
 import type { CoordinatorKey, KafkaCluster } from "./kafka-cluster.ts";
@@ -66,12 +66,17 @@ export class KafkaAttempt {
   /** Returns the node id of a coordinator. */
   async coordinator(coordinator: CoordinatorKey): Promise<number> {
     const known = this.cluster.knownCoordinator(coordinator);
-    if (known !== undefined && this.cluster.transportOf(known) !== undefined) return known;
+    // Callers that give up before a request times out would otherwise never learn that a silent coordinator has been replaced.
+    if (known !== undefined && this.cluster.transportOf(known)?.link.isSuspect() === false) return known;
     const [key, keyType, label] =
       "group" in coordinator
         ? [coordinator.group, KEY_TYPE.group, "group"]
         : [coordinator.transactionalId, KEY_TYPE.transaction, "transactional id"];
-    const response = await this.request(kafka.apis.findCoordinator, { key, keyType, coordinatorKeys: [key] }, { minVersion: 1 });
+    // A silent broker must leave time to ask another one.
+    const { limits } = this;
+    const timeoutMs = Math.min(limits.timeoutMs, Math.max(patience.kafka.minAttemptMs, limits.timeoutMs / 3));
+    const options = { ...limits, timeoutMs, minVersion: 1, what: "FindCoordinator" };
+    const response = await this.broker.request("calls", kafka.apis.findCoordinator, { key, keyType, coordinatorKeys: [key] }, options);
     // From version 4 on the response is a list.
     const { errorCode, errorMessage, nodeId, host, port } = response.coordinators[0] ?? response;
     this.check(errorCode, `Cannot find the coordinator of ${label} "${key}"`, { message: errorMessage });
