@@ -99,6 +99,16 @@ export class ClusterImage {
     return this.#content.schemas;
   }
 
+  /** Null until the controllers have claimed an object store. */
+  get backup(): pb.BackupRecord | null {
+    return this.#content.backup;
+  }
+
+  /** The pointer to a partition's copy in the object store; undefined if it has none. */
+  remoteLog(topicId: Uuid, partition: number): pb.RemoteLogRecord | undefined {
+    return this.#content.remoteLogs.get(topicId, partition);
+  }
+
   /** The cluster's defaults for topic settings. They override a node's own configuration, and a topic's settings override them. */
   brokerDefaults(): ReadonlyMap<string, string> {
     return this.#content.brokerDefaults;

@@ -8,6 +8,7 @@ import { wholeClusterFacts } from "./facts/cluster.ts";
 import { configFacts, ResourceConfigs } from "./facts/configs.ts";
 import type { FactHandlers } from "./facts/facts.ts";
 import { markerFacts } from "./facts/markers.ts";
+import { remoteLogFacts, RemoteLogs } from "./facts/remote-logs.ts";
 import { schemaFacts } from "./facts/schemas.ts";
 import { topicFacts, Topics } from "./facts/topics.ts";
 import { SchemaTables } from "./schemas/schema-tables.ts";
@@ -34,6 +35,9 @@ export class ClusterTables {
   readonly credentials = new Credentials();
   readonly quotas = new Quotas();
   readonly schemas = new SchemaTables();
+  /** Null until the controllers have claimed an object store. */
+  backup: pb.BackupRecord | null = null;
+  readonly remoteLogs = new RemoteLogs();
 
   /** The cluster-wide defaults for topic settings. */
   get brokerDefaults(): ReadonlyMap<string, string> {
@@ -54,6 +58,7 @@ export const clusterFacts = {
   ...markerFacts,
   ...accessFacts,
   ...schemaFacts,
+  ...remoteLogFacts,
 } satisfies Partial<FactHandlers<ClusterTables>>;
 
 /** Whether brokers get records of this kind. A record of an unknown type counts too, so that brokers report it. */

@@ -5,7 +5,7 @@ export interface MetadataVersions {
 }
 
 /** The levels that this version of the software supports. The constants below say what each level adds. */
-export const metadataVersions: MetadataVersions = { min: 1, max: 11 };
+export const metadataVersions: MetadataVersions = { min: 1, max: 12 };
 
 /** From this level on consumer groups may have members. */
 export const METADATA_VERSION_WITH_GROUPS = 2;
@@ -38,3 +38,5 @@ export const METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS = 9;
 export const METADATA_VERSION_WITH_JOURNAL = 10;
 /** From this level on the cluster keeps a schema registry, and topics may validate schema ids. */
 export const METADATA_VERSION_WITH_SCHEMAS = 11;
+/** From this level on the cluster can back itself up to an object store, and tier topics. */
+export const METADATA_VERSION_WITH_REMOTE_STORAGE = 12;

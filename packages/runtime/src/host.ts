@@ -3,6 +3,7 @@ import type { Codecs } from "./codecs.ts";
 import type { Disk } from "./disk.ts";
 import type { DeriveKey } from "./hashing.ts";
 import type { Network } from "./network.ts";
+import type { ObjectStoreFactory } from "./object-store.ts";
 import type { Random } from "./random.ts";
 import type { StoreFactory } from "./store.ts";
 
@@ -22,6 +23,8 @@ export interface Runtime {
 export interface Host extends Runtime {
   readonly disk: Disk;
   readonly stores: StoreFactory;
+  /** Needed only with remote.storage.url. */
+  readonly objectStores?: ObjectStoreFactory | undefined;
   /** How many files and sockets this process may have open at once; undefined where that is not known. */
   readonly openFilesLimit?: number | undefined;
 }

@@ -36,6 +36,7 @@ export {
   type Service,
   type Session,
 } from "./network.ts";
+export { type ByteRange, type ListedObject, type ObjectStore, ObjectStoreError, type ObjectStoreFactory } from "./object-store.ts";
 export { onAbort } from "./on-abort.ts";
 export { isThenable } from "./is-thenable.ts";
 export { messageOf } from "./message-of.ts";

@@ -4,6 +4,7 @@ import { clusterSettings } from "./node/cluster.ts";
 import { networkSettings } from "./node/network.ts";
 import { groupSettings } from "./node/groups.ts";
 import { logSettings } from "./node/logs.ts";
+import { remoteStorageSettings } from "./node/remote-storage.ts";
 import { saslSettings } from "./node/sasl.ts";
 import { tlsSettings } from "./node/tls.ts";
 import type { ListenerSettings } from "./per-listener.ts";
@@ -15,6 +16,7 @@ export const nodeSettings = {
   ...networkSettings,
   ...tlsSettings,
   ...logSettings,
+  ...remoteStorageSettings,
   ...groupSettings,
   ...accessSettings,
   ...saslSettings,

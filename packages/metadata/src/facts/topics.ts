@@ -176,10 +176,11 @@ export const topicFacts: FactHandlers<ClusterTables, "topic" | "partition" | "re
     key: ({ topicId, partition }) => partitionKey(uuidFromBytes(topicId), partition),
     updateTables: (change, { topics }) => topics.changePartition(change),
   },
-  *removeTopic({ topicId }, { topics }) {
+  *removeTopic({ topicId }, { topics, remoteLogs }) {
     const id = uuidFromBytes(topicId);
     const topic = topics.get(id);
     assert(topic !== undefined, `cannot remove topic ${id}, which does not exist`);
+    yield* remoteLogs.keysOf(id);
     // The order matters: only the last partition of a topic can be removed, and the topic only once it has no settings and partitions.
     for (const name of topic.configs.keys()) yield configKey(pb.ResourceType.RESOURCE_TOPIC, id, name);
     for (let partition = topic.partitions.length - 1; partition >= 0; partition--) yield partitionKey(id, partition);

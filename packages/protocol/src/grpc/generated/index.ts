@@ -4,3 +4,4 @@ export * from "./metadata.ts";
 export * from "./raft.ts";
 export * from "./replication.ts";
 export * from "./session.ts";
+export * from "./storage.ts";

@@ -89,6 +89,9 @@ export interface MetadataRecord {
     | { case: "subjectVersion"; value: SubjectVersionRecord }
     | { case: "removeSubjectVersion"; value: RemoveSubjectVersionRecord }
     | { case: "removeAllSchemas"; value: RemoveAllSchemasRecord }
+    | { case: "backup"; value: BackupRecord }
+    | { case: "remoteLog"; value: RemoteLogRecord }
+    | { case: "removeRemoteLogs"; value: RemoveRemoteLogsRecord }
     | { case: undefined };
 }
 export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataRecord>({
@@ -247,6 +250,15 @@ export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataR
         case 402:
           m.record = { case: "removeAllSchemas", value: r.message(RemoveAllSchemasRecord, "MetadataRecord.removeAllSchemas") };
           break;
+        case 410:
+          m.record = { case: "backup", value: r.message(BackupRecord, "MetadataRecord.backup") };
+          break;
+        case 418:
+          m.record = { case: "remoteLog", value: r.message(RemoteLogRecord, "MetadataRecord.remoteLog") };
+          break;
+        case 426:
+          m.record = { case: "removeRemoteLogs", value: r.message(RemoveRemoteLogsRecord, "MetadataRecord.removeRemoteLogs") };
+          break;
         default:
           r.skip(tag, "MetadataRecord");
       }
@@ -403,6 +415,15 @@ export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataR
         break;
       case "removeAllSchemas":
         w.message(m.record.value, RemoveAllSchemasRecord, "MetadataRecord.removeAllSchemas").tag(402);
+        break;
+      case "backup":
+        w.message(m.record.value, BackupRecord, "MetadataRecord.backup").tag(410);
+        break;
+      case "remoteLog":
+        w.message(m.record.value, RemoteLogRecord, "MetadataRecord.remoteLog").tag(418);
+        break;
+      case "removeRemoteLogs":
+        w.message(m.record.value, RemoveRemoteLogsRecord, "MetadataRecord.removeRemoteLogs").tag(426);
         break;
       case undefined:
     }
@@ -2593,6 +2614,234 @@ export const RemoveAllSchemasRecord: MessageType<RemoveAllSchemasRecord> = messa
     while (r.more()) {
       const tag = r.tag("RemoveAllSchemasRecord");
       r.skip(tag, "RemoveAllSchemasRecord");
+    }
+  },
+  write: () => {},
+});
+
+/** The progress of the backup (docs/internals/formats/remote-storage.md). Since metadata.version 12, like all that follows about remote storage. */
+export interface BackupRecord {
+  /** The random id in the claim of the object store. */
+  storeId: string;
+  /** The number of the newest barrier, 0 before the first. The entry that raises it is the barrier: a restore point has the state after that entry. */
+  barrier: number;
+  /** Whether the controllers still wait for the leaders' cuts at that barrier. */
+  pending: boolean;
+  /** The barrier of the newest restore point, 0 for none, and its time. */
+  point: number;
+  pointMs: number;
+  /** A hash of what that point restores. No point is written for a barrier with the same hash. */
+  fingerprint: Uint8Array;
+  /** The time of the newest barrier that was completed, with or without a new point: all earlier changes are backed up. */
+  completeToMs: number;
+  /** The size of all objects: as listed by the last collection, plus the uploads since. */
+  storedBytes: number;
+  /** When unneeded objects were last collected. */
+  collectedMs: number;
+  /** The time of the oldest restore point. */
+  oldestPointMs: number;
+}
+export const BackupRecord: MessageType<BackupRecord> = messageType<BackupRecord>({
+  empty: () => ({ storeId: "", barrier: 0, pending: false, point: 0, pointMs: 0, fingerprint: NO_BYTES, completeToMs: 0, storedBytes: 0, collectedMs: 0, oldestPointMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("BackupRecord");
+      switch (tag) {
+        case 10:
+          m.storeId = r.string("BackupRecord.storeId");
+          break;
+        case 16:
+          m.barrier = r.uint64("BackupRecord.barrier");
+          break;
+        case 24:
+          m.pending = r.bool("BackupRecord.pending");
+          break;
+        case 32:
+          m.point = r.uint64("BackupRecord.point");
+          break;
+        case 40:
+          m.pointMs = r.uint64("BackupRecord.pointMs");
+          break;
+        case 50:
+          m.fingerprint = r.bytes("BackupRecord.fingerprint");
+          break;
+        case 56:
+          m.completeToMs = r.uint64("BackupRecord.completeToMs");
+          break;
+        case 64:
+          m.storedBytes = r.uint64("BackupRecord.storedBytes");
+          break;
+        case 72:
+          m.collectedMs = r.uint64("BackupRecord.collectedMs");
+          break;
+        case 80:
+          m.oldestPointMs = r.uint64("BackupRecord.oldestPointMs");
+          break;
+        default:
+          r.skip(tag, "BackupRecord");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.oldestPointMs !== 0) w.uint64(m.oldestPointMs, "BackupRecord.oldestPointMs").tag(80);
+    if (m.collectedMs !== 0) w.uint64(m.collectedMs, "BackupRecord.collectedMs").tag(72);
+    if (m.storedBytes !== 0) w.uint64(m.storedBytes, "BackupRecord.storedBytes").tag(64);
+    if (m.completeToMs !== 0) w.uint64(m.completeToMs, "BackupRecord.completeToMs").tag(56);
+    if (m.fingerprint.length !== 0) w.bytes(m.fingerprint).tag(50);
+    if (m.pointMs !== 0) w.uint64(m.pointMs, "BackupRecord.pointMs").tag(40);
+    if (m.point !== 0) w.uint64(m.point, "BackupRecord.point").tag(32);
+    if (m.pending) w.bool(m.pending).tag(24);
+    if (m.barrier !== 0) w.uint64(m.barrier, "BackupRecord.barrier").tag(16);
+    if (m.storeId !== "") w.string(m.storeId).tag(10);
+  },
+});
+
+/** Bytes in an object of the store. */
+export interface BlobRef {
+  key: string;
+  position: number;
+  length: number;
+  /** CRC-32C. */
+  crc: number;
+}
+export const BlobRef: MessageType<BlobRef> = messageType<BlobRef>({
+  empty: () => ({ key: "", position: 0, length: 0, crc: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("BlobRef");
+      switch (tag) {
+        case 10:
+          m.key = r.string("BlobRef.key");
+          break;
+        case 16:
+          m.position = r.uint64("BlobRef.position");
+          break;
+        case 24:
+          m.length = r.uint32("BlobRef.length");
+          break;
+        case 32:
+          m.crc = r.uint32("BlobRef.crc");
+          break;
+        default:
+          r.skip(tag, "BlobRef");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.crc !== 0) w.uint32(m.crc, "BlobRef.crc").tag(32);
+    if (m.length !== 0) w.uint32(m.length, "BlobRef.length").tag(24);
+    if (m.position !== 0) w.uint64(m.position, "BlobRef.position").tag(16);
+    if (m.key !== "") w.string(m.key).tag(10);
+  },
+});
+
+/** The copy of a partition's log in the object store. Its size does not depend on the size of that copy. */
+export interface RemoteLogRecord {
+  topicId: Uint8Array;
+  partition: number;
+  /** Absent before the first upload. */
+  upload: RemoteUpload | undefined;
+  /** Records below it are deleted, even if the manifest still lists them. */
+  startOffset: number;
+  /** Whether `start_offset` is the partition's log start offset, and the replicas may lack records below `upload.stable_offset`. */
+  tiered: boolean;
+}
+export const RemoteLogRecord: MessageType<RemoteLogRecord> = messageType<RemoteLogRecord>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, upload: undefined, startOffset: 0, tiered: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("RemoteLogRecord");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("RemoteLogRecord.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("RemoteLogRecord.partition");
+          break;
+        case 26:
+          m.upload = r.message(RemoteUpload, "RemoteLogRecord.upload");
+          break;
+        case 32:
+          m.startOffset = r.uint64("RemoteLogRecord.startOffset");
+          break;
+        case 40:
+          m.tiered = r.bool("RemoteLogRecord.tiered");
+          break;
+        default:
+          r.skip(tag, "RemoteLogRecord");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.tiered) w.bool(m.tiered).tag(40);
+    if (m.startOffset !== 0) w.uint64(m.startOffset, "RemoteLogRecord.startOffset").tag(32);
+    if (m.upload !== undefined) w.message(m.upload, RemoteUpload, "RemoteLogRecord.upload").tag(26);
+    if (m.partition !== 0) w.uint32(m.partition, "RemoteLogRecord.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+/** A manifest, and what brokers must know of it without reading it. */
+export interface RemoteUpload {
+  /** Rises by one with each manifest. */
+  version: number;
+  /** A Manifest of storage.proto. */
+  manifest: BlobRef | undefined;
+  endOffset: number;
+  /** All transactions with records below it have ended below `end_offset`. */
+  stableOffset: number;
+  /** The leader epoch of the last record, -1 without records. */
+  lastEpoch: number;
+  /** Of the extents that ended above the start offset at the time of the upload. */
+  sizeBytes: number;
+}
+export const RemoteUpload: MessageType<RemoteUpload> = messageType<RemoteUpload>({
+  empty: () => ({ version: 0, manifest: undefined, endOffset: 0, stableOffset: 0, lastEpoch: 0, sizeBytes: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("RemoteUpload");
+      switch (tag) {
+        case 8:
+          m.version = r.uint64("RemoteUpload.version");
+          break;
+        case 18:
+          m.manifest = r.message(BlobRef, "RemoteUpload.manifest");
+          break;
+        case 24:
+          m.endOffset = r.uint64("RemoteUpload.endOffset");
+          break;
+        case 32:
+          m.stableOffset = r.uint64("RemoteUpload.stableOffset");
+          break;
+        case 40:
+          m.lastEpoch = r.sint32("RemoteUpload.lastEpoch");
+          break;
+        case 48:
+          m.sizeBytes = r.uint64("RemoteUpload.sizeBytes");
+          break;
+        default:
+          r.skip(tag, "RemoteUpload");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.sizeBytes !== 0) w.uint64(m.sizeBytes, "RemoteUpload.sizeBytes").tag(48);
+    if (m.lastEpoch !== 0) w.sint32(m.lastEpoch, "RemoteUpload.lastEpoch").tag(40);
+    if (m.stableOffset !== 0) w.uint64(m.stableOffset, "RemoteUpload.stableOffset").tag(32);
+    if (m.endOffset !== 0) w.uint64(m.endOffset, "RemoteUpload.endOffset").tag(24);
+    if (m.manifest !== undefined) w.message(m.manifest, BlobRef, "RemoteUpload.manifest").tag(18);
+    if (m.version !== 0) w.uint64(m.version, "RemoteUpload.version").tag(8);
+  },
+});
+
+/** Removes every RemoteLogRecord, because the backup starts again in another store. */
+export type RemoveRemoteLogsRecord = Record<never, never>;
+export const RemoveRemoteLogsRecord: MessageType<RemoveRemoteLogsRecord> = messageType<RemoveRemoteLogsRecord>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("RemoveRemoteLogsRecord");
+      r.skip(tag, "RemoveRemoteLogsRecord");
     }
   },
   write: () => {},

@@ -1,0 +1,42 @@
+import { errorFields, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import type { Context } from "../commands/context.ts";
+import { findPartition } from "../topics/find-topic.ts";
+
+/** Commits the uploads of partition leaders, and the starts of their remote logs. */
+export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsCommand): pb.ChangeRemoteLogsReply {
+  const outcomes = command.changes.map((change) => {
+    try {
+      changeRemoteLog(context, command, change);
+      return { errorCode: 0, errorMessage: "" };
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      return errorFields(error);
+    }
+  });
+  return { outcomes };
+}
+
+function changeRemoteLog({ entry, nodeId }: Context, command: pb.ChangeRemoteLogsCommand, change: pb.RemoteLogChange): void {
+  const { state } = entry;
+  const { topicId, partition, leader, leaderEpoch } = findPartition(state, change.topicId, change.partition);
+  const refusal = (error: "FENCED_LEADER_EPOCH" | "INVALID_UPDATE_VERSION", why: string): ProtocolError =>
+    new ProtocolError(error, `Cannot change the remote log of partition ${partition}: ${why}`);
+  if (leader !== nodeId || leaderEpoch !== change.leaderEpoch)
+    throw refusal("FENCED_LEADER_EPOCH", `broker ${nodeId} does not lead it in epoch ${change.leaderEpoch}`);
+  const before = state.remoteLogs.get(uuidFromBytes(topicId), partition);
+  if (state.backup === null) throw refusal("INVALID_UPDATE_VERSION", "the cluster has no object store");
+  if (change.upload !== undefined) {
+    if (command.storeId !== state.backup.storeId) throw refusal("INVALID_UPDATE_VERSION", "the upload went to a former object store");
+    if (change.upload.version !== (before?.upload?.version ?? 0) + 1)
+      throw refusal("INVALID_UPDATE_VERSION", "the upload does not build on the latest one");
+    if (command.generation < state.backup.point) throw refusal("INVALID_UPDATE_VERSION", "its objects may have been collected as orphans");
+  }
+  const value: pb.RemoteLogRecord = {
+    topicId,
+    partition,
+    upload: change.upload ?? before?.upload,
+    startOffset: change.resetsStart ? change.startOffset : Math.max(change.startOffset, before?.startOffset ?? 0),
+    tiered: change.tiered ?? before?.tiered ?? false,
+  };
+  entry.write({ case: "remoteLog", value });
+}

@@ -1,0 +1,8 @@
+// What backups and tiered topics keep in an object store, and how it is read.
+
+export { type BlobReader, blobReader } from "./blobs.ts";
+export { type Claim, listClaims, writeClaim } from "./claims.ts";
+export { DamagedObjectError } from "./errors.ts";
+export { abortedWithin, blobsFrom, emptyChain, extentsFrom, type Manifest, readManifest, readPage, sizeFrom } from "./extents.ts";
+export { logPrefix, newDataKey, PACKS, type PointName } from "./keys.ts";
+export { listPoints, readPoint, writePoint } from "./points.ts";

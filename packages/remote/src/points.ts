@@ -1,0 +1,51 @@
+import type { Codecs, ObjectStore } from "@ottla/host";
+import { crc32c, pb } from "@ottla/protocol";
+import { DamagedObjectError } from "./errors.ts";
+import { parsePointKey, type PointName, pointKey, POINTS } from "./keys.ts";
+
+const MAGIC = new TextEncoder().encode("OTTLAPNT");
+const VERSION = 1;
+/** The magic, the version, and the checksum of the rest. */
+const HEADER_BYTES = 16;
+const MAX_POINT_BYTES = 1 << 30;
+
+/** @returns the size of the object */
+export async function writePoint(store: ObjectStore, codecs: Codecs, point: pb.RestorePoint, signal: AbortSignal): Promise<number> {
+  const body = await codecs.compress("gzip", pb.RestorePoint.encode(point));
+  const header = new Uint8Array(HEADER_BYTES);
+  header.set(MAGIC);
+  const fields = new DataView(header.buffer);
+  fields.setUint32(8, VERSION);
+  fields.setUint32(12, crc32c(body));
+  await store.put(pointKey(point), [header, body], signal);
+  return header.length + body.length;
+}
+
+/** @throws ObjectStoreError, DamagedObjectError */
+export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointName, signal: AbortSignal): Promise<pb.RestorePoint> {
+  const key = pointKey(name);
+  const bytes = await store.get(key, null, signal);
+  const damaged = (why: string, cause?: unknown): Error => new DamagedObjectError(store.url, key, why, cause);
+  if (bytes.length < HEADER_BYTES || MAGIC.some((byte, at) => bytes[at] !== byte)) throw damaged("it is no restore point");
+  const fields = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
+  const version = fields.getUint32(8);
+  if (version > VERSION) throw damaged(`its format is version ${version}, this Ottla reads up to ${VERSION}; use a newer Ottla`);
+  const body = bytes.subarray(HEADER_BYTES);
+  if (crc32c(body) !== fields.getUint32(12)) throw damaged("its checksum is wrong");
+  try {
+    return pb.RestorePoint.decode(await codecs.decompress("gzip", body, MAX_POINT_BYTES));
+  } catch (error) {
+    throw damaged(`it cannot be decoded, or has more than ${MAX_POINT_BYTES} bytes`, error);
+  }
+}
+
+/** The restore points of a store, oldest first.
+ * @param afterBarrier only later ones */
+export async function listPoints(store: ObjectStore, signal: AbortSignal, afterBarrier = 0): Promise<PointName[]> {
+  const points: PointName[] = [];
+  for await (const { key } of store.list(POINTS, pointKey({ barrier: afterBarrier, timeMs: 0 }), signal)) {
+    const name = parsePointKey(key);
+    if (name !== null && name.barrier > afterBarrier) points.push(name);
+  }
+  return points;
+}

@@ -1,0 +1,33 @@
+import { int, long, string } from "../setting-types.ts";
+
+const MiB = 1024 * 1024;
+
+/** The settings for the backup and for tiered storage. */
+export const remoteStorageSettings = {
+  remoteStorageUrl: string({
+    default: "",
+    allowEmpty: true,
+    doc: "The object store for the backup and for tiered topics, such as s3://backups/shop or file:///mnt/backups. If empty, there is neither. Give every node of the cluster the same value.",
+  }),
+  remoteBackupIntervalMs: int({
+    default: 60_000,
+    min: 100,
+    doc: "The time between restore points, and so the most that a restore loses while the backup keeps up.",
+  }),
+  remoteBackupRetentionMs: long({
+    default: 7 * 24 * 3_600_000,
+    min: 1000,
+    doc: "How far back the cluster can be restored. Deleted records and topics stay in the object store for this long.",
+  }),
+  remoteStorageObjectBytes: int({
+    default: 8 * MiB,
+    min: 1024,
+    max: 64 * MiB,
+    doc: "The size of the objects that brokers upload. Partitions with less than an eighth of this to upload share objects.",
+  }),
+  remoteStorageCacheBytes: long({
+    default: 128 * MiB,
+    min: 1024,
+    doc: "The memory in which a broker keeps the tiered records that it has downloaded for consumers.",
+  }),
+} as const;
