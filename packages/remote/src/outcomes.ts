@@ -1,0 +1,17 @@
+import { type pb, uuidFromBytes } from "@ottla/protocol";
+
+/** Whether a transaction that is open at a cut was committed before the barrier. Every other one counts as aborted. */
+export type IsCommitted = (cut: Pick<pb.PartitionCut, "topicId" | "partition">, open: pb.OpenTransaction) => boolean;
+
+/** The outcomes of the transactions whose markers the partitions of a restore point were still owed. */
+export function outcomesAt({ facts }: pb.RestorePoint): IsCommitted {
+  const owed = new Map(facts.flatMap(({ record }) => (record.case === "markers" ? [[record.value.producerId, record.value]] : [])));
+  return ({ topicId, partition }, open) => {
+    const markers = owed.get(open.producerId);
+    if (markers?.committed !== true) return false;
+    const id = uuidFromBytes(topicId);
+    if (!markers.partitions.some((each) => uuidFromBytes(each.topicId) === id && each.partitions.includes(partition))) return false;
+    // The log may have this marker already. What is open then is the producer's next transaction.
+    return open.producerEpoch < markers.producerEpoch || (open.producerEpoch === markers.producerEpoch && open.lastEnded < markers.number);
+  };
+}
