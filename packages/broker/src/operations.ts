@@ -109,6 +109,7 @@ const calls = {
   describeQuorum: { needs: requiredRights.describeQuorum, answer: relayOperation("describeQuorum") },
   describeTraffic: { needs: requiredRights.describeTraffic, answer: describeTraffic },
   describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },
+  describeBackup: { needs: requiredRights.describeBackup, answer: relayOperation("describeBackup") },
   reassignPartitions: { needs: requiredRights.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
   alterReplicationFactor: {
     needs: requiredRights.alterReplicationFactor,

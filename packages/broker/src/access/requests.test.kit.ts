@@ -367,6 +367,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     updateFeatures: [{ name: "metadata.version", level: 1, validateOnly: true }],
     describeTraffic: [{}],
     describeEvents: [{ afterNumber: 0, limit: 1 }],
+    describeBackup: [{}],
     describeQuorum: [{}],
     createAcls: [{ acls: [], force: false, withIneffective: false }],
     deleteAcls: [{ filters: [], force: false, validateOnly: true }],

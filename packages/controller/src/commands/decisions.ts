@@ -41,6 +41,7 @@ import { changeSchemas } from "../schemas/change-schemas.ts";
 import { confirmMarkers } from "../transactions/confirm-markers.ts";
 import { describeTransactions } from "../transactions/describe-transactions.ts";
 import { abortTransaction, endTransaction } from "../transactions/end-transaction.ts";
+import { describeBackup } from "../backup/describe-backup.ts";
 import { changeRemoteLogs } from "../backup/change-remote-logs.ts";
 import { findOutcomes } from "../transactions/find-outcomes.ts";
 import { initProducer } from "../transactions/init-producer.ts";
@@ -112,6 +113,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   changeSchemas,
   changeRemoteLogs,
   reportBackup: () => ({}),
+  describeBackup,
 };
 
 /** Checks the requester's permission and runs the command's handler.

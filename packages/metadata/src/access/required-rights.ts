@@ -70,6 +70,7 @@ export const requiredRights = {
   describeQuorum: { cluster: "describe", apis: ["DescribeQuorum"] },
   describeTraffic: { cluster: "describe" },
   describeEvents: { cluster: "describe" },
+  describeBackup: { cluster: "describe" },
   // For GET /metrics.
   readMetrics: { cluster: "describe" },
   listReassignments: { cluster: "describe", apis: ["ListPartitionReassignments"] },

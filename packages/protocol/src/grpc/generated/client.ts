@@ -905,6 +905,7 @@ export interface CallRequest {
     | { case: "alterShareOffsets"; value: AlterShareOffsetsCall }
     | { case: "groupLagHistory"; value: GroupLagHistoryCall }
     | { case: "describeTraffic"; value: DescribeTrafficCall }
+    | { case: "describeBackup"; value: DescribeBackupCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1057,6 +1058,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 442:
           m.call = { case: "describeTraffic", value: r.message(DescribeTrafficCall, "CallRequest.describeTraffic") };
           break;
+        case 450:
+          m.call = { case: "describeBackup", value: r.message(DescribeBackupCall, "CallRequest.describeBackup") };
+          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1202,6 +1206,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "describeTraffic":
         w.message(m.call.value, DescribeTrafficCall, "CallRequest.describeTraffic").tag(442);
         break;
+      case "describeBackup":
+        w.message(m.call.value, DescribeBackupCall, "CallRequest.describeBackup").tag(450);
+        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1262,6 +1269,7 @@ export interface CallResponse {
     | { case: "alterShareOffsets"; value: AlterShareOffsetsAnswer }
     | { case: "groupLagHistory"; value: GroupLagHistoryAnswer }
     | { case: "describeTraffic"; value: DescribeTrafficAnswer }
+    | { case: "describeBackup"; value: DescribeBackupAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1420,6 +1428,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 442:
           m.answer = { case: "describeTraffic", value: r.message(DescribeTrafficAnswer, "CallResponse.describeTraffic") };
           break;
+        case 450:
+          m.answer = { case: "describeBackup", value: r.message(DescribeBackupAnswer, "CallResponse.describeBackup") };
+          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1564,6 +1575,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "describeTraffic":
         w.message(m.answer.value, DescribeTrafficAnswer, "CallResponse.describeTraffic").tag(442);
+        break;
+      case "describeBackup":
+        w.message(m.answer.value, DescribeBackupAnswer, "CallResponse.describeBackup").tag(450);
         break;
       case undefined:
     }
@@ -5439,6 +5453,148 @@ export const ClusterEvent: MessageType<ClusterEvent> = messageType<ClusterEvent>
     if (m.kind !== "") w.string(m.kind).tag(26);
     if (m.timeMs !== 0) w.uint64(m.timeMs, "ClusterEvent.timeMs").tag(16);
     if (m.number !== 0) w.uint64(m.number, "ClusterEvent.number").tag(8);
+  },
+});
+
+/** The state of the backup, as the active controller sees it. Times are since the Unix epoch, and 0 stands for none. */
+export type DescribeBackupCall = Record<never, never>;
+export const DescribeBackupCall: MessageType<DescribeBackupCall> = messageType<DescribeBackupCall>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeBackupCall");
+      r.skip(tag, "DescribeBackupCall");
+    }
+  },
+  write: () => {},
+});
+
+export interface DescribeBackupAnswer {
+  /** Whether remote.storage.url is set. If not, the times and sizes are those of an earlier backup. */
+  enabled: boolean;
+  /** Without secrets. Empty if the active controller has no remote.storage.url. */
+  url: string;
+  intervalMs: number;
+  retentionMs: number;
+  /** The times of the newest and the oldest restore point. An idle cluster makes no new ones. */
+  newestPointMs: number;
+  oldestPointMs: number;
+  /** The age of the oldest change that is not backed up; 0 if there is none. */
+  lagMs: number;
+  /** The size of all objects in the store, including those that only older restore points need. */
+  storedBytes: number;
+  /** The size of the present records of all partitions in the store. */
+  remoteLogBytes: number;
+  /** The part of `remote_log_bytes` that belongs to tiered partitions, and their number. */
+  tieredBytes: number;
+  tieredPartitions: number;
+  /** What keeps the next restore point from being made: at most 20 of `problem_count`. Empty while the backup works. */
+  problems: BackupProblem[];
+  problemCount: number;
+}
+export const DescribeBackupAnswer: MessageType<DescribeBackupAnswer> = messageType<DescribeBackupAnswer>({
+  empty: () => ({ enabled: false, url: "", intervalMs: 0, retentionMs: 0, newestPointMs: 0, oldestPointMs: 0, lagMs: 0, storedBytes: 0, remoteLogBytes: 0, tieredBytes: 0, tieredPartitions: 0, problems: [], problemCount: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeBackupAnswer");
+      switch (tag) {
+        case 8:
+          m.enabled = r.bool("DescribeBackupAnswer.enabled");
+          break;
+        case 18:
+          m.url = r.string("DescribeBackupAnswer.url");
+          break;
+        case 24:
+          m.intervalMs = r.uint64("DescribeBackupAnswer.intervalMs");
+          break;
+        case 32:
+          m.retentionMs = r.uint64("DescribeBackupAnswer.retentionMs");
+          break;
+        case 40:
+          m.newestPointMs = r.uint64("DescribeBackupAnswer.newestPointMs");
+          break;
+        case 48:
+          m.oldestPointMs = r.uint64("DescribeBackupAnswer.oldestPointMs");
+          break;
+        case 56:
+          m.lagMs = r.uint64("DescribeBackupAnswer.lagMs");
+          break;
+        case 64:
+          m.storedBytes = r.uint64("DescribeBackupAnswer.storedBytes");
+          break;
+        case 72:
+          m.remoteLogBytes = r.uint64("DescribeBackupAnswer.remoteLogBytes");
+          break;
+        case 80:
+          m.tieredBytes = r.uint64("DescribeBackupAnswer.tieredBytes");
+          break;
+        case 88:
+          m.tieredPartitions = r.uint32("DescribeBackupAnswer.tieredPartitions");
+          break;
+        case 98:
+          r.push(m.problems, r.message(BackupProblem, "DescribeBackupAnswer.problems"), "DescribeBackupAnswer.problems");
+          break;
+        case 104:
+          m.problemCount = r.uint32("DescribeBackupAnswer.problemCount");
+          break;
+        default:
+          r.skip(tag, "DescribeBackupAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.problemCount !== 0) w.uint32(m.problemCount, "DescribeBackupAnswer.problemCount").tag(104);
+    w.messages(m.problems, BackupProblem, 98, "DescribeBackupAnswer.problems");
+    if (m.tieredPartitions !== 0) w.uint32(m.tieredPartitions, "DescribeBackupAnswer.tieredPartitions").tag(88);
+    if (m.tieredBytes !== 0) w.uint64(m.tieredBytes, "DescribeBackupAnswer.tieredBytes").tag(80);
+    if (m.remoteLogBytes !== 0) w.uint64(m.remoteLogBytes, "DescribeBackupAnswer.remoteLogBytes").tag(72);
+    if (m.storedBytes !== 0) w.uint64(m.storedBytes, "DescribeBackupAnswer.storedBytes").tag(64);
+    if (m.lagMs !== 0) w.uint64(m.lagMs, "DescribeBackupAnswer.lagMs").tag(56);
+    if (m.oldestPointMs !== 0) w.uint64(m.oldestPointMs, "DescribeBackupAnswer.oldestPointMs").tag(48);
+    if (m.newestPointMs !== 0) w.uint64(m.newestPointMs, "DescribeBackupAnswer.newestPointMs").tag(40);
+    if (m.retentionMs !== 0) w.uint64(m.retentionMs, "DescribeBackupAnswer.retentionMs").tag(32);
+    if (m.intervalMs !== 0) w.uint64(m.intervalMs, "DescribeBackupAnswer.intervalMs").tag(24);
+    if (m.url !== "") w.string(m.url).tag(18);
+    if (m.enabled) w.bool(m.enabled).tag(8);
+  },
+});
+
+export interface BackupProblem {
+  /** Empty, -1 and -1 if the problem is not about a topic, a partition or a node. */
+  topic: string;
+  partition: number;
+  nodeId: number;
+  /** A sentence for the operator. */
+  reason: string;
+}
+export const BackupProblem: MessageType<BackupProblem> = messageType<BackupProblem>({
+  empty: () => ({ topic: "", partition: 0, nodeId: 0, reason: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("BackupProblem");
+      switch (tag) {
+        case 10:
+          m.topic = r.string("BackupProblem.topic");
+          break;
+        case 16:
+          m.partition = r.sint32("BackupProblem.partition");
+          break;
+        case 24:
+          m.nodeId = r.sint32("BackupProblem.nodeId");
+          break;
+        case 34:
+          m.reason = r.string("BackupProblem.reason");
+          break;
+        default:
+          r.skip(tag, "BackupProblem");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.reason !== "") w.string(m.reason).tag(34);
+    if (m.nodeId !== 0) w.sint32(m.nodeId, "BackupProblem.nodeId").tag(24);
+    if (m.partition !== 0) w.sint32(m.partition, "BackupProblem.partition").tag(16);
+    if (m.topic !== "") w.string(m.topic).tag(10);
   },
 });
 
