@@ -1,8 +1,11 @@
 // What backups and tiered topics keep in an object store, and how it is read.
 
 export { type BlobReader, blobReader } from "./blobs.ts";
+export { choosePoint } from "./choose-point.ts";
 export { type Claim, listClaims, writeClaim } from "./claims.ts";
+export { collect, type Collection } from "./collect.ts";
 export { DamagedObjectError } from "./errors.ts";
 export { abortedWithin, blobsFrom, emptyChain, extentsFrom, type Manifest, readManifest, readPage, sizeFrom } from "./extents.ts";
 export { logPrefix, newDataKey, PACKS, type PointName } from "./keys.ts";
-export { listPoints, readPoint, writePoint } from "./points.ts";
+export { type IsCommitted, outcomesAt } from "./outcomes.ts";
+export { cutOf, listPoints, readPoint, writePoint } from "./points.ts";

@@ -49,3 +49,9 @@ export async function listPoints(store: ObjectStore, signal: AbortSignal, afterB
   }
   return points;
 }
+
+/** @throws Error if the point is malformed */
+export function cutOf({ cut }: pb.PointPartition): pb.PartitionCut {
+  if (cut === undefined) throw new Error("Cannot use the restore point: one of its partitions has no cut");
+  return cut;
+}
