@@ -3,6 +3,7 @@ import { WindowsDisk } from "../windows-disk.ts";
 import type { KeepUnsynced } from "./disk/file-node.ts";
 import { MemoryDisk } from "./disk/memory-disk.ts";
 import type { DiskContent, DurableNames } from "./disk/disk-content.ts";
+import { type MachineObjectStores, MemoryObjectStores } from "./memory-object-stores.ts";
 import { MemoryStores } from "./memory-stores.ts";
 
 export interface MemoryHostOptions {
@@ -12,6 +13,8 @@ export interface MemoryHostOptions {
   readonly beside?: MemoryHost;
   /** The host name of this machine; `localhost` by default. Machines with the same name share their ports. */
   readonly hostName?: string;
+  /** By default those of `beside`, or new ones. They outlive crashes, and an image does not copy them. */
+  readonly objectStores?: MemoryObjectStores | undefined;
   readonly capacityBytes?: number;
   /** Which kind of sync makes a change of directory entries durable on this machine's disk; by default a directory sync, as in POSIX. */
   readonly durableNames?: DurableNames;
@@ -23,6 +26,7 @@ export interface MemoryHost extends Host {
   readonly random: SeededRandom;
   readonly disk: MemoryDisk;
   readonly stores: MemoryStores;
+  readonly objectStores: MachineObjectStores;
   readonly network: MemoryNetwork;
   readonly crashed: boolean;
   /**
@@ -62,7 +66,8 @@ export function memoryHost(options: MemoryHostOptions = {}): MemoryHost {
     durableNames: options.durableNames,
     ...(options.capacityBytes === undefined ? {} : { capacityBytes: options.capacityBytes }),
   });
-  return startHost(clock, random, disk, new MemoryNetwork(clock, options.hostName, options.beside?.network.registry));
+  const objectStores = options.objectStores ?? options.beside?.objectStores.shared ?? new MemoryObjectStores();
+  return startHost(clock, random, disk, new MemoryNetwork(clock, options.hostName, options.beside?.network.registry), objectStores);
 }
 
 /** The disk that programs on the machine use. On a simulated Windows file system it is wrapped in a {@link WindowsDisk}.
@@ -72,7 +77,13 @@ export function diskForPrograms({ disk: own, clock }: Pick<MemoryHost, "disk" | 
   return own.content.durableNames === "files" ? new WindowsDisk(disk, clock) : disk;
 }
 
-function startHost(clock: ManualClock, random: SeededRandom, disk: MemoryDisk, network: MemoryNetwork): MemoryHost {
+function startHost(
+  clock: ManualClock,
+  random: SeededRandom,
+  disk: MemoryDisk,
+  network: MemoryNetwork,
+  objectStores: MemoryObjectStores,
+): MemoryHost {
   const crash = (keep: KeepUnsynced): void => {
     if (disk.dead) return;
     disk.crash({ keep });
@@ -85,6 +96,7 @@ function startHost(clock: ManualClock, random: SeededRandom, disk: MemoryDisk, n
     random,
     disk,
     stores: new MemoryStores(disk),
+    objectStores: objectStores.from({ hostName: network.hostName, timeline: clock.timeline, isDead: () => disk.dead }),
     network,
     codecs: memoryCodecs,
     deriveKey: deriveKeySync,
@@ -101,13 +113,13 @@ function startHost(clock: ManualClock, random: SeededRandom, disk: MemoryDisk, n
     restart() {
       crash("none");
       const next = new ManualClock(clock.timeline);
-      return startHost(next, random.fork(), disk.revive(next), new MemoryNetwork(next, network.hostName, network.registry));
+      return startHost(next, random.fork(), disk.revive(next), new MemoryNetwork(next, network.hostName, network.registry), objectStores);
     },
-    image: () => imageOf(clock, disk, network.hostName),
+    image: () => imageOf(clock, disk, network.hostName, objectStores),
   };
 }
 
-function imageOf(clock: ManualClock, disk: MemoryDisk, hostName: string): MachineImage {
+function imageOf(clock: ManualClock, disk: MemoryDisk, hostName: string, objectStores: MemoryObjectStores): MachineImage {
   const { ignoreSyncs } = disk;
   const { nowMs, wallOffsetMs } = clock.timeline;
   const snapshot = disk.content.copy(new SeededRandom(1));
@@ -121,7 +133,7 @@ function imageOf(clock: ManualClock, disk: MemoryDisk, hostName: string): Machin
     const newClock = new ManualClock(timeline);
     const revived = new MemoryDisk({ clock: newClock }, content);
     revived.ignoreSyncs = ignoreSyncs;
-    return startHost(newClock, random, revived, new MemoryNetwork(newClock, hostName));
+    return startHost(newClock, random, revived, new MemoryNetwork(newClock, hostName), objectStores);
   };
   return {
     boot: ({ keep, seed }) => startFromSnapshot(seed, (content) => content.crash(keep)),

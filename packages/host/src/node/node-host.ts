@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { type Host, nodeClock, nodeRuntime } from "@ottla/runtime";
 import { WindowsDisk } from "../windows-disk.ts";
 import { NodeDisk } from "./disk/node-disk.ts";
+import { nodeObjectStores } from "./object-stores/node-object-stores.ts";
 import { levelStores } from "./store.ts";
 
 const isWindows = process.platform === "win32";
@@ -14,7 +15,13 @@ const WINDOWS_OPEN_FILES = 8192;
  */
 export function nodeHost(): Host {
   const disk = isWindows ? new WindowsDisk(new NodeDisk(), nodeClock) : new NodeDisk();
-  return { ...nodeRuntime(), disk, stores: levelStores(disk), openFilesLimit: isWindows ? WINDOWS_OPEN_FILES : openFilesLimit() };
+  return {
+    ...nodeRuntime(),
+    disk,
+    stores: levelStores(disk),
+    objectStores: nodeObjectStores({ disk, clock: nodeClock }),
+    openFilesLimit: isWindows ? WINDOWS_OPEN_FILES : openFilesLimit(),
+  };
 }
 
 /**
