@@ -64,6 +64,7 @@ test("a move that waits for a stopped broker is listed, and cancelled", async ()
 test.each<[string, () => Promise<unknown>]>([
   ["alterReplicationFactor", () => admin.alterReplicationFactor("orders", 2)],
   ["rate", () => admin.reassignPartitions([{ topic: "orders", partition: 0, replicas: [1] }], { rate: 1_000 })],
+  ["describeBackup", () => admin.describeBackup()],
   ["drainBroker", () => admin.drainBroker(1)],
   ["drainingBroker", () => admin.drainingBroker(1).next()],
   ["cancelDrain", () => admin.cancelDrain(1)],

@@ -16,6 +16,8 @@ export type {
 export { missingRight } from "./admin/access/missing-right.ts";
 export type { CallOptions } from "./admin/call-options.ts";
 export type {
+  BackupDescription,
+  BackupProblem,
   BrokerTraffic,
   BrokerUsage,
   ClusterDescription,

@@ -5,6 +5,7 @@ export const READ_ONLY_CONSOLE = "this console is read-only; start ottla console
 
 const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
   "describeAcls",
+  "describeBackup",
   "describeCluster",
   "describeConfigs",
   "describeEvents",
@@ -34,6 +35,7 @@ const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
 
 const readingCalls: ReadonlySet<string> = new Set([
   "describeAcls",
+  "describeBackup",
   "describeCluster",
   "describeConfigs",
   "describeEvents",

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert, shellQuote } from "@ottla/protocol";
-import { httpApiScope, type LoadedConfig, speaksTls } from "@ottla/settings";
+import { httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";
@@ -17,6 +17,7 @@ import { type ClusterStatus, StatusPoller } from "../local-cluster/live-status.t
 import { nodeConfig } from "../node-config.ts";
 import { commandVariables, securityOf } from "../security-flags.ts";
 import { parseSettingFlags } from "../setting-flags.ts";
+import { backupLine } from "./start.ts";
 
 const defaultNodes = 3;
 const maxNodes = 50;
@@ -119,7 +120,7 @@ async function run(options: Options, plans: ReturnType<typeof planNodes>, loaded
     await terminal.write(
       `${JSON.stringify({ event: "ready", pid: process.pid, bootstrap: bootstrap.split(","), kafka, http, startMs })}\n`,
     );
-  else await terminal.write(welcome(options, { bootstrap, kafka, consoleUrl }, startMs, commandVariables(context.env)));
+  else await terminal.write(welcome(options, { bootstrap, kafka, consoleUrl }, loaded.config, startMs, commandVariables(context.env)));
   if (terminal.interactive && !options.json) await watch(screen, cluster, bootstrap.split(","), isHttps, context);
   else await untilAborted(signal);
   live = false;
@@ -178,6 +179,7 @@ async function watch(
 function welcome(
   { dataDir, basePort }: Options,
   { bootstrap, kafka, consoleUrl }: { bootstrap: string; kafka: readonly string[]; consoleUrl: string | null },
+  config: NodeConfig,
   startMs: number,
   variables: readonly string[],
 ): string {
@@ -192,6 +194,7 @@ function welcome(
       ? []
       : [`  console    ${consoleUrl} in a browser; HTTP API below /api`, `  schemas    ${consoleUrl}/registry (schema.registry.url)`]),
     `  data       ${dataDir} (node-1, node-1.log, …)`,
+    ...backupLine(config),
     ...(basePort === "9092" ? [] : [`  first port ${basePort}`]),
     "",
     `Next, in another terminal${variables.length === 0 ? "" : `, with ${variables.join(", ")} as here`}:`,

@@ -2,6 +2,7 @@ import { type ClusterSummary, type ClusterView, troubleOf } from "@ottla/client"
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
+import { backupNotice } from "./backup-status.ts";
 import { nodeState } from "./broker.ts";
 import { memberTable } from "./controller.ts";
 
@@ -37,6 +38,7 @@ export function statusText(status: ClusterSummary, view: ClusterView): string {
     ...view.missingRights.map((missing) => `${missing}\n`),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...longTransactionNotice(status),
+    ...backupNotice(status.backup),
     ...certificateNotices(status),
     `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions${view.isKafka ? "" : `, metadata index ${cluster.metadataIndex}`}\n\n`,
     nodeTable({ ...view, silent: status.silent }),

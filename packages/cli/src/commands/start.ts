@@ -114,6 +114,7 @@ async function announce(
         : []),
       ...(node.schemaRegistry === null ? [] : [`  schemas    ${node.schemaRegistry} (schema.registry.url)`]),
       `  data       ${node.dataDirectory}`,
+      ...backupLine(config),
       "",
       ...nextSteps(bootstrap, config, environment),
       "",
@@ -121,6 +122,12 @@ async function announce(
       "",
     ].join("\n"),
   );
+}
+
+/** The line of the banner that names the object store, if there is one. */
+export function backupLine({ remoteStorageUrl, remoteBackupIntervalMs }: NodeConfig): string[] {
+  if (remoteStorageUrl === "") return [];
+  return [`  backup     ${remoteStorageUrl}, every ${remoteBackupIntervalMs / 1000} s (ottla backup status)`];
 }
 
 /** A hint that names the `security.protocol` for Kafka's clients; empty for PLAINTEXT, or if the listeners use different protocols. */

@@ -19,6 +19,7 @@ import { alterQuotas, listQuotas } from "./access/quotas.ts";
 import { deleteUsers, listUsers, setPasswords } from "./access/users.ts";
 import { callLimits, type CallOptions } from "./call-options.ts";
 import type {
+  BackupDescription,
   BrokerTraffic,
   ClusterDescription,
   ClusterEvent,
@@ -33,6 +34,7 @@ import type {
   QuorumMember,
   Reassignment,
 } from "./cluster/api.ts";
+import { describeBackup } from "./cluster/backup.ts";
 import { describeCluster, describeEvents, updateFeature } from "./cluster/cluster.ts";
 import { drainUntilDone } from "./cluster/drain.ts";
 import { healthOf } from "./cluster/health-summary.ts";
@@ -425,6 +427,12 @@ export class Admin {
    */
   async describeTraffic(options: CallOptions = {}): Promise<BrokerTraffic[]> {
     return await describeTraffic(this.#cluster, callLimits(options));
+  }
+
+  /** Returns the state of the continuous backup, as `ottla backup status` shows it.
+   * @throws ProtocolError UNSUPPORTED_VERSION on Kafka, and on nodes that are too old for backups */
+  async describeBackup(options: CallOptions = {}): Promise<BackupDescription> {
+    return await describeBackup(this.#cluster, callLimits(options));
   }
 
   /** Returns the events of the cluster, oldest first. The cluster keeps about a thousand.

@@ -8,6 +8,7 @@ import { linkTo } from "../route.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
+import { Backup } from "./backup.tsx";
 import { Events } from "./events.tsx";
 import { Health } from "./health.tsx";
 import { NodeState } from "./node-state.tsx";
@@ -15,7 +16,7 @@ import { usePollInterval } from "./poll-interval.ts";
 import { MissingTraffic, TrafficCharts, useTraffic } from "./traffic-charts.tsx";
 import { ratesOf, type Sample } from "./traffic.ts";
 
-/** The start page: the health of the cluster, its traffic, its nodes and its events. */
+/** The start page: the health of the cluster, its traffic, its nodes, its backup and its events. */
 export function ClusterView(): JSX.Element {
   const { kind } = useTarget();
   const interval = usePollInterval();
@@ -46,6 +47,7 @@ export function ClusterView(): JSX.Element {
           <TrafficCharts traffic={traffic} />
           <MissingTraffic traffic={traffic} nodes={health.cluster.nodes} />
           <Nodes health={health} samples={traffic.samples.slice(-2)} />
+          {health.backup === undefined ? null : <Backup backup={health.backup} />}
           {kind === "ottla" ? (
             <>
               <Events />

@@ -1,6 +1,7 @@
 import type { ClusterHealth } from "@ottla/client";
 import type { JSX } from "preact";
 import { count, durationText, plural, timeText } from "../format.ts";
+import { BackupWarning } from "./backup.tsx";
 
 const TRANSACTIONS_NAMED = 5;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
@@ -8,8 +9,8 @@ const approximately = new Intl.NumberFormat("en", { notation: "compact", compact
 /** Shows the verdict of `ottla cluster status`, and judges nothing itself.
  * @param records an estimate, if there is one */
 export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
-  const { headline, troubles, longTransactions, endingCertificates, missingRights, underWay } = health;
-  const hasWarnings = troubles.length + longTransactions.length + endingCertificates.length > 0;
+  const { headline, troubles, longTransactions, endingCertificates, backup, missingRights, underWay } = health;
+  const hasWarnings = troubles.length + longTransactions.length + endingCertificates.length > 0 || backup?.behind === true;
   const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
     <div class={hasWarnings ? "health bad verdict" : "health good verdict"}>
@@ -32,6 +33,7 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
           {longTransactions.length > TRANSACTIONS_NAMED ? (
             <li>They also wait for {count(longTransactions.length - TRANSACTIONS_NAMED)} more</li>
           ) : null}
+          {backup?.behind ? <BackupWarning backup={backup} /> : null}
           {endingCertificates.map(({ nodeId, endsMs }) => (
             <li key={nodeId}>
               The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}

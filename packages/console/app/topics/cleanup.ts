@@ -3,7 +3,14 @@ import { bytes, durationText } from "../format.ts";
 
 export type Setting = AdminResult<"describeConfigs">[number]["configs"][number];
 
-export const CLEANUP_SETTINGS = ["cleanup.policy", "retention.ms", "retention.bytes"];
+export const CLEANUP_SETTINGS = [
+  "cleanup.policy",
+  "retention.ms",
+  "retention.bytes",
+  "remote.storage.enable",
+  "local.retention.ms",
+  "local.retention.bytes",
+];
 
 function valueOf(settings: readonly Setting[], wanted: string): string {
   return settings.find(({ name }) => name === wanted)?.value ?? "";
@@ -16,9 +23,24 @@ export function hasPolicy(settings: readonly Setting[], policy: "compact" | "del
 /** Such as "retention 7 days". Empty for a topic to which retention does not apply. */
 export function retentionText(settings: readonly Setting[]): string {
   if (!hasPolicy(settings, "delete")) return "";
-  const [ms, size] = [Number(valueOf(settings, "retention.ms")), Number(valueOf(settings, "retention.bytes"))];
-  // Both -1 and Long.MAX_VALUE mean no limit.
+  const limits = limitsText(settings, "retention");
+  return limits === "" ? "unlimited retention" : `retention ${limits}`;
+}
+
+/** Such as "tiered, local retention 2 h". Empty for a topic that is not tiered. */
+export function tieringText(settings: readonly Setting[]): string {
+  if (!isTiered(settings)) return "";
+  const limits = limitsText(settings, "local.retention");
+  return limits === "" ? "tiered" : `tiered, local retention ${limits}`;
+}
+
+function isTiered(settings: readonly Setting[]): boolean {
+  return valueOf(settings, "remote.storage.enable") === "true";
+}
+
+function limitsText(settings: readonly Setting[], prefix: "retention" | "local.retention"): string {
+  const [ms, size] = [Number(valueOf(settings, `${prefix}.ms`)), Number(valueOf(settings, `${prefix}.bytes`))];
+  // -1 and Long.MAX_VALUE mean no limit, and -2 no local limit of its own.
   const isLimit = (value: number): boolean => value >= 0 && value < 2 ** 63;
-  const limits = [...(isLimit(ms) ? [durationText(ms)] : []), ...(isLimit(size) ? [`${bytes(size)} per partition`] : [])];
-  return limits.length === 0 ? "unlimited retention" : `retention ${limits.join(" or ")}`;
+  return [...(isLimit(ms) ? [durationText(ms)] : []), ...(isLimit(size) ? [`${bytes(size)} per partition`] : [])].join(" or ");
 }

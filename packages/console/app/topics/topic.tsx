@@ -6,7 +6,7 @@ import { linkTo } from "../route.ts";
 import { subjectsOfTopic } from "../schemas/registry.ts";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
-import { CLEANUP_SETTINGS, hasPolicy, retentionText } from "./cleanup.ts";
+import { CLEANUP_SETTINGS, hasPolicy, retentionText, tieringText } from "./cleanup.ts";
 import { Partitions } from "./partitions.tsx";
 import { Settings } from "./settings.tsx";
 import { TopicGroups } from "./topic-groups.tsx";
@@ -69,6 +69,7 @@ async function loadSummary(topic: string): Promise<string> {
     plural(partitions[0]?.replicas.length ?? 0, "replica"),
     hasPolicy(settings, "compact") ? "compacted" : "",
     retentionText(settings),
+    tieringText(settings),
   ]
     .filter((part) => part !== "")
     .join(" · ");

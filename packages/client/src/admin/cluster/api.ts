@@ -154,7 +154,7 @@ export interface ClusterEvent {
   readonly timeMs: number;
   /**
    * One of: founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated,
-   * reassigned, feature.
+   * reassigned, feature, backup.
    */
   readonly kind: string;
   /** null if the event does not concern a particular node. */
@@ -165,13 +165,50 @@ export interface ClusterEvent {
   readonly text: string;
 }
 
+/** The state of the continuous backup. */
+export interface BackupDescription {
+  /** Whether remote.storage.url is set. If not, the times and sizes are those of an earlier backup. */
+  readonly enabled: boolean;
+  /** Whether the backup is on, and has `problems` or a lag of more than two intervals (at least one interval and 30 seconds). */
+  readonly behind: boolean;
+  /** The object store; empty if the active controller has no remote.storage.url. */
+  readonly url: string;
+  /** remote.backup.interval.ms */
+  readonly intervalMs: number;
+  /** remote.backup.retention.ms */
+  readonly retentionMs: number;
+  /** The time of the newest restore point; null if there is none. An idle cluster makes no new ones, so watch `lagMs` instead. */
+  readonly newestPointMs: number | null;
+  readonly oldestPointMs: number | null;
+  /** The age of the oldest change that is not backed up; 0 if there is none. */
+  readonly lagMs: number;
+  /** The size of all objects in the store, including those that only older restore points need. */
+  readonly storedBytes: number;
+  /** The size of the partitions' current records in the store. */
+  readonly remoteLogBytes: number;
+  /** The part of `remoteLogBytes` that belongs to tiered partitions. */
+  readonly tieredBytes: number;
+  readonly tieredPartitions: number;
+  /** What blocks the next restore point: at most 20 of `problemCount`. */
+  readonly problems: readonly BackupProblem[];
+  readonly problemCount: number;
+}
+
+/** Something that blocks the backup. Its topic, partition and node are null if it does not concern a particular one. */
+export interface BackupProblem {
+  readonly topic: string | null;
+  readonly partition: number | null;
+  readonly nodeId: number | null;
+  readonly reason: string;
+}
+
 /** The verdict on a cluster, with its reasons. */
 export interface ClusterSummary {
   /** Null if no problem is visible, but the user lacks the rights to see everything. */
   readonly healthy: boolean | null;
   /**
-   * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers, although the cluster itself
-   * is `healthy`.
+   * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers or the {@link backup} is
+   * behind, although the cluster itself is `healthy`.
    */
   readonly headline: string;
   readonly topics: number;
@@ -197,6 +234,8 @@ export interface ClusterSummary {
    * them.
    */
   readonly longTransactions: readonly TransactionListing[];
+  /** Left out if the backup is off, or could not be described. */
+  readonly backup?: BackupDescription;
   /** Percentage of partitions that are not led by their preferred replica although it is in sync. */
   readonly imbalancePercent: number;
   /** The reasons why the cluster is not healthy, the worst first. */

@@ -16,7 +16,7 @@ const LONG_ENDING_MS = 10_000;
 /** Judges the health of a cluster, for `ottla cluster status`, `ottla cluster rolling-restart` and the console.
  * @internal */
 export function summarizeCluster(
-  { cluster, topics, quorum, directories, transactions, missingRights, mayDescribeNodes, isKafka, ...view }: ClusterView,
+  { cluster, topics, quorum, directories, transactions, backup, missingRights, mayDescribeNodes, isKafka, ...view }: ClusterView,
   nowMs: number,
 ): ClusterSummary {
   const silent = mayDescribeNodes ? view.silent : [];
@@ -49,7 +49,8 @@ export function summarizeCluster(
   const imbalancePercent = partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10;
   return {
     healthy,
-    headline: headlineOf(healthy, longTransactions),
+    // A backup that is behind leaves the cluster healthy: a rolling restart waits for health, and may be what fixes the backup.
+    headline: headlineOf(healthy, longTransactions.length > 0 || backup?.behind === true),
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline,
@@ -66,6 +67,7 @@ export function summarizeCluster(
     ),
     silentVoters,
     longTransactions,
+    ...(backup?.enabled && { backup }),
     imbalancePercent,
     troubles,
     underWay: [
@@ -95,9 +97,9 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
   return { ...summarizeCluster(view, nowMs), missingRights, cluster, brokers };
 }
 
-function headlineOf(healthy: boolean | null, longTransactions: readonly TransactionListing[]): string {
+function headlineOf(healthy: boolean | null, needsAttention: boolean): string {
   if (healthy === false) return "Unhealthy";
-  if (longTransactions.length > 0) return "Needs attention";
+  if (needsAttention) return "Needs attention";
   return healthy ? "Healthy" : "Nothing is wrong, as far as this user may see";
 }
 

@@ -4,7 +4,7 @@ import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import type { TransactionListing } from "../transactions/api.ts";
-import type { ClusterDescription, LogDirDescription, QuorumDescription } from "./api.ts";
+import type { BackupDescription, ClusterDescription, LogDirDescription, QuorumDescription } from "./api.ts";
 
 interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free; -1 on Kafka, which has no such limit. */
@@ -23,6 +23,8 @@ export interface ClusterView {
   readonly silent: readonly number[];
   /** The unfinished transactions; also empty if the request for them failed. */
   readonly transactions: readonly TransactionListing[];
+  /** Null or left out on Kafka, and if the request failed. */
+  readonly backup?: BackupDescription | null;
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
   readonly missingRights: readonly string[];
   /** The user who lacks them. */
@@ -43,7 +45,7 @@ const KAFKA_PART_TIMEOUT_MS = 10_000;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
 
-/** Describes nodes, topics, controllers, transactions and disks.
+/** Describes nodes, topics, controllers, transactions, disks and the backup.
  * @internal */
 export async function fetchClusterView(admin: Admin, options: CallOptions): Promise<ClusterView> {
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
@@ -61,7 +63,8 @@ async function ottlaDetails(
   options: CallOptions,
 ): Promise<Details> {
   const { signal } = options;
-  const [quorum, transactions, missingRights, directories] = await Promise.all([
+  const [backup, quorum, transactions, missingRights, directories] = await Promise.all([
+    orNull(admin.describeBackup(options), options),
     orNull(admin.describeQuorum(options), options),
     orNull(admin.listTransactions({ ...options, unfinished: true }), options),
     Promise.all([
@@ -73,6 +76,7 @@ async function ottlaDetails(
   ]);
   return {
     topics,
+    backup,
     quorum,
     directories: directories.filter((one) => one !== null),
     silent: live.filter((_, at) => directories[at] === null),

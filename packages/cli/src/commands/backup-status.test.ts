@@ -1,0 +1,88 @@
+import { type BackupDescription, type ClusterView, summarizeCluster } from "@ottla/client";
+import { expect, test } from "vitest";
+import { backupStatusText } from "./backup-status.ts";
+import { statusText } from "./cluster-status-text.ts";
+
+const nowMs = Date.parse("2026-03-01T02:00:00Z");
+const working: BackupDescription = {
+  enabled: true,
+  behind: false,
+  url: "s3://backups/shop",
+  intervalMs: 60_000,
+  retentionMs: 7 * 86_400_000,
+  newestPointMs: nowMs - 20_000,
+  oldestPointMs: nowMs - 2 * 86_400_000,
+  lagMs: 0,
+  storedBytes: 3 << 20,
+  remoteLogBytes: 2 << 20,
+  tieredBytes: 0,
+  tieredPartitions: 0,
+  problems: [],
+  problemCount: 0,
+};
+const blocked: BackupDescription = {
+  ...working,
+  behind: true,
+  lagMs: 600_000,
+  problems: [
+    { topic: "orders", partition: 0, nodeId: null, reason: "It has no leader\u001b[2J" },
+    { topic: null, partition: null, nodeId: 2, reason: "Access denied" },
+  ],
+  problemCount: 25,
+};
+
+function clusterStatus(backup: BackupDescription | null): { healthy: boolean | null; text: string } {
+  const view: ClusterView = {
+    cluster: { clusterId: "c", controllerId: 1, controllerTerm: 1, nodes: [], features: [], metadataIndex: 9 },
+    quorum: { leaderId: 1, term: 1, commitIndex: 9, firstIndex: 1, members: [] },
+    topics: [],
+    directories: [],
+    silent: [],
+    transactions: [],
+    missingRights: [],
+    mayDescribeNodes: true,
+    isKafka: false,
+    backup,
+  };
+  const summary = summarizeCluster(view, nowMs);
+  return { healthy: summary.healthy, text: statusText(summary, view) };
+}
+
+test("a working backup is shown with its points and its size", () => {
+  expect(backupStatusText(working, nowMs)).toMatchInlineSnapshot(`
+    "The backup is up to date
+      object store   s3://backups/shop
+      not backed up  nothing
+      newest point   2026-03-01T01:59:40.000Z (20.0 s ago)
+      oldest point   2026-02-27T02:00:00.000Z (2 d 0 h ago)
+      schedule       every 1 min 0 s if something has changed, kept for 7 d 0 h
+      size           3.0 MiB in the store, for 2.0 MiB of current records
+    "
+  `);
+});
+
+test("a backup that is behind names the partitions and nodes that block it", () => {
+  const text = backupStatusText(blocked, nowMs);
+  expect(text).toMatch(/^The backup is 10 min 0 s behind\n/);
+  expect(text).toMatch(/\norders-0 +- +It has no leader\\u001b\[2J\n- +2 +Access denied\nand 23 more\n$/);
+});
+
+test("a backup that was turned off tells its last point, and how to turn it on", () => {
+  expect(backupStatusText({ ...working, enabled: false }, nowMs)).toMatch(
+    /^The backup is off\nIts last restore point is from 2026-03-01T01:59:40.000Z .*--remote-storage-url/s,
+  );
+});
+
+test("a cluster whose backup is behind needs attention, but stays healthy so that it can be restarted", () => {
+  expect(clusterStatus(blocked)).toEqual({
+    healthy: true,
+    text: expect.stringContaining(
+      "Needs attention\nThe backup is 10 min 0 s behind (orders-0: It has no leader\\u001b[2J): see ottla backup status\n",
+    ),
+  });
+});
+
+test("a backup that works or is off does not change the cluster's status", () => {
+  expect(clusterStatus(working)).toEqual(clusterStatus(null));
+  expect(clusterStatus({ ...working, enabled: false })).toEqual(clusterStatus(null));
+});
