@@ -67,7 +67,7 @@ A topic without its own value uses the node's setting.
 ${topics.effective.map(section).join("\n")}
 ## Ignored topic settings
 
-Kafka's other topic settings are validated and stored, because tools expect them, but have no effect. \`remote.storage.enable=true\` is rejected, because there is no tiered storage.
+Kafka's other topic settings are validated and stored, because tools expect them, but have no effect.
 
 | Name | Valid values | Default |
 |---|---|---|

@@ -15,7 +15,7 @@ function subjectNameStrategy(part: "key" | "value"): Setting<string> {
 
 /**
  * Kafka's topic settings that have no effect in Ottla. Their values are checked, stored and shown, because tools set and read them. Some
- * accept only the value that matches what Ottla does: remote.storage.enable=true, for example, is refused, because users would rely on it.
+ * accept only the value that matches what Ottla does: another one is refused, because users would rely on it.
  */
 export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries({
@@ -30,8 +30,6 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
       min: 1,
       doc: "Allows small segments in Kafka's own tests. Ottla does not need it: segment.bytes may be as low as 1024.",
     }),
-    "local.retention.bytes": long({ default: -2, min: -2, doc: "Bytes kept locally with tiered storage." }),
-    "local.retention.ms": long({ default: -2, min: -2, doc: "Time kept locally with tiered storage." }),
     "max.decompressed.message.bytes": int({
       default: 2_147_483_639,
       min: 1,
@@ -47,12 +45,9 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
     preallocate: bool({ default: false, doc: "Allocation of segment files in advance." }),
     "remote.copy.lag.bytes": long({ default: -1, min: -1, doc: "Bytes that are not yet copied to tiered storage." }),
     "remote.copy.lag.ms": long({ default: 0, min: -1, doc: "Delay before a segment is copied to tiered storage." }),
-    "remote.log.copy.disable": bool({ default: false, doc: "Copying to tiered storage." }),
-    "remote.log.delete.on.disable": bool({ default: false, doc: "Deletion from tiered storage when it is turned off." }),
-    "remote.storage.enable": bool({
+    "remote.log.copy.disable": bool({
       default: false,
-      refused: "there is no tiered storage, and the log would stay on this cluster's disks",
-      doc: "Enables tiered storage, which Ottla does not support.",
+      doc: "Stops the copying to tiered storage. In Ottla the backup copies every topic.",
     }),
     "segment.index.bytes": int({ default: 10_485_760, min: 4, doc: "The size of an index file." }),
     "segment.jitter.ms": long({ default: 0, doc: "Random part of segment.ms." }),

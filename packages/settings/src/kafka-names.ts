@@ -36,8 +36,8 @@ log.cleaner.backoff.ms log.cleaner.dedupe.buffer.size
 log.cleaner.enable log.cleaner.io.buffer.load.factor log.cleaner.io.buffer.size log.cleaner.io.max.bytes.per.second log.cleaner.threads
 log.delete.delay.ms log.dir log.dir.failure.timeout.ms log.dirs log.flush.interval.messages
 log.flush.interval.ms log.flush.offset.checkpoint.interval.ms log.flush.scheduler.interval.ms
-log.flush.start.offset.checkpoint.interval.ms log.index.size.max.bytes log.initial.task.delay.ms log.local.retention.bytes
-log.local.retention.ms log.message.downconversion.enable log.message.format.version log.message.timestamp.difference.max.ms
+log.flush.start.offset.checkpoint.interval.ms log.index.size.max.bytes log.initial.task.delay.ms
+log.message.downconversion.enable log.message.format.version log.message.timestamp.difference.max.ms
 log.preallocate log.roll.jitter.hours log.roll.jitter.ms log.segment.delete.delay.ms max.connection.creation.rate
 max.connections.per.ip.overrides max.request.partition.size.limit
 metadata.log.dir metadata.log.max.record.bytes.between.snapshots metadata.log.max.snapshot.interval.ms
@@ -137,6 +137,7 @@ const advice: ReadonlyMap<string, string> = new Map([
   ["max.connections.per.ip.overrides", "max.connections.per.ip applies to every address"],
   ["metadata.log.dir", "set data.dir"],
   ["port", "set listeners"],
+  ["remote.log.storage.system.enable", "set remote.storage.url"],
   ["sasl.jaas.config", "users are stored in the cluster metadata; add them with: ottla user set"],
   ["security.inter.broker.protocol", "nodes reach each other through node.listeners, with the protocol set by node.security.protocol"],
 ]);

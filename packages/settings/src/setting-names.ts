@@ -7,6 +7,8 @@ const topicNames: ReadonlyMap<string, string> = new Map([
   ["log.cleaner.delete.retention.ms", "delete.retention.ms"],
   ["log.retention.ms", "retention.ms"],
   ["log.retention.bytes", "retention.bytes"],
+  ["log.local.retention.ms", "local.retention.ms"],
+  ["log.local.retention.bytes", "local.retention.bytes"],
   ["log.segment.bytes", "segment.bytes"],
   ["log.roll.ms", "segment.ms"],
   ["log.index.interval.bytes", "index.interval.bytes"],

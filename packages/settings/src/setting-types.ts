@@ -68,17 +68,15 @@ export function double(options: { default: number; min: number; max: number; doc
 
 /** A boolean.
  * @param options.refused if set, true is rejected, and this text is given as the reason */
-export function bool(options: { default: boolean; doc: string; refused?: string }): Setting<boolean> {
-  const { refused } = options;
+export function bool(options: { default: boolean; doc: string }): Setting<boolean> {
   return {
     type: "boolean",
     default: options.default,
-    allowed: refused === undefined ? "true or false" : "false",
+    allowed: "true or false",
     doc: options.doc,
     parse(text) {
       const value = text.trim().toLowerCase();
       if (value !== "true" && value !== "false") throw new InvalidValue("must be true or false");
-      if (value === "true" && refused !== undefined) throw new InvalidValue(`must be false: ${refused}`);
       return value === "true";
     },
     format: String,

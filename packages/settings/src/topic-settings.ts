@@ -45,6 +45,16 @@ export const topicSettingTable = {
     minMeans: "no limit",
     doc: "The oldest segments of a partition are deleted while its log is larger than this, in bytes.",
   }),
+  remoteStorageEnable: bool({
+    default: false,
+    doc: "Whether the topic is tiered: the brokers keep only what local.retention.ms and local.retention.bytes say, and read older records from the object store. Needs remote.storage.url and metadata.version 12. Not for compacted topics.",
+  }),
+  localRetentionMs: node.logLocalRetentionMs,
+  localRetentionBytes: node.logLocalRetentionBytes,
+  remoteLogDeleteOnDisable: bool({
+    default: false,
+    doc: "Whether remote.storage.enable may be turned off, which deletes the records that are only in the object store.",
+  }),
   segmentBytes: int({
     default: node.logSegmentBytes.default,
     min: 1024,
@@ -132,6 +142,10 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     deleteRetentionMs: config.logCleanerDeleteRetentionMs,
     retentionMs: config.logRetentionMs,
     retentionBytes: config.logRetentionBytes,
+    remoteStorageEnable: topicSettingTable.remoteStorageEnable.default,
+    localRetentionMs: config.logLocalRetentionMs,
+    localRetentionBytes: config.logLocalRetentionBytes,
+    remoteLogDeleteOnDisable: topicSettingTable.remoteLogDeleteOnDisable.default,
     segmentBytes: config.logSegmentBytes,
     segmentMs: config.logRollMs,
     maxMessageBytes: config.messageMaxBytes,

@@ -30,6 +30,10 @@ test("a topic uses the settings of its node unless it has its own", () => {
   );
   expect(settings).toEqual({
     cleanupPolicy: ["delete"],
+    remoteStorageEnable: false,
+    localRetentionMs: -2,
+    localRetentionBytes: -2,
+    remoteLogDeleteOnDisable: false,
     minCleanableDirtyRatio: 0.5,
     minCompactionLagMs: 0,
     maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
@@ -83,7 +87,7 @@ describe("topic settings are checked before they are stored", () => {
     ["compression.type", "producer"],
     ["compression.type", "uncompressed"],
     ["compression.type", "zstd"],
-    ["remote.storage.enable", "false"],
+    ["remote.storage.enable", "true"],
     ["min.cleanable.dirty.ratio", "1"],
     ["compression.gzip.level", "9"],
     ["follower.replication.throttled.replicas", "0:1,1:2"],
@@ -108,7 +112,7 @@ describe("topic settings are checked before they are stored", () => {
     ["cleanup.policy", "", "must be delete, compact, or compact,delete"],
     ["compression.type", "none", "must be one of producer, uncompressed, gzip, snappy, lz4, zstd"],
     ["min.cleanable.dirty.ratio", "1.01", "a number from 0 to 1"],
-    ["remote.storage.enable", "true", "must be false: there is no tiered storage"],
+    ["local.retention.ms", "-3", "from -2 (as retention.ms)"],
     ["preallocate", "1", "must be true or false"],
     ["leader.replication.throttled.replicas", "1", "partition:broker pairs separated by commas"],
     ["leader.replication.throttled.replicas", "0:1,*", "partition:broker pairs separated by commas"],

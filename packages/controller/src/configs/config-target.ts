@@ -6,6 +6,7 @@ import {
   describeBrokerConfig,
   describeTopicConfig,
   initialClusterSettings,
+  mergeTopicSettings,
   topicSettingName,
 } from "@ottla/settings";
 import type { State } from "../state/state.ts";
@@ -13,6 +14,7 @@ import { unknownBrokerError } from "../brokers/remove-broker.ts";
 import type { Context } from "../commands/context.ts";
 import { findTopic } from "../topics/find-topic.ts";
 import { groupTarget } from "./group-target.ts";
+import { checkTiering, isTieringEnabled } from "./tiering.ts";
 
 /** The built-in defaults of the settings that must be the same on all nodes, and are therefore always stored in the cluster's metadata. */
 const requiredDefaults = initialClusterSettings();
@@ -57,7 +59,8 @@ export function findTarget(context: Context, { type, name }: pb.AlterResource): 
   );
 }
 
-function topic({ entry, config }: Context, topicName: string): ConfigTarget {
+function topic(context: Context, topicName: string): ConfigTarget {
+  const { entry, config } = context;
   const { id, configs, partitions } = findTopic(entry.state, topicName);
   return {
     record: (name, value) => ({ resourceType: pb.ResourceType.RESOURCE_TOPIC, resource: id, name, value }),
@@ -67,10 +70,15 @@ function topic({ entry, config }: Context, topicName: string): ConfigTarget {
     describe: () => describeTopicConfig(config, configs),
     fallback: () => undefined,
     partitions: () => partitions,
+    checkTogether: (after) => {
+      const defaults = entry.state.brokerDefaults;
+      checkTiering(context, `topic "${topicName}"`, mergeTopicSettings(defaults, configs), mergeTopicSettings(defaults, after));
+    },
   };
 }
 
-function allBrokers({ entry, config }: Context): ConfigTarget {
+function allBrokers(context: Context): ConfigTarget {
+  const { entry, config } = context;
   const configs = entry.state.brokerDefaults;
   return {
     record: (name, value) => ({ resourceType: pb.ResourceType.RESOURCE_BROKER, resource: "", name, value }),
@@ -82,6 +90,12 @@ function allBrokers({ entry, config }: Context): ConfigTarget {
     // files may differ.
     fallback: (name) => requiredDefaults.get(name),
     partitions: () => partitionsOf(entry.state),
+    checkTogether: (after) => {
+      for (const { name, configs: own } of entry.state.topics.all())
+        checkTiering(context, `topic "${name}"`, mergeTopicSettings(configs, own), mergeTopicSettings(after, own));
+      // Turning it off needs a confirmation only for topics that exist.
+      if (isTieringEnabled(after)) checkTiering(context, "new topics", configs, after);
+    },
   };
 }
 

@@ -1,7 +1,8 @@
 import { isActive } from "@ottla/metadata";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { checkTopicConfig, checkTopicName } from "@ottla/settings";
+import { checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
 import { requireLevelOfSetting } from "../configs/required-level.ts";
+import { checkTiering } from "../configs/tiering.ts";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
 import { failedOutcome } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
@@ -60,11 +61,14 @@ function planOf(context: Context, topic: pb.NewTopic): Plan {
   checkTopicName(topic.name);
   if (state.topics.byName(topic.name))
     throw new ProtocolError("TOPIC_ALREADY_EXISTS", `Cannot create topic "${topic.name}": it exists already`);
+  const own = new Map<string, string>();
   for (const { name, value } of topic.configs) {
     if (value === undefined) continue;
     checkTopicConfig(name, value);
     requireLevelOfSetting(state, name, value);
+    own.set(name, value);
   }
+  checkTiering(context, `topic "${topic.name}"`, new Map(), mergeTopicSettings(state.brokerDefaults, own));
   if (topic.assignments.length > 0) {
     if (topic.partitions !== -1 || topic.replicationFactor !== -1)
       throw new ProtocolError(

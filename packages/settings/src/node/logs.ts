@@ -99,6 +99,18 @@ export const logSettings = {
     minMeans: "no limit",
     doc: "The oldest segments of a partition are deleted while its log is larger than this, in bytes.",
   }),
+  logLocalRetentionMs: long({
+    default: -2,
+    min: -2,
+    minMeans: "as retention.ms",
+    doc: "In a tiered topic, uploaded segments whose newest record is older than this are deleted from the brokers' disks, in milliseconds; -1 for never. Consumers then read them from the object store.",
+  }),
+  logLocalRetentionBytes: long({
+    default: -2,
+    min: -2,
+    minMeans: "as retention.bytes",
+    doc: "In a tiered topic, the oldest uploaded segments of a partition are deleted from the brokers' disks while a replica is larger than this, in bytes; -1 for no limit. Consumers then read them from the object store.",
+  }),
   logCleanupPolicy: list({
     default: ["delete"],
     allowed: "delete, compact, or compact,delete",
