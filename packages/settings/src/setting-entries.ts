@@ -71,9 +71,11 @@ export function describeUnknown(name: string): string {
   return `is not a setting${isSetting(brokerName) ? `; did you mean ${brokerName}?` : didYouMean(bare, settingNames)}`;
 }
 
-/** The value for messages, which are logged: hidden if it is a secret, or if an unknown setting may be a misspelt password. */
+/** The value for messages, which are logged: hidden if it is a secret, or if an unknown setting may be a misspelt password or a URL
+ * with credentials. */
 export function shownValue({ name, value }: Pick<Entry, "name" | "value">): string {
-  return isSecret(name) || /password|secret|jaas|credential|token|\.key$/.test(name) ? HIDDEN : value;
+  const mayHaveCredentials = /remote.?storage/i.test(name) && /[:@?]/.test(value);
+  return isSecret(name) || mayHaveCredentials || /password|secret|jaas|credential|token|\.key$/.test(name) ? HIDDEN : value;
 }
 
 export function isSecret(name: string): boolean {

@@ -19,7 +19,7 @@ export function nodeHost(): Host {
     ...nodeRuntime(),
     disk,
     stores: levelStores(disk),
-    objectStores: nodeObjectStores({ disk, clock: nodeClock }),
+    objectStores: nodeObjectStores({ disk, clock: nodeClock, environment: process.env }),
     openFilesLimit: isWindows ? WINDOWS_OPEN_FILES : openFilesLimit(),
   };
 }

@@ -1,12 +1,29 @@
+import { ObjectStoreError, parseObjectStoreUrl } from "@ottla/runtime";
+import { InvalidValue, type Setting } from "../setting.ts";
 import { int, long, string } from "../setting-types.ts";
 
 const MiB = 1024 * 1024;
 
+function objectStoreUrl({ doc }: { doc: string }): Setting<string> {
+  const text = string({ default: "", allowEmpty: true, doc });
+  return {
+    ...text,
+    allowed: "s3://bucket/prefix, file:///directory, the path of a directory, or empty",
+    parse(given, warn) {
+      const url = text.parse(given, warn);
+      try {
+        if (url !== "") parseObjectStoreUrl(url);
+        return url;
+      } catch (error) {
+        throw error instanceof ObjectStoreError ? new InvalidValue(String(error.cause)) : error;
+      }
+    },
+  };
+}
+
 /** The settings for the backup and for tiered storage. */
 export const remoteStorageSettings = {
-  remoteStorageUrl: string({
-    default: "",
-    allowEmpty: true,
+  remoteStorageUrl: objectStoreUrl({
     doc: "The object store for the backup and for tiered topics, such as s3://backups/shop or file:///mnt/backups. If empty, there is neither. Give every node of the cluster the same value.",
   }),
   remoteBackupIntervalMs: int({

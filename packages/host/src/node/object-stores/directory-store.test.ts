@@ -8,7 +8,7 @@ import { nodeHost } from "../node-host.ts";
 import { nodeObjectStores } from "./node-object-stores.ts";
 
 const root = temporaryDirectory();
-const stores = nodeObjectStores({ disk: nodeHost().disk, clock: nodeClock });
+const stores = nodeObjectStores({ disk: nodeHost().disk, clock: nodeClock, environment: {} });
 const newDirectory = (): string => path.join(root, randomUUID(), "my backups");
 
 objectStoreContract("a directory", () => stores.open(pathToFileURL(newDirectory()).href), 205);

@@ -1,0 +1,154 @@
+import { readFileSync } from "node:fs";
+import http from "node:http";
+import https from "node:https";
+import { type ByteRange, type Clock, deadline, delay, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
+import { type BucketAddress, bucketAddress, type Environment, variable } from "./address.ts";
+import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
+import { exchange, type HttpResponse } from "./exchange.ts";
+import { connectionFailure, responseFailure } from "./failures.ts";
+
+const TRIES = 4;
+const MAX_CONNECTIONS = 64;
+/** S3 closes a connection that has been unused for 20 seconds. */
+const KEEP_ALIVE_MS = 10_000;
+const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
+const DEFAULT_TIMES = {
+  /** How long a connection may be silent. */
+  idleMs: 15_000,
+  /** For a request with all its tries. */
+  wholeMs: 300_000,
+  /** The longest pause before the first retry. It triples with each further one. */
+  firstPauseMs: 100,
+};
+
+export interface S3Options {
+  readonly clock: Clock;
+  readonly environment: Environment;
+  readonly loadChain?: LoadChain;
+  readonly times?: Partial<typeof DEFAULT_TIMES>;
+}
+
+export interface S3Request<T> {
+  /** Completes "Cannot …". */
+  readonly what: string;
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  /** With the prefix; "" for the bucket itself. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: readonly Uint8Array[];
+  readonly range?: ByteRange | null;
+  readonly maxBytes?: number;
+  /** The statuses other than 2xx that `read` gets. */
+  readonly alsoAccepted?: readonly number[];
+  /** May throw an ObjectStoreError, for example that of `explain`. If it is "unavailable", the request is retried. */
+  read(response: HttpResponse, explain: (response: HttpResponse) => ObjectStoreError): T;
+}
+
+/** Signs the requests to one bucket, sends them, and retries them. */
+export class S3Client {
+  readonly #url: string;
+  readonly #bucket: string;
+  readonly #address: BucketAddress;
+  readonly #credentials: CredentialSource;
+  readonly #agent: http.Agent;
+  readonly #clock: Clock;
+  readonly #times: typeof DEFAULT_TIMES;
+  /** The signer adds a key for each day and secret. */
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  readonly #running = new Set<AbortController>();
+  #isClosed = false;
+
+  constructor(url: string, location: S3Location, { clock, environment, loadChain, times }: S3Options) {
+    this.#url = url;
+    this.#bucket = location.bucket;
+    this.#address = bucketAddress(location, environment);
+    this.#credentials = location.credentials === "chain" ? chainCredentials(url, loadChain) : environmentCredentials(url, environment);
+    const pool = { keepAlive: true, maxSockets: MAX_CONNECTIONS, timeout: KEEP_ALIVE_MS };
+    this.#agent = this.#address.url.startsWith("https:") ? new https.Agent({ ...pool, ca: caBundle(environment) }) : new http.Agent(pool);
+    this.#clock = clock;
+    this.#times = { ...DEFAULT_TIMES, ...times };
+  }
+
+  async send<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    const stop = new AbortController();
+    const limit = deadline(this.#clock, this.#times.wholeMs, "the request", signal);
+    limit.signal.addEventListener("abort", () => stop.abort(limit.signal.reason));
+    this.#running.add(stop);
+    try {
+      signal.throwIfAborted();
+      if (this.#isClosed) throw new Error("the store was closed");
+      return await this.#sendWithRetries(request, stop.signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      const kind = error instanceof ObjectStoreError ? error.kind : "unavailable";
+      throw new ObjectStoreError(kind, `Cannot ${request.what} in ${this.#url}: ${messageOf(error)}`);
+    } finally {
+      limit.cancel();
+      this.#running.delete(stop);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const stop of this.#running) stop.abort(new Error("the store was closed"));
+    this.#agent.destroy();
+  }
+
+  async #sendWithRetries<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#sendOnce(request, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        const failure = connectionFailure(error, new URL(this.#address.url).origin);
+        if (failure.kind !== "unavailable" || tries === TRIES) throw failure;
+      }
+      await delay(this.#clock, (this.#times.firstPauseMs * 3 ** (tries - 1) * (1 + Math.random())) / 2, signal);
+    }
+  }
+
+  async #sendOnce<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    const { method, key, body = null, range = null, maxBytes = MAX_DOCUMENT_BYTES } = request;
+    const url = new URL(key === "" ? this.#address.url : `${this.#address.url}/${key.split("/").map(encodeURIComponent).join("/")}`);
+    url.search = Object.entries(request.query ?? {})
+      .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+      .join("&");
+    const credentials = await this.#credentials(signal);
+    const headers = await this.#sign(method, url, request.headers ?? {}, credentials);
+    const response = await exchange({ method, url, headers, body, range, maxBytes }, this.#agent, this.#times.idleMs, signal);
+    const explain = (failed: HttpResponse): ObjectStoreError =>
+      responseFailure(failed, { bucket: this.#bucket, region: this.#address.region, credentials, wallMs: this.#clock.wallMs() });
+    if (response.status >= 300 && request.alsoAccepted?.includes(response.status) !== true) throw explain(response);
+    return request.read(response, explain);
+  }
+
+  /** The body is not signed, which would take more CPU than the rest of an upload. The objects have checksums of their own. */
+  async #sign(method: string, url: URL, headers: Record<string, string>, credentials: Credentials): Promise<Record<string, string>> {
+    const { AwsV4Signer } = await import("aws4fetch");
+    if (this.#signingKeys.size > 4) this.#signingKeys.clear();
+    const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
+    const signer = new AwsV4Signer({
+      method,
+      url: url.href,
+      headers: { ...headers, "x-amz-content-sha256": "UNSIGNED-PAYLOAD" },
+      accessKeyId,
+      secretAccessKey,
+      sessionToken,
+      service: "s3",
+      region: this.#address.region,
+      cache: this.#signingKeys,
+      datetime: new Date(this.#clock.wallMs()).toISOString().replace(/[:-]|\.\d+/g, ""),
+    });
+    return Object.fromEntries((await signer.sign()).headers);
+  }
+}
+
+function caBundle(environment: Environment): Buffer | undefined {
+  const file = variable(environment, "AWS_CA_BUNDLE");
+  try {
+    return file === undefined ? undefined : readFileSync(file);
+  } catch (error) {
+    throw new ObjectStoreError("refused", `Cannot read the file that AWS_CA_BUNDLE names: ${messageOf(error)}`, { cause: error });
+  }
+}
