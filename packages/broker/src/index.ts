@@ -14,3 +14,4 @@ export { hostOf } from "./operations/context.ts";
 export type { LockObserver } from "./share-groups/lock-observer.ts";
 export { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 export type { SchemaStore } from "./schemas/schema-store.ts";
+export { type LogToRestore, restoreLogs } from "./restore/restore-logs.ts";

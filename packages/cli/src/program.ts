@@ -24,6 +24,7 @@ import { produceCommand } from "./commands/produce.ts";
 import { userCommand } from "./commands/user.ts";
 import { quotaCommand } from "./commands/quota.ts";
 import { recoverCommand } from "./commands/recover.ts";
+import { restoreCommand } from "./commands/restore.ts";
 import { withPullVersion } from "./commands/schema-pull.ts";
 import { schemaCommand } from "./commands/schema.ts";
 import { startCommand } from "./commands/start.ts";
@@ -98,6 +99,7 @@ export function createProgram(context: CommandContext): Command {
     captureCommand,
     testCommand,
     benchCommand,
+    restoreCommand,
     recoverCommand,
     debugCommand,
   ])

@@ -2,4 +2,6 @@
 export { Controller } from "./controller.ts";
 export type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
 export { recoverController, type RecoveredController } from "./recover.ts";
+export { newClusterId } from "./cluster/founding.ts";
+export { RestoredState, type RestoredPartition } from "./restore/restored-state.ts";
 export { UNKNOWN_NODE } from "@ottla/quorum";

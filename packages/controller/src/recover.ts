@@ -2,12 +2,12 @@ import { METADATA_VERSION_WITH_SCHEMAS, metadataVersions } from "@ottla/metadata
 import { join } from "node:path";
 import type { Address, Host, Logger } from "@ottla/host";
 import { pb, uuidToBytes } from "@ottla/protocol";
-import { CheckpointDirectory } from "./checkpoint/directory.ts";
 import { Checkpoints } from "./checkpoint/checkpoints.ts";
 import { directoryIdOf, moveDirectoryAside } from "./controller-directory.ts";
 import { type LogPosition, salvageEntries, VoteFile } from "@ottla/quorum";
 import { lastLostSchemaId } from "./cluster/clock-counters.ts";
 import { checkMetadataVersionOfState, metadataVersionOf } from "./cluster/metadata-version.ts";
+import { installState } from "./install-state.ts";
 import { sameDigest } from "./state/digest.ts";
 import { State } from "./state/state.ts";
 
@@ -75,21 +75,8 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
   }
   // The recovered controller continues in a term that is newer than its last recovered entry and its last vote.
   const term = Math.max(last.term, salvaged.votedTerm) + 1;
-  const votes = await VoteFile.create(host.disk, directory, join(directory, "vote"));
-  await votes.save({ term, votedFor: null });
-  await votes.close();
-  // Write the whole state into the first of a controller's two checkpoints.
-  const checkpoint = new CheckpointDirectory(host, join(directory, "checkpoint-a"));
-  // The change of voters above counts as one more entry, so the checkpoint is at `last.index + 1`. `installed` marks the checkpoint like a
-  // snapshot from a leader, so that the new, empty log begins after that index.
-  await checkpoint.rewrite({
-    appliedIndex: last.index + 1,
-    appliedTerm: term,
-    digest: state.digest,
-    installed: true,
-    facts: [...state.facts()],
-  });
-  await checkpoint.close();
+  // The change of voters above counts as one more entry.
+  await installState(host, directory, state, { index: last.index + 1, term });
   return { clusterId, keptIndex: last.index, lastIndex, formerVoters, aside };
 }
 

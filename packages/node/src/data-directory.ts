@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { DiskError, type DirectoryLock, type Disk, type Logger } from "@ottla/host";
 import { freeReserves } from "@ottla/log";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.ts";
+import { rejectUnfinishedRestore } from "./restore/restore-file.ts";
 
 /**
  * The free space that a node needs to start, because it writes locks, checkpoints and the states of its logs. A node keeps reserve files
@@ -26,8 +27,8 @@ const createFailures = new Map([
   ["ENOENT", "no directory can be created there"],
 ]);
 
-const CONTROLLER = "controller";
-const LOG = "log";
+export const CONTROLLER = "controller";
+export const LOG = "log";
 
 /** The data directory of a node, which this process owns while it is open. */
 export class DataDirectory implements AsyncDisposable {
@@ -50,6 +51,7 @@ export class DataDirectory implements AsyncDisposable {
   static async open(disk: Disk, path: string, nodeId: number, logger: Logger): Promise<DataDirectory> {
     const lock = await lockDirectory(disk, path);
     try {
+      await rejectUnfinishedRestore(disk, path);
       const found = await readMetaProperties(disk, path);
       if (found && found.meta.nodeId !== nodeId)
         throw new Error(
@@ -103,7 +105,8 @@ export class DataDirectory implements AsyncDisposable {
   }
 }
 
-async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
+/** Creates the directory if it is missing. */
+export async function lockDirectory(disk: Disk, path: string): Promise<DirectoryLock> {
   try {
     await disk.makeDirectory(path).catch((error: unknown) => {
       const reason = error instanceof DiskError ? createFailures.get(error.code) : undefined;

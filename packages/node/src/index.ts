@@ -3,5 +3,6 @@
 export type { Health } from "./http/http-listener.ts";
 export { readMetaProperties } from "./meta-properties.ts";
 export { Node, type NodeOptions, type Settings } from "./node.ts";
+export { restoreCluster, type RestoredCluster, type RestoreOptions, type RestoreProgress } from "./restore/restore-cluster.ts";
 export type { NodeInspector } from "./components.ts";
 export { version } from "@ottla/protocol";

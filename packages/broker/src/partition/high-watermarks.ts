@@ -1,4 +1,4 @@
-import { readWhole, type Timer, coalescedTimer, writeWhole } from "@ottla/host";
+import { type Disk, readWhole, replaceFile, type Timer, coalescedTimer, writeWhole } from "@ottla/host";
 import { type FileFormat, encodeFile, decodeFile } from "@ottla/log";
 import { uuidFromBytes } from "@ottla/protocol";
 import type { Partition } from "./partition.ts";
@@ -92,7 +92,14 @@ export class HighWatermarks {
   }
 }
 
-function encode(partitions: readonly Partition[]): Uint8Array {
+type Watermarked = Pick<Partition, "topicId" | "index" | "highWatermark" | "log">;
+
+/** Writes the file durably, into the log directory of a broker that is not running. */
+export function writeHighWatermarks(disk: Disk, directory: string, partitions: readonly Watermarked[]): Promise<void> {
+  return replaceFile(disk, directory, FILE, encodeFile(format, encode(partitions)));
+}
+
+function encode(partitions: readonly Watermarked[]): Uint8Array {
   const bytes = Buffer.alloc(partitions.length * ENTRY_BYTES);
   let at = 0;
   for (const { topicId, index, highWatermark, log } of partitions) {

@@ -46,3 +46,17 @@ export function unusedSchemaId(lowest: number, wallMs: number): number {
 export function lastLostSchemaId(lastId: number, wallMs: number): number {
   return Math.min(unusedSchemaId(lastId + MIN_SKIPPED_SCHEMA_IDS, wallMs), 2 ** 31 - 1);
 }
+
+/** Elections among in-sync replicas may have taken the source of a backup past the clock, and its clock may have been ahead of ours. */
+const SKIPPED_LEADER_EPOCHS = 1_000;
+const SKIPPED_PRODUCER_IDS = 100_000_000;
+
+/** A leader epoch above all that the source of a restore point can have used, also after that point. */
+export function leaderEpochAfterRestore(epoch: number, wallMs: number): number {
+  return unusedLeaderEpoch(epoch, wallMs) + SKIPPED_LEADER_EPOCHS;
+}
+
+/** A producer id above all that the source of a restore point can have given, also after that point. */
+export function producerIdAfterRestore(nextId: number, wallMs: number): number {
+  return unusedProducerId(nextId, wallMs) + SKIPPED_PRODUCER_IDS;
+}

@@ -1,4 +1,4 @@
-import type { Address, Host } from "@ottla/host";
+import type { Address, Host, Random } from "@ottla/host";
 import { pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { initialClusterSettings, type NodeConfig } from "@ottla/settings";
 import type { Voters } from "@ottla/quorum";
@@ -34,7 +34,7 @@ export function foundingEntry(host: Host, config: NodeConfig, ownAddress: Addres
  * @param level the highest metadata.version that all voters support */
 export function writeFoundingRecords(entry: PendingEntry, voters: readonly pb.Voter[], config: NodeConfig, level: number): void {
   if (entry.state.cluster) return;
-  entry.write({ case: "cluster", value: { clusterId: newClusterId(entry), voters: [...voters] } });
+  entry.write({ case: "cluster", value: { clusterId: newClusterId(entry.random), voters: [...voters] } });
   entry.write({ case: "feature", value: { name: METADATA_VERSION, level } });
   for (const [name, value] of initialClusterSettings(config))
     entry.write({ case: "config", value: { resourceType: pb.ResourceType.RESOURCE_BROKER, resource: "", name, value } });
@@ -46,9 +46,9 @@ export function writeFoundingRecords(entry: PendingEntry, voters: readonly pb.Vo
  * Makes a cluster id as Kafka does: a random UUID in base64url that does not begin with a dash, which would look like an option on a
  * command line.
  */
-function newClusterId(entry: PendingEntry): string {
+export function newClusterId(random: Random): string {
   for (;;) {
-    const text = Buffer.from(entry.random.uuid()).toString("base64url");
+    const text = Buffer.from(random.uuid()).toString("base64url");
     if (!text.startsWith("-")) return text;
   }
 }

@@ -89,6 +89,8 @@ export function electUnclean(
 const UNCLEAN_ELECTION = "unclean.leader.election.enable";
 
 function allowsUncleanElection({ topics, brokerDefaults }: State, { config }: Environment, partition: pb.PartitionRecord): boolean {
+  // Only a partition that has had no leader since its restore is in this state. Its other replicas are empty.
+  if (partition.elr.length > 0 && partition.lastEligible.length === 0) return false;
   const { configs } = topics.of(partition);
   if (!configs.has(UNCLEAN_ELECTION) && !brokerDefaults.has(UNCLEAN_ELECTION)) return false;
   return topicSettings(config, mergeTopicSettings(brokerDefaults, configs)).uncleanLeaderElectionEnable;

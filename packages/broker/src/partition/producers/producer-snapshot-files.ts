@@ -3,6 +3,8 @@ import { type Log, LogDamagedError, type LogDirectory } from "@ottla/log";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 
+/** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
+export const PRODUCERS_MAX = 5000;
 /** If the newest snapshot is damaged, the one before it is used, so that the whole log need not be read. */
 const SNAPSHOTS_KEPT = 2;
 const SUFFIX = ".snapshot";

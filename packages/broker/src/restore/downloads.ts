@@ -1,0 +1,62 @@
+import { Fifo } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
+import type { BlobReader } from "@ottla/remote";
+
+const MAX_BYTES = 96 << 20;
+/** A request counts as at least this much, which limits their number. */
+const MIN_COST = MAX_BYTES / 128;
+
+export interface DownloadedExtent {
+  readonly extent: pb.Extent;
+  readonly bytes: Uint8Array;
+}
+
+/** Downloads extents ahead of the logs that write them. All logs share one limit on the memory. */
+export class Downloads {
+  readonly #read: BlobReader;
+  #freeBytes = MAX_BYTES;
+  readonly #waiting = new Fifo<() => void>();
+
+  constructor(read: BlobReader) {
+    this.#read = read;
+  }
+
+  /** Yields the extents in order. The memory of each counts until the caller asks for the next. */
+  async *inOrder(extents: AsyncIterable<pb.Extent>): AsyncGenerator<DownloadedExtent, void, undefined> {
+    const ahead: { readonly extent: pb.Extent; readonly bytes: Promise<Uint8Array> }[] = [];
+    try {
+      for await (const extent of extents) {
+        // A log waits for memory only while it holds none, so logs cannot block each other.
+        while (ahead.length > 0 && this.#freeBytes <= 0) yield* this.#handOver(ahead);
+        while (this.#freeBytes <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+        this.#freeBytes -= costOf(extent);
+        const bytes = this.#read(extent.blob);
+        // The error is thrown when it is this extent's turn.
+        bytes.catch(() => {});
+        ahead.push({ extent, bytes });
+      }
+      while (ahead.length > 0) yield* this.#handOver(ahead);
+    } finally {
+      for (const { extent } of ahead) this.#release(extent);
+    }
+  }
+
+  async *#handOver(ahead: { readonly extent: pb.Extent; readonly bytes: Promise<Uint8Array> }[]): AsyncGenerator<DownloadedExtent> {
+    const next = ahead.shift();
+    if (next === undefined) return;
+    try {
+      yield { extent: next.extent, bytes: await next.bytes };
+    } finally {
+      this.#release(next.extent);
+    }
+  }
+
+  #release(extent: pb.Extent): void {
+    this.#freeBytes += costOf(extent);
+    for (let wake = this.#waiting.shift(); wake !== undefined; wake = this.#waiting.shift()) wake();
+  }
+}
+
+function costOf({ sizeBytes }: pb.Extent): number {
+  return Math.max(MIN_COST, sizeBytes);
+}

@@ -1,0 +1,119 @@
+import { type Host, Limiter, type Logger, messageOf, onAbort } from "@ottla/host";
+import { LogDirectory } from "@ottla/log";
+import { type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { type BlobReader, type IsCommitted, sizeFrom } from "@ottla/remote";
+import type { NodeConfig } from "@ottla/settings";
+import { logName } from "../partition/environment.ts";
+import { writeHighWatermarks } from "../partition/high-watermarks.ts";
+import { PRODUCERS_MAX, ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
+import { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
+import { logSettings } from "../partition/settings.ts";
+import { Downloads } from "./downloads.ts";
+import { LogRestore, type LogSource, type LogToRestore } from "./restore-log.ts";
+
+export type { LogToRestore };
+
+const LOGS_AT_ONCE = 32;
+
+export interface LogsRestoreOptions {
+  readonly host: Host;
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  /** `<data.dir>/log`. */
+  readonly directory: string;
+  readonly logs: readonly LogToRestore[];
+  readonly isCommitted: IsCommitted;
+  /** The epoch in which the broker counts as shut down cleanly. */
+  readonly brokerEpoch: number;
+  readonly signal: AbortSignal;
+  reader(signal: AbortSignal): BlobReader;
+  /** Called before the first download, with the size of the extents that an earlier attempt has not written. May throw. */
+  onPlanned(missingBytes: number): Promise<void>;
+  onWritten(bytes: number): void;
+  onLogRestored(): void;
+}
+
+/** Writes the log directory of a broker from a restore point, as if that broker had shut down cleanly.
+ * @throws Error that names the partition, or the signal's reason */
+export async function restoreLogs(options: LogsRestoreOptions): Promise<{ directoryId: Uuid; incarnation: Uuid }> {
+  const { host, config, logger, brokerEpoch } = options;
+  options.signal.throwIfAborted();
+  // The first error stops all logs.
+  const stop = new AbortController();
+  const directory = await LogDirectory.open({
+    disk: host.disk,
+    clock: host.clock,
+    random: host.random,
+    directory: options.directory,
+    cacheBytes: config.logCacheBytes,
+    maxOpenFiles: config.logOpenFilesMax,
+    processFilesLimit: host.openFilesLimit,
+    minFreeBytes: config.logMinFreeBytes,
+    logger,
+    onFatal: (error) => stop.abort(error),
+  });
+  const stopListening = onAbort(options.signal, () => stop.abort(options.signal.reason));
+  try {
+    options.signal.throwIfAborted();
+    await fillLogs(options, directory, stop);
+    const incarnation = uuidFromBytes(host.random.uuid());
+    await directory.beginIncarnation(incarnation);
+    await directory.close({ brokerEpoch });
+    stop.signal.throwIfAborted();
+    return { directoryId: directory.directoryId, incarnation };
+  } finally {
+    stopListening();
+    await directory.close();
+  }
+}
+
+async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, stop: AbortController): Promise<void> {
+  const { host, logger, isCommitted } = options;
+  const { clock, disk } = host;
+  const { signal } = stop;
+  const read = options.reader(signal);
+  const source: LogSource = {
+    clock,
+    read,
+    downloads: new Downloads(read),
+    isCommitted,
+    signal,
+    onWritten: (bytes) => options.onWritten(bytes),
+  };
+  const slots = new Limiter(LOGS_AT_ONCE);
+  const snapshotSlots = new Limiter(LOGS_AT_ONCE);
+  /** Settles only when no job runs any more. */
+  const forEach = async <Item extends { readonly name: string }, Result>(items: readonly Item[], job: (item: Item) => Promise<Result>) => {
+    const run = async (item: Item): Promise<Result[]> => {
+      try {
+        return signal.aborted ? [] : [await job(item)];
+      } catch (error) {
+        stop.abort(new Error(`Cannot restore partition ${item.name}: ${messageOf(error)}`, { cause: error }));
+        return [];
+      }
+    };
+    const results = await Promise.all(items.map((item) => slots.run(() => run(item))));
+    signal.throwIfAborted();
+    return results.flat();
+  };
+  const opened = await forEach(options.logs, async (wanted) => {
+    const { name, cut, chain, startOffset, settings } = wanted;
+    const topicId = uuidFromBytes(cut.topicId);
+    const log = await directory.openLog(logName(topicId, cut.partition), { ...logSettings(settings), flush: { kind: "commit" } }, () => {});
+    const files = new ProducerSnapshotFiles(disk, directory, logger, PRODUCERS_MAX);
+    const restore = new LogRestore(log, await ProducerStateManager.open(log, files, snapshotSlots, logger, clock.wallMs()), wanted, source);
+    await restore.prepare();
+    const from = Math.max(startOffset, log.endOffset);
+    const missingBytes = from < cut.endOffset ? await sizeFrom(read, chain.extents, from) : 0;
+    return { name, topicId, index: cut.partition, log, restore, missingBytes };
+  });
+  await options.onPlanned(opened.reduce((sum, { missingBytes }) => sum + missingBytes, 0));
+  // The largest logs begin first, so that none of them is left to download alone.
+  await forEach(
+    opened.toSorted((one, other) => other.missingBytes - one.missingBytes),
+    ({ restore }) => restore.run().then(() => options.onLogRestored()),
+  );
+  // Without these, consumers could read nothing until min.insync.replicas brokers have copied a partition.
+  const watermarks = opened.map(({ topicId, index, log }) => ({ topicId, index, log, highWatermark: log.endOffset }));
+  await writeHighWatermarks(disk, directory.path, watermarks);
+}

@@ -1,0 +1,33 @@
+import { pb } from "@ottla/protocol";
+import { appendOffset, emptyBlock, offsetAt } from "../state/offset-blocks.ts";
+
+/** The offset at which a partition's log ends in the restore point. */
+export type EndOf = (partition: { readonly topicId: Uint8Array; readonly partition: number }) => number;
+
+/** The group without its members. */
+export function restoredGroup(group: pb.GroupRecord, nowMs: number): pb.GroupRecord {
+  const protocol = group.type === pb.GroupType.CLASSIC ? "" : group.protocol;
+  return { ...group, phase: pb.GroupRecord_Phase.EMPTY, protocol, leader: "", changedMs: nowMs };
+}
+
+/** The offset's retention begins again, or the offsets of an old restore point would expire before their consumers return. */
+export function restoredOffset(committed: pb.OffsetRecord, endOf: EndOf, nowMs: number): pb.OffsetRecord {
+  const end = endOf(committed);
+  return { ...committed, commitTimeMs: nowMs, ...(committed.offset > end && { offset: end, leaderEpoch: -1 }) };
+}
+
+export function restoredOffsets(block: pb.GroupOffsetsRecord, endOf: EndOf, nowMs: number): pb.GroupOffsetsRecord {
+  const restored = emptyBlock(block);
+  for (const at of block.partitions.keys()) appendOffset(restored, restoredOffset(offsetAt(block, at), endOf, nowMs));
+  return restored;
+}
+
+const TIME_NOTES_SUFFIX = "-task-times";
+
+/**
+ * The group of the stream application that publishes its tasks' times in a topic of this name; null for other names. The times are written
+ * outside of transactions, so they may be ahead of a restore point, and would then close windows too early.
+ */
+export function groupOfTimeNotes(topic: string): string | null {
+  return topic.endsWith(TIME_NOTES_SUFFIX) ? topic.slice(0, -TIME_NOTES_SUFFIX.length) : null;
+}

@@ -1,0 +1,78 @@
+// The object store of a restored cluster, which gets a copy of the tiered partitions' objects.
+
+import type { ObjectStore } from "@ottla/host";
+import { crc32c, type pb } from "@ottla/protocol";
+import { blobReader, blobsFrom, DamagedObjectError, listClaims, readManifest } from "@ottla/remote";
+import { inParallel } from "./in-parallel.ts";
+
+const PARTITIONS_AT_ONCE = 32;
+const OBJECTS_AT_ONCE = 12;
+
+/** @param clusterId of an earlier attempt, which may have claimed the store; null if there was none
+ * @throws Error unless the new cluster may have the store for itself */
+export async function checkNewStore(store: ObjectStore, source: ObjectStore, clusterId: string | null, signal: AbortSignal): Promise<void> {
+  const reject = (why: string): never => {
+    throw new Error(`Cannot use ${store.url} as the store of the restored cluster: ${why}; give a new, empty prefix`);
+  };
+  const [own, other] = [store.url.replace(/\/*$/, "/"), source.url.replace(/\/*$/, "/")];
+  if (own === other) reject("it is the backup that is being restored");
+  if (own.startsWith(other)) reject(`it is inside the backup ${source.url}`);
+  if (other.startsWith(own)) reject(`it contains the backup ${source.url}`);
+  const claims = await listClaims(store, signal);
+  const foreign = claims.find((claim) => claim.clusterId !== clusterId);
+  if (foreign !== undefined) reject(`it belongs to cluster ${foreign.clusterId}`);
+  if (claims.length === 0) for await (const { key } of store.list("", "", signal)) reject(`it is not empty (${key})`);
+}
+
+/** The objects that partitions need from their cuts' start offsets on, each with the blobs that are needed of it. */
+export async function objectsOf(
+  source: ObjectStore,
+  partitions: readonly { readonly cut: pb.PartitionCut; readonly upload: pb.RemoteUpload | undefined }[],
+  signal: AbortSignal,
+): Promise<Map<string, pb.BlobRef[]>> {
+  const read = blobReader(source, signal);
+  const objects = new Map<string, pb.BlobRef[]>();
+  const add = (blob: pb.BlobRef | undefined): void => {
+    if (blob === undefined || blob.length === 0) return;
+    const blobs = objects.get(blob.key);
+    if (blobs === undefined) objects.set(blob.key, [blob]);
+    else blobs.push(blob);
+  };
+  await inParallel(partitions, PARTITIONS_AT_ONCE, async ({ cut, upload }) => {
+    add(upload?.manifest);
+    const { log, replacement } = await readManifest(read, upload);
+    for await (const blob of blobsFrom(read, [...log.extents, ...(replacement?.extents ?? [])], cut.startOffset)) add(blob);
+  });
+  return objects;
+}
+
+/** Removes from `objects` those that an earlier attempt has copied.
+ * @returns their size */
+export async function skipCopied(store: ObjectStore, objects: Map<string, unknown>, signal: AbortSignal): Promise<number> {
+  let bytes = 0;
+  for await (const { key, sizeBytes } of store.list("", "", signal)) if (objects.delete(key)) bytes += sizeBytes;
+  return bytes;
+}
+
+/** Copies whole objects under their own keys, so that the manifests stay valid.
+ * @param onCopied called with the needed blobs of each object
+ * @returns the size of the objects
+ * @throws DamagedObjectError, ObjectStoreError */
+export async function copyObjects(
+  source: ObjectStore,
+  store: ObjectStore,
+  objects: ReadonlyMap<string, readonly pb.BlobRef[]>,
+  signal: AbortSignal,
+  onCopied: (blobs: readonly pb.BlobRef[]) => void,
+): Promise<number> {
+  const sizes = await inParallel(objects, OBJECTS_AT_ONCE, async ([key, blobs]) => {
+    const bytes = await source.get(key, null, signal);
+    for (const { position, length, crc } of blobs)
+      if (position + length > bytes.length || crc32c(bytes.subarray(position, position + length)) !== crc)
+        throw new DamagedObjectError(source.url, key, `the checksum of bytes ${position} to ${position + length - 1} is wrong`);
+    await store.put(key, [bytes], signal);
+    onCopied(blobs);
+    return bytes.length;
+  });
+  return sizes.reduce((sum, size) => sum + size, 0);
+}

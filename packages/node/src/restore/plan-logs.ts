@@ -1,0 +1,46 @@
+import type { LogToRestore } from "@ottla/broker";
+import type { RestoredPartition } from "@ottla/controller";
+import { messageOf } from "@ottla/host";
+import { type BlobReader, emptyChain, extentsFrom, readManifest, sizeFrom } from "@ottla/remote";
+import { type NodeConfig, topicSettings } from "@ottla/settings";
+import { inParallel } from "./in-parallel.ts";
+
+const MANIFESTS_AT_ONCE = 64;
+
+export interface PlannedLog extends LogToRestore {
+  /** The size of the extents that go to the disk. */
+  readonly sizeBytes: number;
+}
+
+/** Reads the manifests, and decides what each log has on disk.
+ * @param staysTiered whether the new cluster reads the partition's older records from its own store
+ * @throws Error that names the partition and the object, or the signal's reason */
+export function planLogs(
+  partitions: readonly RestoredPartition[],
+  staysTiered: (partition: RestoredPartition) => boolean,
+  config: NodeConfig,
+  read: BlobReader,
+  signal: AbortSignal,
+): Promise<PlannedLog[]> {
+  return inParallel(partitions, MANIFESTS_AT_ONCE, async (partition) => {
+    const { topic, cut, upload, configs, leaderEpoch } = partition;
+    const name = `${topic}-${cut.partition}`;
+    const common = { name, cut, leaderEpoch, settings: topicSettings(config, configs) };
+    if (upload === undefined || cut.startOffset >= cut.endOffset)
+      return { ...common, chain: emptyChain, startOffset: cut.endOffset, sizeBytes: 0 };
+    try {
+      const { log: chain } = await readManifest(read, upload);
+      let { startOffset } = cut;
+      if (staysTiered(partition)) {
+        // The last batch is always on disk: the leader compares its epoch with that of the upload.
+        const neededFrom = Math.max(startOffset, Math.min(upload.stableOffset, cut.endOffset - 1));
+        const { value: first } = await extentsFrom(read, chain.extents, neededFrom).next();
+        if (first !== undefined) startOffset = Math.max(startOffset, first.baseOffset);
+      }
+      return { ...common, chain, startOffset, sizeBytes: await sizeFrom(read, chain.extents, startOffset) };
+    } catch (error) {
+      signal.throwIfAborted();
+      throw new Error(`Cannot restore partition ${name}: ${messageOf(error)}`, { cause: error });
+    }
+  });
+}

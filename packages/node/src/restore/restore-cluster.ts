@@ -1,0 +1,257 @@
+import { dirname, join, resolve } from "node:path";
+import { restoreLogs } from "@ottla/broker";
+import { newClusterId, type RestoredPartition, RestoredState } from "@ottla/controller";
+import { type Address, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
+import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
+import { blobReader, choosePoint, outcomesAt, readPoint, writeClaim } from "@ottla/remote";
+import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
+import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
+import { writeMetaProperties } from "../meta-properties.ts";
+import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.ts";
+import { planLogs, type PlannedLog } from "./plan-logs.ts";
+import { markRestoreFinished, readUnfinishedRestore, type UnfinishedRestore, writeUnfinishedRestore } from "./restore-file.ts";
+import { retryingStore } from "./retrying-store.ts";
+
+export interface RestoreOptions {
+  /** The URL of the backup. Nothing is written there. */
+  readonly from: string;
+  /** Must be empty, or hold an unfinished restore with the same options. */
+  readonly dataDir: string;
+  /** The node that will run on `dataDir`, as controller and broker. */
+  readonly nodeId: number;
+  /** Where other nodes reach its node listener. */
+  readonly address: Address;
+  /** The ids of all controllers, including this node. The others start empty, and become voters by themselves. */
+  readonly voters: readonly number[];
+  /** The ids of all brokers, including this node; by default the voters. */
+  readonly brokers?: readonly number[] | undefined;
+  /** Restores the newest restore point at or before this time; by default the newest of all. */
+  readonly untilMs?: number | undefined;
+  /** An empty store for the new cluster. Tiered records are copied there instead of to the disk. */
+  readonly remoteStorageUrl?: string | undefined;
+  /** The node's settings, for the defaults of topics and the limits of the disk. */
+  readonly config?: NodeConfig;
+  /** The machine to run on; the real one by default. */
+  readonly host?: Host;
+  readonly logger?: Logger;
+  /** Stops the restore, which can be continued later. */
+  readonly signal?: AbortSignal;
+  /** Called before the first download, and after each. */
+  onProgress?(progress: RestoreProgress): void;
+}
+
+export interface RestoreProgress {
+  readonly point: RestoredCluster["point"];
+  /** Whether an earlier attempt is being continued. */
+  readonly isResumed: boolean;
+  /** What this attempt has downloaded, and what it has to download in all. */
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+  readonly donePartitions: number;
+  readonly totalPartitions: number;
+}
+
+export interface RestoredCluster {
+  readonly clusterId: string;
+  readonly sourceClusterId: string;
+  readonly point: { readonly barrier: number; readonly timeMs: number };
+  readonly topics: number;
+  readonly partitions: number;
+  /** The size of the records in the data directory. */
+  readonly bytes: number;
+  /** The size of the objects that were copied to `remoteStorageUrl`. */
+  readonly tieredBytes: number;
+  /** What differs from the source. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Creates the data directory of a new cluster's first node from a backup. After an error or a crash, a call with the same options continues
+ * the work.
+ * @throws Error that names the problem and its fix, or the signal's reason
+ */
+export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
+  const { nodeId, voters, brokers = voters, remoteStorageUrl = "", host = nodeHost(), logger = silentLogger } = options;
+  const { signal = new AbortController().signal, config = loadNodeConfig({}).config } = options;
+  for (const [role, ids] of Object.entries({ voters, brokers }))
+    if (!ids.includes(nodeId)) throw new Error(`Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);
+  const stores: ObjectStore[] = [];
+  const open = (url: string): ObjectStore => {
+    if (host.objectStores === undefined) throw new Error("Cannot restore: this host has no object stores");
+    const store = retryingStore(host.objectStores.open(url), host.clock, logger);
+    stores.push(store);
+    return store;
+  };
+  try {
+    const source = open(options.from);
+    const store = remoteStorageUrl === "" ? null : open(remoteStorageUrl);
+    const dataDir = resolve(options.dataDir);
+    return await new Restore({ ...options, host, logger, signal, config, dataDir, brokers: [...new Set(brokers)] }, source, store).run();
+  } finally {
+    for (const store of stores) store.close();
+    if (options.host === undefined) await host.network.close();
+  }
+}
+
+type Resolved = RestoreOptions & Required<Pick<RestoreOptions, "host" | "logger" | "signal" | "config">> & { brokers: readonly number[] };
+
+/** One attempt. It checks all that it can before it writes anything. */
+class Restore {
+  readonly #options: Resolved;
+  readonly #source: ObjectStore;
+  /** The store of the new cluster. */
+  readonly #store: ObjectStore | null;
+
+  constructor(options: Resolved, source: ObjectStore, store: ObjectStore | null) {
+    this.#options = options;
+    this.#source = source;
+    this.#store = store;
+  }
+
+  async run(): Promise<RestoredCluster> {
+    const { host, dataDir, config, signal } = this.#options;
+    const earlier = await readUnfinishedRestore(host.disk, dataDir);
+    if (earlier !== null) this.#checkSameOptions(earlier);
+    const point = await this.#readPoint(earlier);
+    if (this.#store !== null) await checkNewStore(this.#store, this.#source, earlier?.clusterId ?? null, signal);
+    const state = new RestoredState(host, point, this.#options);
+    const logs = await planLogs(state.partitions, (each) => this.#staysTiered(each), config, blobReader(this.#source, signal), signal);
+    const bytes = logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    if (earlier === null) await this.#checkSpace(bytes, state);
+    const lock = await lockDirectory(host.disk, dataDir);
+    try {
+      if ((await readUnfinishedRestore(host.disk, dataDir))?.clusterId !== earlier?.clusterId)
+        throw new Error(`Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
+      const { clusterId, storeId } = earlier ?? (await this.#begin(point));
+      const tieredBytes = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
+      return {
+        clusterId,
+        sourceClusterId: point.clusterId,
+        point: { barrier: point.barrier, timeMs: point.timeMs },
+        topics: state.topicCount,
+        partitions: logs.length,
+        bytes,
+        tieredBytes,
+        warnings: state.warnings,
+      };
+    } finally {
+      await lock.release();
+    }
+  }
+
+  #staysTiered({ tiered, upload }: RestoredPartition): boolean {
+    return tiered && upload !== undefined && this.#store !== null;
+  }
+
+  #checkSameOptions({ from, nodeId, remoteStorageUrl }: UnfinishedRestore): void {
+    if (from !== this.#source.url) throw this.#cannotContinue(`it is from ${from}, not from ${this.#source.url}`);
+    if (nodeId !== this.#options.nodeId) throw this.#cannotContinue(`it is for node ${nodeId}, not for node ${this.#options.nodeId}`);
+    if (remoteStorageUrl !== (this.#store?.url ?? ""))
+      throw this.#cannotContinue(
+        remoteStorageUrl === "" ? "it began without a new store" : `it began with the new store ${remoteStorageUrl}`,
+      );
+  }
+
+  #cannotContinue(why: string, fix = "repeat its command, or remove the directory to start again"): Error {
+    return new Error(`Cannot continue the unfinished restore in ${this.#options.dataDir}: ${why}; ${fix}`);
+  }
+
+  /** An attempt that continues another keeps its point, even if the source has made newer ones. */
+  async #readPoint(earlier: UnfinishedRestore | null): Promise<pb.RestorePoint> {
+    const { host, untilMs, signal } = this.#options;
+    if (earlier === null) return await readPoint(this.#source, host.codecs, await choosePoint(this.#source, untilMs, signal), signal);
+    // oxlint-disable-next-line no-restricted-globals -- it only formats a stored time
+    const time = new Date(earlier.timeMs).toISOString();
+    const point = await readPoint(this.#source, host.codecs, earlier, signal).catch((error: unknown) => {
+      if (!(error instanceof ObjectStoreError) || error.kind !== "missing") throw error;
+      throw this.#cannotContinue(`its restore point of ${time} has been deleted`, "remove the directory to start again");
+    });
+    if (untilMs !== undefined && (await choosePoint(this.#source, untilMs, signal)).barrier !== earlier.barrier)
+      throw this.#cannotContinue(`it is of another restore point, that of ${time}`);
+    return point;
+  }
+
+  async #checkSpace(bytes: number, { partitions }: RestoredState): Promise<void> {
+    const { host, dataDir, config } = this.#options;
+    let existing = dataDir;
+    while (dirname(existing) !== existing && !(await host.disk.exists(existing))) existing = dirname(existing);
+    const { freeBytes, totalBytes } = await host.disk.space(existing);
+    const spareBytes = resolveMinFreeBytes(config.logMinFreeBytes, totalBytes);
+    if (bytes + spareBytes <= freeBytes) return;
+    const mayStayTiered = this.#store === null && partitions.some(({ tiered }) => tiered);
+    throw new Error(
+      `Cannot restore into ${dataDir}: it needs ${mebibytes(bytes)} for records and ${mebibytes(spareBytes)} to spare (log.min.free.bytes), but ${mebibytes(freeBytes)} are free; use a larger disk${mayStayTiered ? ", or keep tiered records off the disk with --remote-storage-url and a new prefix" : ""}`,
+    );
+  }
+
+  async #begin({ barrier, timeMs }: pb.RestorePoint): Promise<UnfinishedRestore> {
+    const { host, dataDir, nodeId } = this.#options;
+    const ids = { nodeId, clusterId: newClusterId(host.random), storeId: uuidFromBytes(host.random.uuid()) };
+    const restore = { from: this.#source.url, barrier, timeMs, remoteStorageUrl: this.#store?.url ?? "", ...ids };
+    await writeUnfinishedRestore(host.disk, dataDir, restore);
+    await host.disk.syncDirectory(dirname(dataDir));
+    return restore;
+  }
+
+  /** @returns the size of the objects in the new store */
+  async #write({ point, state, logs, clusterId, storeId, isResumed }: Plan): Promise<number> {
+    const { host, config, logger, dataDir, nodeId, signal } = this.#options;
+    const [source, store] = [this.#source, this.#store];
+    const tiered = state.partitions.filter((each) => this.#staysTiered(each));
+    const objects = await objectsOf(source, tiered, signal);
+    let storedBytes = store === null ? 0 : await skipCopied(store, objects, signal);
+    const { barrier, timeMs } = point;
+    const progress = {
+      point: { barrier, timeMs },
+      isResumed,
+      doneBytes: 0,
+      totalBytes: 0,
+      donePartitions: 0,
+      totalPartitions: logs.length,
+    };
+    const advance = (counter: "doneBytes" | "totalBytes" | "donePartitions", by: number): void => {
+      progress[counter] += by;
+      this.#options.onProgress?.({ ...progress });
+    };
+    // A store that cannot be written should fail before hours of downloads.
+    if (store !== null) await writeClaim(store, { clusterId, storeId }, signal);
+    const identity = await restoreLogs({
+      host,
+      config,
+      logger,
+      signal,
+      logs,
+      directory: join(dataDir, LOG),
+      isCommitted: outcomesAt(point),
+      brokerEpoch: RestoredState.brokerEpoch,
+      reader: (stop) => blobReader(source, stop),
+      onPlanned: async (missingBytes) => {
+        if (isResumed) await this.#checkSpace(missingBytes, state);
+        advance("totalBytes", missingBytes + lengthOf([...objects.values()].flat()));
+      },
+      onWritten: (bytes) => advance("doneBytes", bytes),
+      onLogRestored: () => advance("donePartitions", 1),
+    });
+    if (store !== null) storedBytes += await copyObjects(source, store, objects, signal, (blobs) => advance("doneBytes", lengthOf(blobs)));
+    const directory = join(dataDir, CONTROLLER);
+    await state.install({ directory, clusterId, from: source.url, logs: identity, store: store && { storeId, storedBytes } });
+    await writeMetaProperties(host.disk, dataDir, { nodeId, clusterId });
+    await markRestoreFinished(host.disk, dataDir);
+    return storedBytes;
+  }
+}
+
+interface Plan extends Pick<UnfinishedRestore, "clusterId" | "storeId"> {
+  readonly point: pb.RestorePoint;
+  readonly state: RestoredState;
+  readonly logs: readonly PlannedLog[];
+  readonly isResumed: boolean;
+}
+
+function lengthOf(blobs: readonly pb.BlobRef[]): number {
+  return blobs.reduce((sum, { length }) => sum + length, 0);
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20).toLocaleString("en-US")} MiB`;
+}
