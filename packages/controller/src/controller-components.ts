@@ -1,5 +1,7 @@
+import type { ObjectStore } from "@ottla/host";
 import { metadataVersions } from "@ottla/metadata";
 import { assert, type Uuid } from "@ottla/protocol";
+import { openObjectStore } from "./backup/backup.ts";
 import type { ControllerOptions } from "./controller-options.ts";
 import { directoryIdOf } from "./controller-directory.ts";
 import type { ReplicaListener } from "./replica-options.ts";
@@ -17,6 +19,7 @@ export interface ControllerComponents {
   readonly server: Server;
   /** Replaces the voter of a controller that has lost its directory. */
   readonly voterReplacement: VoterReplacement;
+  readonly store: ObjectStore | null;
 }
 
 /**
@@ -53,6 +56,7 @@ export async function openComponents(
     assert(opened !== null, "the replica reported an event before it was opened");
     return opened;
   };
+  const store = openObjectStore(host, config);
   const replica = await Replica.open(
     {
       host,
@@ -68,9 +72,9 @@ export async function openComponents(
       dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
     },
     {
-      onCommitted: (index, term, records) => {
-        listener.onCommitted(index, term, records);
-        components().server.onCommitted(index, records);
+      onCommitted: (index, term, records, changes) => {
+        listener.onCommitted(index, term, records, changes);
+        components().server.onCommitted(index, records, changes);
       },
       onBatchCommitted: () => {
         components().server.onBatchCommitted();
@@ -83,15 +87,19 @@ export async function openComponents(
       onOutdatedDirectory: (suspension) => listener.onOutdatedDirectory(suspension),
       onSnapshotReceived: (index) => listener.onSnapshotReceived(index),
     },
-  );
-  const server = new Server({ host, logger, config, nodeId, metadataVersions: versions }, replica);
-  opened = { directoryId, replica, server, voterReplacement: new VoterReplacement(host.clock, logger, replica) };
+  ).catch((error: unknown) => {
+    store?.close();
+    throw error;
+  });
+  const server = new Server({ host, logger, config, nodeId, metadataVersions: versions, store }, replica);
+  opened = { directoryId, replica, server, store, voterReplacement: new VoterReplacement(host.clock, logger, replica) };
   return opened;
 }
 
-export async function closeComponents({ replica, server, voterReplacement }: ControllerComponents): Promise<void> {
+export async function closeComponents({ replica, server, voterReplacement, store }: ControllerComponents): Promise<void> {
   voterReplacement.close();
   server.close();
+  store?.close();
   await replica.close();
 }
 

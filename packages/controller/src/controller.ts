@@ -138,7 +138,7 @@ export class Controller implements AsyncDisposable {
   samples(): Metric[] {
     if (!this.#components) return [];
     const { replica, server } = this.#components;
-    return [...stateMetrics(replica, server.sessionCount, server.fencingCount), ...replica.quorum.samples()];
+    return [...stateMetrics(replica, server.sessionCount, server.fencingCount), ...replica.quorum.samples(), ...server.backupSamples()];
   }
 
   /** Hands over leadership, ends all sessions and waits for pending writes.

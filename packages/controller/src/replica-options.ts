@@ -1,5 +1,5 @@
 import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
-import type { MetadataVersions } from "@ottla/metadata";
+import type { Change, MetadataVersions } from "@ottla/metadata";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import type { Peer, Suspension } from "@ottla/quorum";
@@ -30,7 +30,7 @@ export interface ReplicaOptions {
 /** Called as the replicated state changes. */
 export interface ReplicaListener {
   /** An entry with these records is committed and replayed. */
-  onCommitted(index: number, term: number, records: readonly pb.MetadataRecord[]): void;
+  onCommitted(index: number, term: number, records: readonly pb.MetadataRecord[], changes: readonly Change[]): void;
   /** All entries that were committed together have been passed to `onCommitted`. */
   onBatchCommitted(): void;
   /** This controller begins to lead. */

@@ -8,7 +8,7 @@ import type { ReplicaListener, ReplicaOptions } from "./replica-options.ts";
 import { checkMetadataVersionOfRecord, checkMetadataVersionOfState } from "./cluster/metadata-version.ts";
 import { DigestMismatch, sameDigest } from "./state/digest.ts";
 import { encodeFact } from "./state/facts.ts";
-import { UncommittedEntries } from "./state/in-flight.ts";
+import { type FactSnapshot, UncommittedEntries } from "./state/in-flight.ts";
 import { Proposer } from "./commands/proposer.ts";
 import { logEvents, writeEvent } from "./cluster/events.ts";
 import { State } from "./state/state.ts";
@@ -125,6 +125,11 @@ export class Replica {
     return this.#inFlight.committedFacts();
   }
 
+  /** The committed facts in no particular order, which is much quicker. */
+  committedSnapshot(): FactSnapshot {
+    return this.#inFlight.committedSnapshot();
+  }
+
   start(): void {
     this.quorum.start();
   }
@@ -188,7 +193,7 @@ export class Replica {
         this.#appliedIndex = entry.index;
         this.#appliedTerm = entry.term;
         for (const { record } of records) if (record.case === "cluster") this.#clusterId = record.value.clusterId;
-        if (records.length > 0) listener.onCommitted(entry.index, entry.term, records);
+        if (records.length > 0) listener.onCommitted(entry.index, entry.term, records, changes);
       } catch (error) {
         if (!(error instanceof DigestMismatch)) throw error;
         this.#stopped = true;

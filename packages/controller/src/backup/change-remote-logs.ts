@@ -1,6 +1,7 @@
 import { errorFields, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { findPartition } from "../topics/find-topic.ts";
+import { changeBackup } from "./commit.ts";
 
 /** Commits the uploads of partition leaders, and the starts of their remote logs. */
 export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsCommand): pb.ChangeRemoteLogsReply {
@@ -13,10 +14,13 @@ export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsC
       return errorFields(error);
     }
   });
+  // The objects exist even if their uploads were rejected.
+  if (command.uploadedBytes > 0 && command.storeId === context.entry.state.backup?.storeId)
+    changeBackup(context.entry, ({ storedBytes }) => ({ storedBytes: storedBytes + command.uploadedBytes }));
   return { outcomes };
 }
 
-function changeRemoteLog({ entry, nodeId }: Context, command: pb.ChangeRemoteLogsCommand, change: pb.RemoteLogChange): void {
+function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeRemoteLogsCommand, change: pb.RemoteLogChange): void {
   const { state } = entry;
   const { topicId, partition, leader, leaderEpoch } = findPartition(state, change.topicId, change.partition);
   const refusal = (error: "FENCED_LEADER_EPOCH" | "INVALID_UPDATE_VERSION", why: string): ProtocolError =>
@@ -30,6 +34,8 @@ function changeRemoteLog({ entry, nodeId }: Context, command: pb.ChangeRemoteLog
     if (change.upload.version !== (before?.upload?.version ?? 0) + 1)
       throw refusal("INVALID_UPDATE_VERSION", "the upload does not build on the latest one");
     if (command.generation < state.backup.point) throw refusal("INVALID_UPDATE_VERSION", "its objects may have been collected as orphans");
+    const why = backup?.whyRejectUpload(nodeId, command.generation, change) ?? null;
+    if (why !== null) throw refusal("INVALID_UPDATE_VERSION", why);
   }
   const value: pb.RemoteLogRecord = {
     topicId,

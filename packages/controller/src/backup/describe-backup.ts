@@ -1,7 +1,10 @@
 import type { pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
+import { problem } from "./problems.ts";
 
-export function describeBackup({ entry: { state }, config }: Context): pb.DescribeBackupAnswer {
+export const MAX_LISTED_PROBLEMS = 20;
+
+export function describeBackup({ entry: { state }, config, backup }: Context): pb.DescribeBackupAnswer {
   let remoteLogBytes = 0;
   let tieredBytes = 0;
   let tieredPartitions = 0;
@@ -12,19 +15,22 @@ export function describeBackup({ entry: { state }, config }: Context): pb.Descri
     tieredBytes += bytes;
     tieredPartitions++;
   }
+  const status = backup?.status() ?? null;
+  const unreadable = `The older records of ${tieredPartitions} tiered partitions cannot be read without remote.storage.url; set it again`;
+  const problems = status?.problems ?? (tieredPartitions === 0 ? [] : [problem(unreadable)]);
   return {
-    enabled: config.remoteStorageUrl !== "",
-    url: "",
+    enabled: status !== null,
+    url: status?.url ?? "",
     intervalMs: config.remoteBackupIntervalMs,
     retentionMs: config.remoteBackupRetentionMs,
     newestPointMs: state.backup?.pointMs ?? 0,
     oldestPointMs: state.backup?.oldestPointMs ?? 0,
-    lagMs: 0,
+    lagMs: status?.lagMs ?? 0,
     storedBytes: state.backup?.storedBytes ?? 0,
     remoteLogBytes,
     tieredBytes,
     tieredPartitions,
-    problems: [],
-    problemCount: 0,
+    problems: problems.slice(0, MAX_LISTED_PROBLEMS),
+    problemCount: problems.length,
   };
 }

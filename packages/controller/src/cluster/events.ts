@@ -4,6 +4,7 @@ import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Context } from "../commands/context.ts";
 
 type EventKind =
+  | "backup" // an object store was claimed, or cannot be used
   | "controller" // another node leads the controllers
   | "draining" // replicas are moved off a broker
   | "elected" // the leader of a partition has changed
@@ -94,8 +95,8 @@ export function describeEvents({ entry }: Context, { afterNumber, limit }: pb.De
   return { events: limit === 0 ? events : events.slice(-limit) };
 }
 
-/** Kinds of events that {@link logEvents} leaves out, because every controller logs such changes itself. */
-const LOGGED_ELSEWHERE: ReadonlySet<string> = new Set(["controller", "voters"]);
+/** Kinds of events that {@link logEvents} leaves out, because the code that causes them logs them. */
+const LOGGED_ELSEWHERE: ReadonlySet<string> = new Set(["backup", "controller", "voters"]);
 const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["fenced", "unclean"]);
 
 /**

@@ -3,6 +3,7 @@ import { type ErrorName, pb, uuidFromBytes } from "@ottla/protocol";
 import { decideCommand, refusalReply } from "./decide-command.ts";
 import { type Context, RetryLaterError, type Environment } from "./context.ts";
 import type { QuorumView } from "./quorum-view.ts";
+import type { Backup } from "../backup/backup.ts";
 import { beforeRegistration } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
@@ -44,6 +45,7 @@ export interface CommandsOptions {
   memberWatch(): MemberWatch;
   readonly shareMembers: ShareMembers;
   readonly endingTransactions: EndingTransactions;
+  readonly backup: Backup;
   onRegistered(nodeId: number): void;
   /** Resolves once it is known which voters other than `except` are alive. */
   confirmAlive(except: number): Promise<void>;
@@ -214,6 +216,7 @@ export class Commands {
       memberWatch: memberWatch(),
       shareMembers,
       endingTransactions,
+      backup: this.#options.backup.active,
       allowEmptyGroup: command.allowEmptyGroup,
       member: command.member,
       requester: command.requester,

@@ -1,6 +1,7 @@
 import type { MetadataVersions } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
+import type { ActiveBackup } from "../backup/active-backup.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -38,6 +39,8 @@ export interface Context extends Environment {
   readonly shareMembers: ShareMembers;
   /** The partitions that have confirmed writing their transaction markers. Kept only in the leader's memory. */
   readonly endingTransactions: EndingTransactions;
+  /** Null unless the cluster has, or has had, a backup. */
+  readonly backup: ActiveBackup | null;
   /** The group member that commits or fetches offsets, if the client names one. */
   readonly member: pb.GroupMember | undefined;
   /** The client whose request the broker relays. */

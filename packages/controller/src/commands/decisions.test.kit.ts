@@ -158,6 +158,7 @@ export class Decisions {
       memberWatch,
       shareMembers,
       endingTransactions,
+      backup: null,
       isConnected,
     };
   }

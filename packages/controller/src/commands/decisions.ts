@@ -41,6 +41,7 @@ import { changeSchemas } from "../schemas/change-schemas.ts";
 import { confirmMarkers } from "../transactions/confirm-markers.ts";
 import { describeTransactions } from "../transactions/describe-transactions.ts";
 import { abortTransaction, endTransaction } from "../transactions/end-transaction.ts";
+import { reportBackup } from "../backup/report-backup.ts";
 import { describeBackup } from "../backup/describe-backup.ts";
 import { changeRemoteLogs } from "../backup/change-remote-logs.ts";
 import { findOutcomes } from "../transactions/find-outcomes.ts";
@@ -112,7 +113,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   alterQuotas,
   changeSchemas,
   changeRemoteLogs,
-  reportBackup: () => ({}),
+  reportBackup,
   describeBackup,
 };
 

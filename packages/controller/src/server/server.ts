@@ -1,8 +1,18 @@
-import { NetworkError, type Attributes, type Host, type Logger, type Session, type Timer } from "@ottla/host";
-import { type MetadataVersions, isClusterRecord } from "@ottla/metadata";
+import {
+  NetworkError,
+  type Attributes,
+  type Host,
+  type Logger,
+  type Metric,
+  type ObjectStore,
+  type Session,
+  type Timer,
+} from "@ottla/host";
+import { type Change, type MetadataVersions, isClusterRecord } from "@ottla/metadata";
 import { type pb, services } from "@ottla/protocol";
 import { groupConfig, initialUsers, type NodeConfig } from "@ottla/settings";
 import { InitialUsers } from "../access/initial-users.ts";
+import { Backup } from "../backup/backup.ts";
 import type { Replica } from "../replica.ts";
 import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
@@ -39,6 +49,8 @@ export interface ServerOptions {
   readonly config: NodeConfig;
   readonly nodeId: number;
   readonly metadataVersions: MetadataVersions;
+  /** Null without remote.storage.url. */
+  readonly store: ObjectStore | null;
 }
 
 /**
@@ -71,6 +83,7 @@ export class Server {
   /** Elects preferred leaders, continues broker drains and runs unclean elections. */
   readonly #housekeeping: Housekeeping;
   readonly #initialUsers: InitialUsers;
+  readonly #backup: Backup;
   readonly #publisher: MetadataPublisher;
   /** Delays the answers to commands until certain brokers have applied their log entries. */
   readonly #appliedWaits = new AppliedWaits();
@@ -105,6 +118,7 @@ export class Server {
       tickMs: TICK_MS,
       onUnfenced: () => this.#commands.retryWaitingFor(LIVE_BROKERS),
     });
+    this.#backup = new Backup(options, replica);
     this.#commands = new Commands({
       host,
       logger,
@@ -117,6 +131,7 @@ export class Server {
       shareMembers: this.#shareMembers,
       endingTransactions: this.#endingTransactions,
       appliedWaits: this.#appliedWaits,
+      backup: this.#backup,
       onRegistered: (nodeId) => this.#metadataLag.forget(nodeId),
       confirmAlive: (except) => replica.quorum.confirmAlive(except),
     });
@@ -148,6 +163,10 @@ export class Server {
     return this.#brokerWatch.fencingCount;
   }
 
+  backupSamples(): Metric[] {
+    return this.#backup.samples();
+  }
+
   /** Accepts a session of a broker.
    * @throws NetworkError that says why the session is refused */
   accept(session: Session): Attributes {
@@ -160,7 +179,8 @@ export class Server {
   }
 
   /** Called for each committed log entry. Publishes its records to the brokers, and retries the commands that were waiting for them. */
-  onCommitted(index: number, records: readonly pb.MetadataRecord[]): void {
+  onCommitted(index: number, records: readonly pb.MetadataRecord[], changes: readonly Change[]): void {
+    this.#backup.active?.onCommitted(index, changes);
     this.#publisher.onCommitted(index, records);
     this.#endingTransactions.onCommitted(records);
     for (const awaited of changedWaitKeys(this.#replica.state, records)) this.#commands.retryWaitingFor(awaited);
@@ -185,6 +205,7 @@ export class Server {
     this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
     this.#brokerWatch.onLeadershipGained();
     this.#groupWatch.onLeadershipGained();
+    this.#backup.onLeadershipGained();
     this.#tickTimer?.cancel();
     this.#scheduleTick();
   }
@@ -192,6 +213,7 @@ export class Server {
   onLeadershipLost(): void {
     this.#brokerWatch.onLeadershipLost();
     this.#groupWatch.onLeadershipLost();
+    this.#backup.onLeadershipLost();
     this.#shareMembers.clear();
     this.#transactionTimeLimits.clear();
     this.#endingTransactions.clear();
@@ -216,6 +238,7 @@ export class Server {
     this.#publishIndexTimer?.cancel();
     this.#brokerWatch.onLeadershipLost();
     this.#groupWatch.onLeadershipLost();
+    this.#backup.onLeadershipLost();
     for (const session of this.#sessions) session.close();
     this.#publisher.close();
   }
@@ -284,6 +307,7 @@ export class Server {
     this.#initialUsers.tick();
     this.#groupWatch.tick();
     this.#transactionTimeLimits.tick();
+    this.#backup.active?.tick(nowMs);
   }
 }
 

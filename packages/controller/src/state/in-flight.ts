@@ -13,6 +13,11 @@ export interface AppendedEntry {
   readonly changes: readonly Change[];
 }
 
+/** Facts that later changes of the state do not affect. */
+export interface FactSnapshot extends Iterable<readonly [FactKey, Fact]> {
+  readonly partitions: readonly pb.PartitionRecord[];
+}
+
 /** The log entries that the leading controller has already applied to its state, but that are not committed yet. Undoing their changes
  * gives the committed state. The state is a map from keys to facts; a fact is the record that last set the value of its key. */
 export class UncommittedEntries {
@@ -76,6 +81,23 @@ export class UncommittedEntries {
       for (const { key, before } of changes) if (!values.has(key)) values.set(key, before);
     }
     return values;
+  }
+
+  committedSnapshot(): FactSnapshot {
+    const overwritten = this.committedWhereDifferent();
+    const keys = [...this.#state.facts().keys()];
+    const facts = [...this.#state.facts().values()];
+    const partitions: pb.PartitionRecord[] = [];
+    for (const [at, fact] of facts.entries())
+      if (fact.case === "partition" && !overwritten.has(keys[at] as FactKey)) partitions.push(fact.value);
+    for (const fact of overwritten.values()) if (fact?.case === "partition") partitions.push(fact.value);
+    return {
+      partitions,
+      *[Symbol.iterator]() {
+        for (const [at, key] of keys.entries()) if (!overwritten.has(key)) yield [key, facts[at] as Fact];
+        for (const [key, fact] of overwritten) if (fact !== null) yield [key, fact];
+      },
+    };
   }
 
   /** All committed facts, each after those it refers to. */

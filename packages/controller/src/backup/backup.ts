@@ -1,0 +1,91 @@
+import { gauge, type Host, type Logger, type Metric, type ObjectStore } from "@ottla/host";
+import type { NodeConfig } from "@ottla/settings";
+import type { Replica } from "../replica.ts";
+import type { ActiveBackup } from "./active-backup.ts";
+import { Coordinator } from "./coordinator.ts";
+import { MAX_LISTED_PROBLEMS } from "./describe-backup.ts";
+import { MissingUrl } from "./missing-url.ts";
+
+export interface BackupOptions {
+  readonly host: Host;
+  readonly logger: Logger;
+  readonly config: NodeConfig;
+  readonly nodeId: number;
+  /** Null without remote.storage.url. */
+  readonly store: ObjectStore | null;
+}
+
+/** @returns null without remote.storage.url
+ * @throws ObjectStoreError for a URL that cannot be used */
+export function openObjectStore({ objectStores }: Host, { remoteStorageUrl }: NodeConfig): ObjectStore | null {
+  if (remoteStorageUrl === "") return null;
+  if (objectStores === undefined) throw new Error("Cannot use remote.storage.url: this host has no object stores; leave the setting empty");
+  return objectStores.open(remoteStorageUrl);
+}
+
+/** A controller's part in the backup, which it has only while it is the active one. */
+export class Backup {
+  readonly #options: BackupOptions;
+  readonly #replica: Replica;
+  readonly #counts = { points: 0, failedAttempts: 0 };
+  #active: ActiveBackup | null = null;
+
+  constructor(options: BackupOptions, replica: Replica) {
+    this.#options = options;
+    this.#replica = replica;
+  }
+
+  get active(): ActiveBackup | null {
+    return this.#active;
+  }
+
+  onLeadershipGained(): void {
+    const { host, logger, config, nodeId, store } = this.#options;
+    const replica = this.#replica;
+    if (store !== null) this.#active = new Coordinator({ host, logger, config, store, replica, counts: this.#counts });
+    else if (replica.state.backup !== null) this.#active = new MissingUrl({ clock: host.clock, logger, nodeId, replica });
+  }
+
+  onLeadershipLost(): void {
+    this.#active?.close();
+    this.#active = null;
+  }
+
+  samples(): Metric[] {
+    const status = this.#active?.status();
+    if (!status) return [];
+    const { pointMs = 0, storedBytes = 0 } = this.#replica.state.backup ?? {};
+    const counter = (name: string, help: string, value: number): Metric => ({
+      type: "counter",
+      name,
+      help,
+      values: [{ labels: {}, value }],
+    });
+    const label = (id: number): string => (id === -1 ? "" : String(id));
+    return [
+      gauge("ottla_backup_lag_seconds", "Age of the oldest change that is not backed up, 0 if there is none", status.lagMs / 1000),
+      gauge("ottla_backup_interval_seconds", "remote.backup.interval.ms in seconds", this.#options.config.remoteBackupIntervalMs / 1000),
+      {
+        type: "gauge",
+        name: "ottla_backup_last_point_timestamp_seconds",
+        help: "Unix time, in seconds, of the newest restore point; an idle cluster makes no new ones",
+        values: pointMs === 0 ? [] : [{ labels: {}, value: pointMs / 1000 }],
+      },
+      gauge("ottla_backup_stored_bytes", "Size of all objects in the object store", storedBytes),
+      {
+        type: "gauge",
+        name: "ottla_backup_blocked",
+        help: `1 for each partition or node that holds up the next restore point, at most ${MAX_LISTED_PROBLEMS}`,
+        values: status.problems
+          .slice(0, MAX_LISTED_PROBLEMS)
+          .map(({ topic, partition, nodeId }) => ({ labels: { topic, partition: label(partition), node: label(nodeId) }, value: 1 })),
+      },
+      counter("ottla_backup_points_total", "Restore points that this controller has made", this.#counts.points),
+      counter(
+        "ottla_backup_failed_attempts_total",
+        "Attempts at a restore point that failed and were retried",
+        this.#counts.failedAttempts,
+      ),
+    ];
+  }
+}

@@ -1,0 +1,268 @@
+import { delay, type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
+import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
+import { assert, type pb } from "@ottla/protocol";
+import { writePoint } from "@ottla/remote";
+import type { NodeConfig } from "@ottla/settings";
+import { writeEvent } from "../cluster/events.ts";
+import { requireMetadataVersion } from "../cluster/metadata-version.ts";
+import type { Replica } from "../replica.ts";
+import { sameDigest } from "../state/digest.ts";
+import type { PendingEntry } from "../state/pending-entry.ts";
+import type { State } from "../state/state.ts";
+import type { ActiveBackup, BackupStatus } from "./active-backup.ts";
+import { Barrier } from "./barrier.ts";
+import { Collector } from "./collector.ts";
+import { backupOf, changeBackup, commit } from "./commit.ts";
+import { factsForPoint, fingerprintOf } from "./point-content.ts";
+import { BackupDelayedError, problem, StoreConflictError, summaryOf } from "./problems.ts";
+import { StoreClaim } from "./store-claim.ts";
+import { UnsavedChanges } from "./unsaved-changes.ts";
+
+// None of these times exceeds remote.backup.interval.ms.
+const FIRST_RETRY_MS = 1000;
+const MAX_RETRY_MS = 15_000;
+/** Routine delays are reported once a restore point is this late. */
+const REPORT_DELAY_AFTER_MS = 10_000;
+
+export interface CoordinatorOptions {
+  readonly host: Host;
+  readonly logger: Logger;
+  readonly config: NodeConfig;
+  readonly store: ObjectStore;
+  readonly replica: Replica;
+  readonly counts: { points: number; failedAttempts: number };
+}
+
+/** Makes a restore point in every interval in which the cluster has changed (docs/internals/formats/remote-storage.md). */
+export class Coordinator implements ActiveBackup {
+  readonly #options: CoordinatorOptions;
+  readonly #leadership = new AbortController();
+  readonly #claim: StoreClaim;
+  readonly #collector: Collector;
+  readonly #unsaved: UnsavedChanges;
+  /** False until the claim is checked, and again after any trouble with the store. */
+  #hasClaim = false;
+  /** The barrier that is decided but not committed yet. */
+  #proposed: { readonly index: number; readonly number: number; readonly timeMs: number } | null = null;
+  /** The committed barrier, until the record of its outcome is committed or it is given up. */
+  #barrier: Barrier | null = null;
+  /** When the first attempt at the present point began, by the monotonic clock; null between points. */
+  #dueMs: number | null = null;
+  /** Why the last attempt failed; null if it succeeded. */
+  #failure: unknown = null;
+  #conflict: StoreConflictError | null = null;
+  #loggedAsStuck = false;
+
+  constructor(options: CoordinatorOptions) {
+    const { host, logger, config, store, replica } = options;
+    this.#options = options;
+    this.#claim = new StoreClaim(store, host.random, logger, replica, this.#leadership.signal);
+    const retentionMs = config.remoteBackupRetentionMs;
+    this.#collector = new Collector({ host, logger, store, replica, retentionMs, checkClaim: () => this.#checkClaim() });
+    this.#unsaved = new UnsavedChanges(host.clock, replica.state.backup?.completeToMs || host.clock.wallMs());
+    void this.#run();
+  }
+
+  status(): BackupStatus {
+    const { host, store } = this.#options;
+    const problems = this.#problems();
+    const { oldestMs } = this.#unsaved;
+    const unsavedMs = oldestMs === null ? 0 : host.clock.wallMs() - oldestMs;
+    // A broker that holds up the backup may be unable to report its changes too.
+    return { url: store.url, lagMs: Math.max(unsavedMs, problems.length === 0 ? 0 : Math.round(this.#lateMs())), problems };
+  }
+
+  onReport(nodeId: number, { barrier, report }: pb.ReportBackupCommand): void {
+    if (report.case === "changed") this.#unsaved.onChangeAfter(barrier);
+    else if (barrier === this.#barrier?.number) this.#barrier.onReport(nodeId, report);
+  }
+
+  whyRejectUpload(nodeId: number, generation: number, change: pb.RemoteLogChange): string | null {
+    // Whoever else uses the store would collect the objects as orphans.
+    if (this.#conflict !== null) return this.#conflict.message;
+    const barrier = this.#barrier;
+    if (barrier === null || generation >= barrier.number || barrier.awaits(nodeId, change)) return null;
+    return `its objects are older than barrier ${barrier.number} but not part of its restore point, so they would be collected`;
+  }
+
+  onCommitted(index: number, changes: readonly Change[]): void {
+    this.#unsaved.onCommitted(changes);
+    this.#barrier?.onChanges(changes);
+    if (index !== this.#proposed?.index) return;
+    const { host, replica } = this.#options;
+    this.#barrier = new Barrier({ ...this.#proposed, facts: replica.committedSnapshot(), clock: host.clock, state: replica.state });
+    this.#unsaved.onBarrier(this.#proposed.number);
+  }
+
+  tick(nowMs: number): void {
+    this.#barrier?.tick(nowMs);
+    if (this.#loggedAsStuck || this.#conflict !== null) return;
+    const problems = this.#problems();
+    if (problems.length === 0) return;
+    this.#loggedAsStuck = true;
+    this.#options.logger.warn({}, `The backup is falling behind: ${summaryOf(problems)}`);
+  }
+
+  close(): void {
+    this.#leadership.abort(new DOMException("Leadership of the controllers was lost", "AbortError"));
+    this.#barrier?.abort(this.#leadership.signal.reason);
+    this.#collector.stop();
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#options.host;
+    const intervalMs = this.#options.config.remoteBackupIntervalMs;
+    const { signal } = this.#leadership;
+    let failures = 0;
+    while (!signal.aborted) {
+      const startedMs = clock.monotonicMs();
+      this.#dueMs ??= startedMs;
+      let pauseMs: number;
+      try {
+        this.#succeeded(await this.#attempt());
+        failures = 0;
+        // The next point begins early by the time that this one took, so that it is finished one interval after this barrier.
+        const tookMs = clock.monotonicMs() - startedMs;
+        pauseMs = Math.max(intervalMs - tookMs, intervalMs / 2) - tookMs;
+      } catch (error) {
+        if (signal.aborted) return;
+        // If the controllers cannot write now, the next attempt reports that.
+        await this.#failed(error).catch(() => {});
+        pauseMs = Math.min(FIRST_RETRY_MS * 2 ** failures++, MAX_RETRY_MS, intervalMs);
+      }
+      await delay(clock, Math.max(pauseMs, 0), signal).catch(() => {});
+    }
+  }
+
+  /** @returns the committed outcome */
+  async #attempt(): Promise<pb.BackupRecord> {
+    const { host, replica } = this.#options;
+    const { clusterId, state } = replica;
+    if (clusterId === null) throw new BackupDelayedError([problem("The cluster has not been created yet")]);
+    requireMetadataVersion(state, METADATA_VERSION_WITH_REMOTE_STORAGE, "Backups are supported");
+    if (!this.#hasClaim) {
+      await this.#claim.acquire(clusterId);
+      this.#hasClaim = true;
+      this.#conflict = null;
+      if (backupOf(state).point === 0) this.#unsaved.onBackupLost();
+    }
+    try {
+      const barrier = await this.#beginBarrier();
+      const partitions = await barrier.cuts;
+      const fingerprint = await fingerprintOf(host.clock, barrier.facts, partitions);
+      const completed = { pending: false, completeToMs: barrier.timeMs };
+      if (sameDigest(fingerprint, backupOf(state).fingerprint)) return await this.#commit((entry) => changeBackup(entry, () => completed));
+      const bytes = await this.#writePoint(clusterId, barrier, partitions);
+      const backup = await this.#commit((entry) =>
+        changeBackup(entry, ({ storedBytes, oldestPointMs }) => ({
+          ...completed,
+          point: barrier.number,
+          pointMs: barrier.timeMs,
+          fingerprint,
+          storedBytes: storedBytes + bytes,
+          oldestPointMs: oldestPointMs || barrier.timeMs,
+        })),
+      );
+      this.#options.counts.points++;
+      return backup;
+    } finally {
+      this.#proposed = null;
+      this.#barrier = null;
+    }
+  }
+
+  async #beginBarrier(): Promise<Barrier> {
+    const leaderless = await this.#commit((entry) => {
+      const problems = leaderlessPartitions(entry.state);
+      if (problems.length > 0) return problems;
+      const { barrier } = changeBackup(entry, (before) => ({ barrier: before.barrier + 1, pending: true }));
+      this.#proposed = { index: entry.index, number: barrier, timeMs: entry.decidedAtMs };
+      return [];
+    });
+    if (leaderless.length > 0) throw new BackupDelayedError(leaderless);
+    assert(this.#barrier !== null, "the barrier was committed without its state");
+    return this.#barrier;
+  }
+
+  /** @returns the size of the point */
+  async #writePoint(clusterId: string, { number, timeMs, facts }: Barrier, partitions: pb.PointPartition[]): Promise<number> {
+    const { host, store, replica } = this.#options;
+    if (!(await this.#checkClaim())) throw new Error(`The claim of this cluster has disappeared from ${store.url}`);
+    // Only this loop changes the point, and it has waited for the commit.
+    const previous = backupOf(replica.state).point;
+    const point = { clusterId, barrier: number, timeMs, previous, facts: await factsForPoint(host.clock, facts), partitions };
+    this.#claim.beforeWritingPoint(number);
+    return await writePoint(store, host.codecs, point, this.#leadership.signal);
+  }
+
+  async #checkClaim(): Promise<boolean> {
+    const { clusterId } = this.#options.replica;
+    let held = false;
+    try {
+      held = clusterId !== null && (await this.#claim.check(clusterId));
+      return held;
+    } finally {
+      if (!held) {
+        this.#hasClaim = false;
+        this.#collector.stop();
+      }
+    }
+  }
+
+  #succeeded(backup: pb.BackupRecord): void {
+    const { logger, store } = this.#options;
+    this.#leadership.signal.throwIfAborted();
+    this.#unsaved.onBarrierCompleted();
+    if (this.#loggedAsStuck) logger.info({}, `The backup to ${store.url} has caught up`);
+    this.#loggedAsStuck = false;
+    this.#failure = null;
+    this.#dueMs = null;
+    if (this.#hasClaim) this.#collector.startIfDue(backup);
+  }
+
+  async #failed(error: unknown): Promise<void> {
+    const { logger, replica, counts } = this.#options;
+    this.#failure = error;
+    if (replica.clusterId !== null) counts.failedAttempts++;
+    if (!(error instanceof BackupDelayedError)) this.#hasClaim = false;
+    const newConflict = error instanceof StoreConflictError && this.#conflict === null;
+    if (error instanceof StoreConflictError) this.#conflict = error;
+    if (!newConflict && replica.state.backup?.pending !== true) return;
+    await this.#commit((entry) => {
+      // The brokers may release what they keep for the barrier.
+      if (entry.state.backup?.pending) changeBackup(entry, () => ({ pending: false }));
+      if (newConflict) writeEvent(entry, "backup", {}, error.message);
+    });
+    // Logged only now, because a controller that has lost its leadership would mistake the points of its successor for a conflict.
+    if (newConflict) logger.error({}, error.message);
+    this.#loggedAsStuck ||= newConflict;
+  }
+
+  #problems(): readonly pb.BackupProblem[] {
+    const failure = this.#failure;
+    const isLate = this.#lateMs() >= Math.min(REPORT_DELAY_AFTER_MS, this.#options.config.remoteBackupIntervalMs);
+    const waitsFor = this.#barrier?.waitsFor ?? [];
+    if (isLate && waitsFor.length > 0) return waitsFor;
+    if (failure instanceof BackupDelayedError) return isLate ? failure.problems : [];
+    return failure === null ? [] : [problem(messageOf(failure))];
+  }
+
+  #lateMs(): number {
+    return this.#dueMs === null ? 0 : this.#options.host.clock.monotonicMs() - this.#dueMs;
+  }
+
+  #commit<Result>(decide: (entry: PendingEntry) => Result): Promise<Result> {
+    return commit(this.#options.replica.proposer, this.#leadership.signal, decide);
+  }
+}
+
+function leaderlessPartitions({ topics, brokers }: State): pb.BackupProblem[] {
+  const problems: pb.BackupProblem[] = [];
+  for (const { name, partitions } of topics.all())
+    for (const { partition, leader, replicas } of partitions)
+      if (brokers.get(leader)?.fenced !== false)
+        problems.push(
+          problem(`The partition has no leader; its replicas are on brokers ${replicas.join(", ")}`, { topic: name, partition }),
+        );
+  return problems;
+}

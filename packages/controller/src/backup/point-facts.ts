@@ -1,0 +1,82 @@
+import type { Change, Fact } from "@ottla/metadata";
+import { asBuffer } from "@ottla/host";
+import { encodeFact } from "../state/facts.ts";
+
+type ValueOf<K extends Fact["case"]> = Extract<Fact, { case: K }>["value"];
+
+/**
+ * What restore points do with a kind of fact:
+ * - "omitted": they do not have it.
+ * - "incidental": they have it, but a change is no reason for a new point.
+ * - "essential": any change is a reason for a new point.
+ * - A function: as "essential", except for the fields that it blanks, which change in an idle cluster or are not restored.
+ */
+type Treatment<Value> = "omitted" | "incidental" | "essential" | ((value: Value) => Value);
+
+const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
+  cluster: "essential",
+  feature: "essential",
+  voters: "omitted",
+  broker: "incidental",
+  topic: "essential",
+  partition: ({ topicId, partition, replicas }) => ({
+    topicId,
+    partition,
+    replicas,
+    isr: [],
+    elr: [],
+    leader: 0,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+    leaderBrokerEpoch: 0,
+    adding: [],
+    removing: [],
+    lastEligible: [],
+    addingRate: 0,
+    reports: [],
+  }),
+  config: "essential",
+  deletedTopic: "omitted",
+  producerIds: "incidental",
+  offset: (offset) => ({ ...offset, leaderEpoch: 0, commitTimeMs: 0 }),
+  groupOffsets: (offsets) => ({ ...offsets, leaderEpochs: [], commitTimesMs: [] }),
+  reply: "omitted",
+  event: "omitted",
+  group: (group) => ({ ...group, generation: 0, phase: 0, protocol: "", leader: "", changedMs: 0 }),
+  groupMember: "omitted",
+  groupEvent: "omitted",
+  transaction: "incidental",
+  pendingOffset: "omitted",
+  markers: "essential",
+  acl: "essential",
+  credential: "essential",
+  quota: "essential",
+  shareProgress: (progress) => ({ ...progress, leaderEpoch: 0, write: 0 }),
+  shareBlock: "essential",
+  shareSubscription: "essential",
+  schema: "essential",
+  deletedSchema: "essential",
+  schemaIds: "essential",
+  subject: "essential",
+  subjectVersion: "essential",
+  backup: "omitted",
+  // A point has the remote logs as they were at the cuts, which come after the barrier.
+  remoteLog: "omitted",
+};
+
+export function belongsInPoint(fact: Fact): boolean {
+  return treatments[fact.case] !== "omitted";
+}
+
+/** The encoded part of a fact whose change is a reason for a new restore point; null if it has none. */
+export function essenceOf(fact: Fact): Uint8Array | null {
+  const treatment = treatments[fact.case] as Treatment<Fact["value"]>;
+  if (typeof treatment === "function") return encodeFact({ case: fact.case, value: treatment(fact.value) } as Fact);
+  return treatment === "essential" ? encodeFact(fact) : null;
+}
+
+export function needsNewPoint({ before, after }: Change): boolean {
+  const former = before && essenceOf(before);
+  const present = after && essenceOf(after);
+  return former && present ? !asBuffer(former).equals(present) : former !== present;
+}

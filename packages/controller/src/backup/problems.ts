@@ -1,0 +1,30 @@
+import type { pb } from "@ottla/protocol";
+
+export function problem(reason: string, about: Partial<Omit<pb.BackupProblem, "reason">> = {}): pb.BackupProblem {
+  return { topic: "", partition: -1, nodeId: -1, ...about, reason };
+}
+
+/** Describes problems for the log, by the first of them. */
+export function summaryOf(problems: readonly pb.BackupProblem[]): string {
+  const [first] = problems;
+  if (first === undefined) return "";
+  const where = [first.topic === "" ? [] : `${first.topic}-${first.partition}`, first.nodeId === -1 ? [] : `node ${first.nodeId}`].flat();
+  const more = problems.length > 1 ? ` (and ${problems.length - 1} more; see ottla backup status)` : "";
+  return `${where.length === 0 ? "" : `${where.join(" on ")}: `}${first.reason}${more}`;
+}
+
+/** No restore point can be made at the moment, for reasons that are routine while they are short, such as an election. */
+export class BackupDelayedError extends Error {
+  override readonly name = "BackupDelayedError";
+  readonly problems: readonly pb.BackupProblem[];
+
+  constructor(problems: readonly pb.BackupProblem[]) {
+    super(summaryOf(problems));
+    this.problems = problems;
+  }
+}
+
+/** This cluster must not write to the object store. */
+export class StoreConflictError extends Error {
+  override readonly name = "StoreConflictError";
+}
