@@ -17,7 +17,10 @@ const weed = process.env["WEED"] ?? join(installed, "bin", "weed");
 const keys = { accessKeyId: "test-key", secretAccessKey: "test-secret" };
 const INSTALL_TIMEOUT_MS = 300_000;
 const START_TIMEOUT_MS = 120_000;
-const PORT_OPTIONS = ["s3", "master", "volume", "filer"].flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`]);
+const PORT_OPTIONS = ["s3", "volume", "filer"].flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`]);
+
+/** The master, which only assigns volumes, accepts no writes for 15 seconds after its start. So it is a process that is never killed. */
+type Command = "master" | "server";
 
 /** Installs the server, unless it is there or the variable WEED names its program.
  * @returns null, or why there is no server */
@@ -46,15 +49,15 @@ export class S3Server implements AsyncDisposable {
   readonly #ports: readonly number[];
   readonly #directory = mkdtempSync(join(tmpdir(), "ottla-s3-"));
   readonly #client = new AwsClient({ ...keys, service: "s3", region: "us-east-1", retries: 0 });
-  #process: ChildProcess | null = null;
-  readonly #killAtExit = (): void => void this.#process?.kill("SIGKILL");
+  readonly #processes = new Map<Command, ChildProcess>();
+  readonly #killAtExit = (): void => this.#processes.forEach((child) => child.kill("SIGKILL"));
 
   /** Starts a server with one empty bucket.
    * @throws Error if it cannot be installed */
   static async start(): Promise<S3Server> {
     const whyNot = installS3Server();
     if (whyNot !== null) throw new Error(whyNot);
-    const server = new S3Server(await freePorts(PORT_OPTIONS.length));
+    const server = new S3Server(await freePorts(PORT_OPTIONS.length + 2));
     try {
       await server.resume();
       return server;
@@ -80,74 +83,95 @@ export class S3Server implements AsyncDisposable {
       actions: ["Admin", "Read", "List", "Write"],
     };
     writeFileSync(join(this.#directory, "users.json"), JSON.stringify({ identities: [identity] }));
-    mkdirSync(join(this.#directory, "data"));
     process.once("exit", this.#killAtExit);
   }
 
-  /** Undefined while it is not running. */
+  /** The process that serves S3 and stores the objects; undefined while it is not running. */
   get pid(): number | undefined {
-    return this.#process?.pid;
+    return this.#processes.get("server")?.pid;
   }
 
   url(prefix: string): string {
     return `s3://${this.bucket}/${prefix}`;
   }
 
-  /** Ends the process with SIGKILL. Its objects stay. */
-  async kill(): Promise<void> {
-    const child = this.#process;
-    if (child === null) return;
-    const exited = once(child, "exit");
-    child.kill("SIGKILL");
-    await exited;
+  /** Ends the server with SIGKILL. Its objects stay. */
+  kill(): Promise<void> {
+    return this.#kill("server");
   }
 
-  /** Starts the process on the same ports and with the same objects, and waits until it stores objects. */
+  /** Starts the server on the same port and with the same objects, and waits until it stores objects. */
   async resume(): Promise<void> {
     await this.kill();
-    const inDirectory = (name: string): string => join(this.#directory, name);
-    const args = [
-      "server",
-      `-dir=${inDirectory("data")}`,
-      "-ip=127.0.0.1",
-      "-ip.bind=127.0.0.1",
+    const [masterPort, masterGrpcPort] = this.#ports.slice(PORT_OPTIONS.length);
+    if (!this.#processes.has("master"))
+      await this.#spawn("master", [
+        `-mdir=${this.#path("master")}`,
+        `-port=${masterPort}`,
+        `-port.grpc=${masterGrpcPort}`,
+        "-peers=none",
+        "-telemetry=false",
+        "-volumeSizeLimitMB=1024",
+      ]);
+    await this.#spawn("server", [
+      `-dir=${this.#path("server")}`,
       ...PORT_OPTIONS.map((option, at) => `${option}=${this.#ports[at]}`),
-      "-master.peers=none",
-      "-master.telemetry=false",
-      "-master.volumeSizeLimitMB=1024",
+      "-master=false",
+      `-master.peers=127.0.0.1:${masterPort}.${masterGrpcPort}`,
       "-volume.max=60",
-      `-filer.localSocket=${inDirectory("filer.sock")}`,
+      `-filer.localSocket=${this.#path("filer.sock")}`,
       "-s3",
       "-s3.port.iceberg=0",
-      `-s3.localSocket=${inDirectory("s3.sock")}`,
-      `-s3.config=${inDirectory("users.json")}`,
-    ];
-    const log = openSync(inDirectory("log"), "a");
-    const child = spawn(weed, args, { cwd: this.#directory, stdio: ["ignore", log, log] });
-    closeSync(log);
-    await once(child, "spawn");
-    this.#process = child;
-    child.once("exit", () => (this.#process = null));
-
+      `-s3.localSocket=${this.#path("s3.sock")}`,
+      `-s3.config=${this.#path("users.json")}`,
+    ]);
     const isReady = async (): Promise<boolean> => {
-      if (this.#process === null) throw new Error(`The S3 server ended:\n${readFileSync(inDirectory("log"), "utf8").slice(-4000)}`);
+      if (this.#processes.size < 2) throw new Error(`The S3 server ended:\n${readFileSync(this.#path("log"), "utf8").slice(-4000)}`);
       await this.#succeeds("PUT", "");
-      return (
-        (await this.#succeeds("PUT", "/ready", "ready")) && (await this.#succeeds("GET", "/ready")) && this.#succeeds("DELETE", "/ready")
-      );
+      // The very first upload succeeds even while the master is warming up.
+      for (const method of ["PUT", "PUT", "GET", "DELETE"])
+        if (!(await this.#succeeds(method, "/ready", method === "PUT" ? "ready" : null))) return false;
+      return true;
     };
     await untilTrue(isReady, START_TIMEOUT_MS, "the S3 server");
   }
 
-  /** Ends the process and deletes its objects. */
+  /** Ends the server and deletes its objects. */
   async stop(): Promise<void> {
-    await this.kill();
+    await Promise.all([this.#kill("server"), this.#kill("master")]);
     process.off("exit", this.#killAtExit);
     rmSync(this.#directory, { recursive: true, force: true });
+    // No option moves these sockets.
+    for (const part of ["s3", "volume", "filer"])
+      rmSync(`/tmp/seaweedfs-${part}-grpc-${this.#ports[PORT_OPTIONS.indexOf(`-${part}.port.grpc`)]}.sock`, { force: true });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+
+  async #spawn(command: Command, options: readonly string[]): Promise<void> {
+    mkdirSync(this.#path(command), { recursive: true });
+    const log = openSync(this.#path("log"), "a");
+    const args = [command, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", ...options];
+    // It would add the keys of AWS_* variables to its users.
+    const child = spawn(weed, args, { cwd: this.#directory, env: { HOME: this.#directory }, stdio: ["ignore", log, log] });
+    closeSync(log);
+    await once(child, "spawn");
+    this.#processes.set(command, child);
+    child.once("exit", () => this.#processes.delete(command));
+  }
+
+  async #kill(command: Command): Promise<void> {
+    const child = this.#processes.get(command);
+    if (child === undefined) return;
+    const exited = once(child, "exit");
+    child.kill("SIGKILL");
+    await exited;
   }
 
   async #succeeds(method: string, path: string, body: string | null = null): Promise<boolean> {

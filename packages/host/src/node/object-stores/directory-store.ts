@@ -30,8 +30,8 @@ const BATCH_FILES = 200;
 const RENAME_TRIES = 5;
 const REFUSED_CODES = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST"];
 
-/** Calls to a dead NFS server hold their threads. Node.js has four per process, and the logs need the others. */
-const threads = new Slots(2);
+/** Calls to a dead NFS server hold their threads. The logs need the other threads of the process. */
+const threads = new Slots(Number(process.env["UV_THREADPOOL_SIZE"]) >= 16 ? 6 : 2);
 
 /** An object store in a directory, which several machines may share: each object is a file. It needs no locks. */
 export class DirectoryStore implements ObjectStore {

@@ -21,6 +21,8 @@ const DEFAULT_TIMES = {
   firstPauseMs: 100,
 };
 
+let signerModule: Promise<typeof import("aws4fetch")> | undefined;
+
 export interface S3Options {
   readonly clock: Clock;
   readonly environment: Environment;
@@ -125,7 +127,7 @@ export class S3Client {
 
   /** The body is not signed, which would take more CPU than the rest of an upload. The objects have checksums of their own. */
   async #sign(method: string, url: URL, headers: Record<string, string>, credentials: Credentials): Promise<Record<string, string>> {
-    const { AwsV4Signer } = await import("aws4fetch");
+    const { AwsV4Signer } = await (signerModule ??= import("aws4fetch"));
     if (this.#signingKeys.size > 4) this.#signingKeys.clear();
     const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
     const signer = new AwsV4Signer({
