@@ -1,7 +1,8 @@
-import type { Metric, Network, Service } from "@ottla/host";
+import type { Metric, Network, ObjectStore, Service } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { type Acls, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
+import { openObjectStore } from "@ottla/remote";
 import { type AskBroker, createAskBroker } from "./clients/grpc/ask-broker.ts";
 import { brokerIdentity } from "./clients/authentication/identity.ts";
 import { Access } from "./access/access.ts";
@@ -27,6 +28,7 @@ import type { Partition } from "./partition/partition.ts";
 import { Partitions } from "./partition/partitions.ts";
 import { overriddenSettingWarnings } from "./partition/settings.ts";
 import { Retention } from "./partition/cleanup/retention.ts";
+import { RemoteStorage } from "./remote/remote-storage.ts";
 import { Replication } from "./replication/replication.ts";
 import { SchemaStore } from "./schemas/schema-store.ts";
 import { ShareRecordReader } from "./share-groups/record-reading.ts";
@@ -78,6 +80,8 @@ export class Broker implements AsyncDisposable {
   readonly #membership: Membership;
   readonly #retention: Retention;
   readonly #compactor: Compactor;
+  /** Null without an object store. */
+  readonly #remoteStorage: RemoteStorage | null;
   readonly #shareGroups: ShareGroups;
   /** Sends a request to any broker, this one included, as a client would. */
   readonly #askBroker: AskBroker;
@@ -92,7 +96,7 @@ export class Broker implements AsyncDisposable {
   #failed: Error | null = null;
   #shuttingDown: Promise<void> | null = null;
 
-  private constructor(options: BrokerOptions, directory: LogDirectory) {
+  private constructor(options: BrokerOptions, directory: LogDirectory, store: ObjectStore | null) {
     const { host, config, nodeId, logger } = options;
     const { clock, disk, codecs } = host;
     const timeouts = new Timeouts(clock);
@@ -101,6 +105,7 @@ export class Broker implements AsyncDisposable {
     this.#directory = directory;
     this.#timeouts = timeouts;
     this.#replication = this.#openReplication();
+    this.#remoteStorage = store && this.#openRemoteStorage(store);
     this.#partitions = new Partitions(
       {
         nodeId,
@@ -113,6 +118,7 @@ export class Broker implements AsyncDisposable {
         producerExpirationMs: config.producerIdExpirationMs,
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: this.#replication,
+        backup: this.#remoteStorage,
         // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },
@@ -125,6 +131,7 @@ export class Broker implements AsyncDisposable {
       image,
       directory,
       partitions: this.#partitions,
+      onRolesTaken: () => this.#remoteStorage?.onImageChanged(),
       onFatal: (error) => this.fail(error),
     });
     this.schemas = new SchemaStore({ clock, image, controllerLink: this.#membership.controllerLink });
@@ -204,6 +211,7 @@ export class Broker implements AsyncDisposable {
    * @throws DiskError, and errors of the log about files that it cannot use */
   static async start(options: BrokerOptions): Promise<Broker> {
     const { host, config, logger } = options;
+    const store = openObjectStore(host, config.remoteStorageUrl);
     // The directory is opened before the broker exists. Until then its fatal errors go straight to `onFatal`.
     let fail: (error: Error) => void = options.onFatal;
     const directory = await LogDirectory.open({
@@ -218,7 +226,7 @@ export class Broker implements AsyncDisposable {
       logger,
       onFatal: (error) => fail(error),
     });
-    const broker = new Broker(options, directory);
+    const broker = new Broker(options, directory, store);
     fail = (error) => broker.fail(error);
     try {
       await broker.#membership.join(await broker.#partitions.openExisting());
@@ -345,6 +353,7 @@ export class Broker implements AsyncDisposable {
       membership: this.#membership,
       retention: this.#retention,
       compactor: this.#compactor,
+      remoteStorage: this.#remoteStorage,
       replication: this.#replication,
       partitions: this.#partitions,
       directory: this.#directory,
@@ -371,6 +380,21 @@ export class Broker implements AsyncDisposable {
       controllersLost: () => this.#membership.controllerLink.contact.lost,
       alterPartitions: (value, timeoutMs) => this.#membership.controllerLink.command("alterPartitions", value, timeoutMs),
       reportTruncations: (value, timeoutMs) => this.#membership.controllerLink.command("reportTruncations", value, timeoutMs),
+    });
+  }
+
+  #openRemoteStorage(store: ObjectStore): RemoteStorage {
+    const { host, config, nodeId, logger } = this.#options;
+    return new RemoteStorage({
+      nodeId,
+      store,
+      config,
+      clock: host.clock,
+      random: host.random,
+      logger,
+      image: this.#image,
+      partitions: { get: (topicId, index) => this.#partitions.get(topicId, index), all: () => this.#partitions.all() },
+      controllerLink: () => this.#membership.controllerLink,
     });
   }
 

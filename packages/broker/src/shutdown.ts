@@ -6,6 +6,7 @@ import type { ClientConnections } from "./clients/client-connections.ts";
 import type { Compactor } from "./partition/cleanup/compactor.ts";
 import type { Partitions } from "./partition/partitions.ts";
 import type { Retention } from "./partition/cleanup/retention.ts";
+import type { RemoteStorage } from "./remote/remote-storage.ts";
 import type { Replication } from "./replication/replication.ts";
 import type { ShareGroups } from "./share-groups/share-groups.ts";
 import type { Timeouts } from "./timeouts.ts";
@@ -28,6 +29,7 @@ export interface ShutdownComponents {
   readonly membership: Membership;
   readonly retention: Retention;
   readonly compactor: Compactor;
+  readonly remoteStorage: RemoteStorage | null;
   readonly replication: Replication;
   readonly partitions: Partitions;
   readonly directory: LogDirectory;
@@ -51,6 +53,7 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
     membership,
     retention,
     compactor,
+    remoteStorage,
     replication,
     partitions,
     directory,
@@ -73,7 +76,7 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
   }
   clients.close();
   shareGroups.close();
-  await Promise.all([retention.stop(), compactor.stop(), membership.stopFollowing(), replication.close()]);
+  await Promise.all([retention.stop(), compactor.stop(), remoteStorage?.close(), membership.stopFollowing(), replication.close()]);
   await partitions.close(
     new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: refresh the metadata and ask the new leader"),
   );

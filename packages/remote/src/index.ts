@@ -9,3 +9,4 @@ export { abortedWithin, blobsFrom, emptyChain, extentsFrom, type Manifest, readM
 export { logPrefix, newDataKey, PACKS, type PointName } from "./keys.ts";
 export { type IsCommitted, outcomesAt } from "./outcomes.ts";
 export { cutOf, listPoints, readPoint, writePoint } from "./points.ts";
+export { openObjectStore } from "./open-store.ts";

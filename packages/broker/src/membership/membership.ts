@@ -46,6 +46,8 @@ export interface MembershipOptions {
    */
   readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
   dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  /** Called for each change of the metadata, before the transaction markers in it are written. */
+  onRolesTaken(): void;
   onFatal(error: Error): void;
 }
 
@@ -227,6 +229,7 @@ export class Membership {
       void directory.useJournal(config.logJournalBytes);
     if (!hasOnlyMarkers(change)) this.#urgentIndex = image.index;
     const partitionsOpen = partitions.applyChange(change);
+    this.#options.onRolesTaken();
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);

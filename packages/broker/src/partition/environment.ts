@@ -8,6 +8,7 @@ import type { Follower } from "./follower/follower.ts";
 import type { InSyncProposal } from "./leader/in-sync.ts";
 import type { Leader } from "./leader/leader.ts";
 import type { RefusedBatchLookup } from "./producers/refused-batches.ts";
+import type { Replica } from "./replica.ts";
 
 /** The services and settings that all partitions of a broker share. */
 export interface PartitionEnvironment {
@@ -24,6 +25,25 @@ export interface PartitionEnvironment {
   readonly peers: PartitionPeers;
   /** Called when this broker has become the leader of a partition. */
   onLeading(leader: Leader): void;
+  /** Null without an object store. */
+  readonly backup: BackupHolds | null;
+}
+
+/** Keeps compaction, retention and DeleteRecords from removing what a restore point needs. */
+export interface BackupHolds {
+  /**
+   * The offset below which a replica may be compacted. A later record must not supersede an earlier one before both are uploaded: a restore
+   * point could end between them.
+   */
+  compactableTo(replica: Replica, leader: Leader | null): number;
+  /**
+   * Resolves once this broker has cut its logs at all barriers so far. A client may delete records because it has committed offsets beyond
+   * them, and a restore point without that commit must still have the records.
+   * @throws ProtocolError REQUEST_TIMED_OUT
+   */
+  awaitBarriers(): Promise<void>;
+  /** Resolves, within seconds, once no pending restore point needs the leader's records below `offset`. */
+  release(leader: Leader, offset: number, timeoutMs?: number): Promise<void>;
 }
 
 /** How partitions reach the other brokers and the controllers. */

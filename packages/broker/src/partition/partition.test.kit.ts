@@ -75,6 +75,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     producerExpirationMs: config.producerIdExpirationMs,
     lagMaxMs: config.replicaLagTimeMaxMs,
     peers: nobody,
+    backup: null,
     onLeading: () => {},
   };
   const settings = topicSettings(config, new Map(Object.entries(options.overrides ?? {})));

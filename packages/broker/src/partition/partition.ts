@@ -283,7 +283,7 @@ export class Partition {
 
   /** The share of the log that awaits compaction: see {@link dirtyRatio}. Null also while the log cannot be compacted. */
   dirtyRatio(nowMs: number): number | null {
-    return isCompacted(this.settings) && this.#unavailable === null && !this.failed ? dirtyRatio(this.#replica, nowMs) : null;
+    return isCompacted(this.settings) && this.#unavailable === null && !this.failed ? dirtyRatio(this.#replica, this.leader, nowMs) : null;
   }
 
   /** Compacts the log: see {@link compactLog}. */

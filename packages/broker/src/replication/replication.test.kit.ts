@@ -279,6 +279,7 @@ export class ReplicationNode {
         producerExpirationMs: config.producerIdExpirationMs,
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: replication,
+        backup: null,
         onLeading: () => {},
       },
       config,

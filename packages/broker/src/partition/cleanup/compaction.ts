@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/host";
-import type { CompactableRange, CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
+import type { CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
 import type { TopicSettings } from "@ottla/settings";
 import type { Leader } from "../leader/leader.ts";
 import type { Replica } from "../replica.ts";
@@ -14,25 +14,19 @@ export function isCompacted({ cleanupPolicy }: Pick<TopicSettings, "cleanupPolic
  * longer than max.compaction.lag.ms.
  * @returns the dirty ratio, which is the part of the log that was not compacted yet, from 0 to 1; null if the log needs no compaction
  */
-export function dirtyRatio(replica: Replica, nowMs: number): number | null {
+export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: number): number | null {
   const { minCleanableDirtyRatio, maxCompactionLagMs } = replica.settings;
-  const { from, until, cleanBytes, dirtyBytes, oldestMs } = compactable(replica, nowMs);
+  const { from, until, cleanBytes, dirtyBytes, oldestMs } = replica.log.compactable(compactionLimits(replica, leader, nowMs));
   if (until <= from) return null;
   const ratio = dirtyBytes / (cleanBytes + dirtyBytes);
   return ratio >= minCleanableDirtyRatio || nowMs - oldestMs > maxCompactionLagMs ? ratio : null;
 }
 
-/** The range of offsets that may be compacted now, the clean and dirty bytes, and when the first dirty record was appended. */
-function compactable(replica: Replica, nowMs: number): CompactableRange {
-  return replica.log.compactable(compactionLimits(replica, nowMs));
-}
-
 /** Compaction stops at the last stable offset, and spares records that are younger than min.compaction.lag.ms. */
-function compactionLimits(
-  { producers, highWatermark, settings }: Replica,
-  nowMs: number,
-): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
-  return { upTo: producers.stableOffset(highWatermark), minLagMs: settings.minCompactionLagMs, nowMs };
+function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
+  const { producers, highWatermark, settings, environment } = replica;
+  const upTo = Math.min(producers.stableOffset(highWatermark), environment.backup?.compactableTo(replica, leader) ?? Infinity);
+  return { upTo, minLagMs: settings.minCompactionLagMs, nowMs };
 }
 
 /** The memory and I/O rate that a compaction may use, and the codecs for reading compressed batches. */
@@ -58,7 +52,7 @@ export function compactLog(
     isLast: (header) => producers.isLastOfProducer(header),
   };
   return log.compact({
-    ...compactionLimits(replica, nowMs),
+    ...compactionLimits(replica, leader(), nowMs),
     ...resources,
     deleteRetentionMs: settings.deleteRetentionMs,
     producers: producerFacts,

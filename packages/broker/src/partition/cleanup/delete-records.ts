@@ -19,12 +19,8 @@ export async function deleteUpTo(log: Log, offset: number): Promise<void> {
  * @throws ProtocolError POLICY_VIOLATION for a compacted topic; OFFSET_OUT_OF_RANGE above the high watermark; REQUEST_TIMED_OUT when
  * another replica may still return the records
  */
-export async function deleteRecords(
-  { replica, deletions }: Leader,
-  before: number,
-  timeoutMs: number,
-  requireLeading: () => void,
-): Promise<number> {
+export async function deleteRecords(leader: Leader, before: number, timeoutMs: number, requireLeading: () => void): Promise<number> {
+  const { replica, deletions } = leader;
   const { log, producers, name, highWatermark, environment, settings } = replica;
   if (!settings.cleanupPolicy.includes("delete"))
     throw new ProtocolError(
@@ -44,6 +40,10 @@ export async function deleteRecords(
     if (!producers.matchesLog) throw logNotWritable(`delete records of ${name}`, log.failure);
     // The producers' state must be saved before their batches are deleted.
     await producers.save();
+    if (environment.backup !== null) {
+      await environment.backup.awaitBarriers();
+      await environment.backup.release(leader, offset, timeoutMs);
+    }
     requireLeading();
     await deletions.deleteAtFollowers(offset);
     requireLeading();

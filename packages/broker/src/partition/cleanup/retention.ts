@@ -89,13 +89,15 @@ export class Retention {
 /** Deletes a leader's segments that have passed retention.ms or retention.bytes and are below the high watermark.
  * @param isLeading whether the replica still leads
  * @returns the number of deleted segments */
-export async function deleteExpiredSegments({ replica, deletions }: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
-  const { log, producers } = replica;
+export async function deleteExpiredSegments(leader: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
+  const { replica, deletions } = leader;
+  const { log, producers, environment } = replica;
   // Only batches that a producer snapshot covers may be deleted, or a restart would lose their producers' sequence numbers.
   // So save a snapshot first, if there is something to delete.
   if (log.startAfterRetention(nowMs, replica.highWatermark) > Math.max(log.startOffset, producers.snapshotOffset)) await producers.save();
   const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));
   if (start <= log.startOffset) return 0;
+  if (environment.backup !== null) await environment.backup.release(leader, start);
   // The followers delete first. Otherwise, after a failover, the new leader could return records that consumers already know to be deleted.
   await deletions.deleteAtFollowers(start);
   if (!isLeading()) return 0;

@@ -1,0 +1,181 @@
+import type { Clock } from "@ottla/host";
+import type { Log } from "@ottla/log";
+import { batches, pb } from "@ottla/protocol";
+import { type BlobReader, emptyChain, readPage } from "@ottla/remote";
+import { continuesLog } from "./divergence.ts";
+import { describeExtent, type NewExtent, readExtent } from "./new-extent.ts";
+import type { ObjectWriter } from "./object-writer.ts";
+
+/** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
+const MAX_FANOUT = 64;
+const MIN_FANOUT = 4;
+const OBJECT_BYTES_PER_FANOUT = 1024;
+
+/** Extents below this size share objects, and are merged later. */
+export function smallExtentBytes(objectBytes: number): number {
+  return objectBytes / 8;
+}
+
+export interface ChainContext {
+  readonly log: Log;
+  /** The start offset of the remote log. */
+  readonly startOffset: number;
+  /** That of the partition's objects. */
+  readonly prefix: string;
+  readonly objectBytes: number;
+  readonly objects: ObjectWriter;
+  readonly read: BlobReader;
+  readonly clock: Clock;
+}
+
+/** Makes the next version of a chain of extents from a leader's log. */
+export class ChainWriter {
+  readonly #context: ChainContext;
+  readonly #fanout: number;
+  #extents: pb.Extent[];
+  #endOffset: number;
+  #open: pb.TransactionStart[];
+  #tombstonesRemovedTo: number;
+
+  constructor(context: ChainContext, chain: pb.ExtentChain = emptyChain) {
+    const { startOffset, objectBytes } = context;
+    this.#context = context;
+    this.#fanout = Math.max(MIN_FANOUT, Math.min(MAX_FANOUT, Math.floor(objectBytes / OBJECT_BYTES_PER_FANOUT)));
+    this.#extents = chain.extents.filter(({ endOffset }) => endOffset > startOffset);
+    this.#endOffset = chain.endOffset;
+    this.#open = chain.open;
+    this.#tombstonesRemovedTo = chain.tombstonesRemovedTo;
+    if (chain === emptyChain || chain.endOffset < startOffset) this.clear();
+  }
+
+  get extents(): readonly pb.Extent[] {
+    return this.#extents;
+  }
+
+  get endOffset(): number {
+    return this.#endOffset;
+  }
+
+  get stableOffset(): number {
+    return this.#open.reduce((least, { firstOffset }) => Math.min(least, firstOffset), this.#endOffset);
+  }
+
+  /** Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. */
+  get hasMissedTombstones(): boolean {
+    return this.#context.log.tombstonesRemovedTo > Math.max(this.#endOffset, this.#tombstonesRemovedTo);
+  }
+
+  /** Begins again at the start offset. */
+  clear(): void {
+    this.#extents = [];
+    this.#endOffset = this.#context.startOffset;
+    this.#open = [];
+    this.#tombstonesRemovedTo = this.#context.log.tombstonesRemovedTo;
+  }
+
+  /** Removes the extents at the end that are not of the log's history. */
+  async dropDiverged(): Promise<void> {
+    const { log, read, startOffset, clock } = this.#context;
+    for (let last = this.#extents.at(-1); last !== undefined && !continuesLog(last, log); last = this.#extents.at(-1)) {
+      this.#extents.pop();
+      if (last.level > 0) {
+        this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));
+        continue;
+      }
+      this.#endOffset = last.baseOffset;
+      this.#open = last.open;
+      const until = log.startOffset;
+      if (Math.max(startOffset, last.baseOffset) >= until) continue;
+      // Only the extent has its records below the local start offset.
+      const kept = [...batches(await read(last.blob))].filter(({ header }) => header.lastOffset < until);
+      const { lastOffset = last.baseOffset - 1, leaderEpoch = -1 } = kept.at(-1)?.header ?? {};
+      const range = { from: last.baseOffset, until: lastOffset + 1, open: last.open };
+      if (kept.length > 0)
+        await this.#add(describeExtent(Buffer.concat(kept.map(({ bytes }) => bytes)), range, leaderEpoch, clock.wallMs()));
+      return;
+    }
+    if (this.#extents.length === 0) this.clear();
+  }
+
+  /** Appends one extent that ends at or below `until`.
+   * @returns false if the chain's end, or `until`, is inside a batch that compaction has made */
+  async append(until: number): Promise<boolean> {
+    const { log, objectBytes, clock } = this.#context;
+    const next = await readExtent(log, { from: this.#endOffset, until, open: this.#open }, objectBytes, clock.wallMs());
+    if (next === null || (next.extent.baseOffset < this.#endOffset && this.#extents.length > 0)) return false;
+    await this.#add(next);
+    return true;
+  }
+
+  /** Forgets open transactions that have ended without a marker, because the marker was lost. */
+  keepOpen(isOpen: (producerId: number) => boolean): void {
+    this.#open = this.#open.filter(({ producerId }) => isOpen(producerId));
+  }
+
+  /**
+   * Replaces a run of small extents at the end by one, so that a quiet partition does not need a request for each minute of its history. An
+   * extent takes part only if the later ones are as large together, so a record is uploaded again only a few times.
+   */
+  async mergeSmall(): Promise<void> {
+    const { log, objectBytes, clock } = this.#context;
+    const isMergeable = ({ level, sizeBytes, baseOffset }: pb.Extent): boolean =>
+      level === 0 && sizeBytes < smallExtentBytes(objectBytes) && baseOffset >= Math.max(log.startOffset, log.sparseTo);
+    let run = this.#extents.slice(this.#extents.findLastIndex((extent) => !isMergeable(extent)) + 1);
+    if (run.length < Math.max(2, this.#fanout / 4)) return;
+    const fits = ([first, ...later]: pb.Extent[]): boolean =>
+      first === undefined || (first.sizeBytes <= totalBytes(later) && first.sizeBytes + totalBytes(later) <= objectBytes / 2);
+    while (!fits(run)) run = run.slice(1);
+    const [first] = run;
+    if (first === undefined) return;
+    const range = { from: first.baseOffset, until: this.#endOffset, open: first.open };
+    // The records may be deleted or compacted during the read. Then the extents stay as they are.
+    const merged = await readExtent(log, range, objectBytes, clock.wallMs()).catch(() => null);
+    if (merged?.extent.endOffset !== this.#endOffset || merged.bytes.length !== totalBytes(run) || !isMergeable(first)) return;
+    this.#extents.length -= run.length;
+    await this.#add(merged);
+  }
+
+  /** Moves older extents into pages, so that the chain's size grows only with the logarithm of the log's. */
+  async finish(): Promise<pb.ExtentChain> {
+    const { objects, prefix } = this.#context;
+    for (let level = 0; level <= (this.#extents[0]?.level ?? -1); level++) {
+      // Levels never rise along the chain.
+      while (this.#extents.filter((extent) => extent.level === level).length >= this.#fanout) {
+        const at = this.#extents.findIndex((extent) => extent.level === level);
+        const extents = this.#extents.slice(at, at + Math.ceil((this.#fanout * 3) / 4));
+        const [blob] = await objects.writeAlone(prefix, [pb.ExtentPage.encode({ extents })]);
+        this.#extents.splice(at, extents.length, { ...extents.reduce(joinSummaries), level: level + 1, blob });
+      }
+    }
+    return { extents: this.#extents, endOffset: this.#endOffset, open: this.#open, tombstonesRemovedTo: this.#tombstonesRemovedTo };
+  }
+
+  async #add({ bytes, extent, aborted, openAtEnd }: NewExtent): Promise<void> {
+    const { objects, prefix, objectBytes } = this.#context;
+    const transactions = pb.AbortedTransactions.encode({ transactions: aborted });
+    const blobs = aborted.length === 0 ? [bytes] : [bytes, transactions];
+    const isSmall = bytes.length < smallExtentBytes(objectBytes);
+    const [blob, abortedBlob] = await (isSmall ? objects.writeShared(blobs) : objects.writeAlone(prefix, blobs));
+    this.#extents.push({ ...extent, blob, aborted: abortedBlob });
+    this.#endOffset = extent.endOffset;
+    this.#open = openAtEnd;
+  }
+}
+
+function totalBytes(extents: readonly pb.Extent[]): number {
+  return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+function joinSummaries(earlier: pb.Extent, later: pb.Extent): pb.Extent {
+  const abortedFrom = Math.min(earlier.abortedFrom ?? Infinity, later.abortedFrom ?? Infinity);
+  return {
+    ...later,
+    baseOffset: earlier.baseOffset,
+    sizeBytes: earlier.sizeBytes + later.sizeBytes,
+    maxTimestamp: Math.max(earlier.maxTimestamp, later.maxTimestamp),
+    newestMs: Math.max(earlier.newestMs, later.newestMs),
+    abortedFrom: abortedFrom === Infinity ? undefined : abortedFrom,
+    aborted: undefined,
+    open: [],
+  };
+}

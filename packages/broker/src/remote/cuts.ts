@@ -1,0 +1,147 @@
+import type { Clock, Timer } from "@ottla/host";
+import type { ClusterImage } from "@ottla/metadata";
+import { type pb, type Uuid, uuidToBytes } from "@ottla/protocol";
+import type { Leader } from "../partition/leader/leader.ts";
+import type { Partitions } from "../partition/partitions.ts";
+import { isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
+
+/** The controllers are told this often what the cuts wait for. */
+const REPORT_EVERY_MS = 5000;
+
+export interface CutsOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly image: ClusterImage;
+  readonly partitions: Pick<Partitions, "get">;
+  /** Never rejects. @returns whether the controllers have got the report */
+  report(command: pb.ReportBackupCommand): Promise<boolean>;
+}
+
+/** What is in the way of the backup. */
+export function obstacle(partition: { readonly topicId: Uuid; readonly index: number } | null, reason: string): pb.BackupObstacle {
+  return { topicId: partition === null ? new Uint8Array(0) : uuidToBytes(partition.topicId), partition: partition?.index ?? 0, reason };
+}
+
+/** This broker's part of one restore point: where the logs that it led at the barrier started and ended, until that is uploaded. */
+export class Cuts {
+  readonly barrier: number;
+  readonly #options: CutsOptions;
+  readonly #cuts = new Map<Leader, pb.PartitionCut>();
+  /** Deletions that wait for an upload. */
+  readonly #waiting = new Set<() => void>();
+  #timer: Timer | null = null;
+
+  /** Must be called in the turn in which the barrier is applied, before any marker that was decided after it is written. */
+  constructor(options: CutsOptions, barrier: number) {
+    const { image, nodeId, partitions } = options;
+    this.barrier = barrier;
+    this.#options = options;
+    this.#scheduleReport();
+    for (const topic of image.topics())
+      for (const { leader: leaderId, partition, leaderEpoch } of topic.partitions) {
+        if (leaderId !== nodeId) continue;
+        const leader = partitions.get(topic.id, partition)?.leader;
+        // A new leader's log may lack the markers of transactions that have ended long ago.
+        if (leader?.epoch !== leaderEpoch || leader.inheritedTransactions.isAwaitingReply || !leader.replica.producers.matchesLog) {
+          this.giveUp(obstacle({ topicId: topic.id, index: partition }, `its leader, broker ${nodeId}, is not ready`));
+          return;
+        }
+        const { log, producers } = leader.replica;
+        this.#cuts.set(leader, {
+          topicId: topic.idBytes,
+          partition,
+          leaderEpoch,
+          startOffset: remoteStartOffset(leader, image.remoteLog(topic.id, partition)),
+          endOffset: log.endOffset,
+          transactions: producers.transactionsOpenBefore(log.endOffset),
+        });
+      }
+  }
+
+  /** False once the cuts are reported or given up. */
+  get isPending(): boolean {
+    return this.#timer !== null;
+  }
+
+  /** Whether all cuts are below their high watermarks. */
+  get areCommitted(): boolean {
+    return this.#firstUncommitted() === undefined;
+  }
+
+  /** What must be uploaded of a partition; undefined if it has no pending cut. */
+  goalOf(leader: Leader): UploadGoal | undefined {
+    const cut = this.#cuts.get(leader);
+    if (cut === undefined) return undefined;
+    const remote = this.#options.image.remoteLog(leader.replica.topicId, cut.partition);
+    return { leader, remote, startOffset: cut.startOffset, endOffset: cut.endOffset, isExact: true };
+  }
+
+  /** Call this when uploads were committed, and regularly. Reports the cuts once all are uploaded. */
+  async review(): Promise<void> {
+    for (const check of [...this.#waiting]) check();
+    const { partitions, nodeId, report } = this.#options;
+    const deposed = [...this.#cuts.keys()].find(
+      (leader) => partitions.get(leader.replica.topicId, leader.replica.index)?.leader !== leader,
+    );
+    if (deposed !== undefined) this.giveUp(obstacle(deposed.replica, `broker ${nodeId} no longer leads it`));
+    if (!this.isPending || !this.areCommitted || this.#firstNotUploaded() !== undefined) return;
+    if (await report({ barrier: this.barrier, report: { case: "cuts", value: { partitions: [...this.#cuts.values()] } } })) this.end();
+  }
+
+  /** Resolves once the cut needs no records below `offset` from the local log. After `waitMs` the restore point is given up for that. */
+  async release(leader: Leader, offset: number, waitMs: number): Promise<void> {
+    const isNeeded = (): boolean => {
+      const goal = this.goalOf(leader);
+      return goal !== undefined && !isReached(goal) && offset > Math.max(goal.startOffset, goal.remote?.upload?.endOffset ?? 0);
+    };
+    if (!isNeeded()) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.#options.clock.after(waitMs, () =>
+        this.giveUp(obstacle(leader.replica, "its records had to be deleted before they were uploaded")),
+      );
+      const check = (): void => {
+        if (isNeeded()) return;
+        timer.cancel();
+        this.#waiting.delete(check);
+        resolve();
+      };
+      this.#waiting.add(check);
+    });
+  }
+
+  giveUp(value: pb.BackupObstacle): void {
+    if (!this.isPending) return;
+    this.end();
+    void this.#options.report({ barrier: this.barrier, report: { case: "gaveUp", value } });
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#cuts.clear();
+    for (const check of [...this.#waiting]) check();
+  }
+
+  #scheduleReport(): void {
+    this.#timer = this.#options.clock.after(REPORT_EVERY_MS, () => {
+      // Waiting longer would keep the other partitions from uploading beyond their cuts.
+      const uncommitted = this.#firstUncommitted();
+      if (uncommitted !== undefined) return this.giveUp(obstacle(uncommitted.replica, "its newest records are not on enough replicas"));
+      const value = obstacle(this.#firstNotUploaded()?.replica ?? null, "its records are still being uploaded");
+      void this.#options.report({ barrier: this.barrier, report: { case: "waitsFor", value } });
+      this.#scheduleReport();
+    });
+  }
+
+  #firstUncommitted(): Leader | undefined {
+    for (const [leader, { endOffset }] of this.#cuts) if (leader.replica.highWatermark < endOffset) return leader;
+    return undefined;
+  }
+
+  #firstNotUploaded(): Leader | undefined {
+    return [...this.#cuts.keys()].find((leader) => {
+      const goal = this.goalOf(leader);
+      return goal !== undefined && !isReached(goal);
+    });
+  }
+}

@@ -1,0 +1,146 @@
+import { pb, uuidToBytes } from "@ottla/protocol";
+import { logPrefix, type Manifest, sizeFrom } from "@ottla/remote";
+import { isCompacted } from "../partition/cleanup/compaction.ts";
+import type { Leader } from "../partition/leader/leader.ts";
+import { type ChainContext, ChainWriter, smallExtentBytes } from "./chain-writer.ts";
+import { continuesLog } from "./divergence.ts";
+
+/** One partition gets at most this many extents in a round, so that it does not hold up the others. */
+const EXTENTS_PER_ROUND = 16;
+
+/** The offsets that the remote log of a partition should have. */
+export interface UploadGoal {
+  readonly leader: Leader;
+  /** The remote log as the controllers have committed it. */
+  readonly remote: pb.RemoteLogRecord | undefined;
+  readonly startOffset: number;
+  /** Exclusive, and not above the high watermark. */
+  readonly endOffset: number;
+  /** If false, what does not fill an object is left for later. */
+  readonly isExact: boolean;
+}
+
+/** The start offset that a remote log should have now. */
+export function remoteStartOffset({ replica, deletions }: Leader, remote: pb.RemoteLogRecord | undefined): number {
+  const { log } = replica;
+  if (remote === undefined) return deletions.followerLogStartOffset;
+  if (remote.startOffset > log.endOffset) return log.startOffset;
+  return remote.tiered ? remote.startOffset : Math.max(remote.startOffset, deletions.followerLogStartOffset);
+}
+
+/** Whether the remote log has the goal's offsets. */
+export function isReached(goal: UploadGoal): boolean {
+  return !hasDiverged(goal) && (goal.remote?.startOffset ?? 0) >= goal.startOffset && uploadedTo(goal) >= goal.endOffset;
+}
+
+export function hasWork(goal: UploadGoal, objectBytes: number): boolean {
+  if (goal.isExact) return !isReached(goal);
+  return (
+    hasDiverged(goal) ||
+    fillsObject(goal, uploadedTo(goal), objectBytes) ||
+    isBloated(goal, goal.remote?.upload?.sizeBytes ?? 0, objectBytes)
+  );
+}
+
+export interface PartitionUpload {
+  readonly change: pb.RemoteLogChange;
+  /** The manifest that the remote log has with the change. */
+  readonly manifest: Manifest;
+}
+
+/** Brings a remote log closer to its goal. The change may be committed once the objects are stored.
+ * @throws errors of the log and of the store */
+export async function uploadPartition(
+  goal: UploadGoal,
+  manifest: Manifest,
+  round: Omit<ChainContext, "log" | "startOffset" | "prefix">,
+): Promise<PartitionUpload> {
+  const { leader, remote, startOffset } = goal;
+  const { log, producers, topicId, index, environment, name } = leader.replica;
+  const isDiverged = hasDiverged(goal);
+  const change: pb.RemoteLogChange = {
+    topicId: uuidToBytes(topicId),
+    partition: index,
+    leaderEpoch: leader.epoch,
+    upload: undefined,
+    startOffset,
+    resetsStart: (remote?.startOffset ?? 0) > log.endOffset,
+    tiered: undefined,
+  };
+  if (goal.isExact && !isDiverged && uploadedTo(goal) >= goal.endOffset) return { change, manifest };
+
+  const context = { ...round, log, startOffset, prefix: logPrefix(topicId, index) };
+  let chain = new ChainWriter(context, change.resetsStart ? undefined : manifest.log);
+  if (isDiverged) {
+    await chain.dropDiverged();
+    environment.logger.error(
+      { partition: name, fromEnd: manifest.log.endOffset, toEnd: chain.endOffset },
+      `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
+    );
+  }
+  await chain.mergeSmall();
+  const wantsMore = (): boolean =>
+    goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
+  for (let count = 0; count < EXTENTS_PER_ROUND && wantsMore(); count++) {
+    const from = chain.endOffset;
+    const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
+    if (from < log.startOffset && remote?.tiered !== true) throw new Error("its records were deleted before they were uploaded");
+    if (!isAppended) startAgain(chain, goal);
+  }
+  if (chain.hasMissedTombstones) startAgain(chain, goal);
+  if (chain.endOffset === log.endOffset && producers.matchesLog) chain.keepOpen((producerId) => producers.openSince(producerId) >= 0);
+
+  let sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
+  let replacement: ChainWriter | undefined;
+  if (isBloated(goal, sizeBytes, round.objectBytes)) {
+    replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
+    if (await catchUp(replacement, chain.endOffset)) {
+      [chain, replacement] = [replacement, undefined];
+      sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
+    }
+  }
+  const next = { log: await chain.finish(), replacement: await replacement?.finish() };
+  const [blob] = await round.objects.writeShared([pb.Manifest.encode(next)]);
+  const { endOffset, stableOffset } = chain;
+  const version = (remote?.upload?.version ?? 0) + 1;
+  const upload = { version, manifest: blob, endOffset, stableOffset, lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1, sizeBytes };
+  return { change: { ...change, upload }, manifest: next };
+}
+
+/** Uploads more of a compacted log for the second time.
+ * @returns whether the replacement has reached `endOffset` */
+async function catchUp(replacement: ChainWriter, endOffset: number): Promise<boolean> {
+  if (replacement.endOffset > endOffset || replacement.hasMissedTombstones) replacement.clear();
+  for (let count = 0; count < EXTENTS_PER_ROUND && replacement.endOffset < endOffset; count++) {
+    if (!(await replacement.append(endOffset)) || replacement.hasMissedTombstones) replacement.clear();
+  }
+  return replacement.endOffset === endOffset;
+}
+
+/** For a log that was compacted beyond the remote log's end, as while the backup was off. */
+function startAgain(chain: ChainWriter, { leader, startOffset }: UploadGoal): void {
+  if (startOffset < leader.replica.log.startOffset)
+    throw new Error(`its log does not continue the remote log at offset ${chain.endOffset}`);
+  chain.clear();
+}
+
+function hasDiverged({ leader, remote }: UploadGoal): boolean {
+  const { log } = leader.replica;
+  return (remote?.startOffset ?? 0) > log.endOffset || !continuesLog(remote?.upload, log);
+}
+
+function uploadedTo({ remote, startOffset }: UploadGoal): number {
+  return Math.max(remote?.upload?.endOffset ?? 0, startOffset);
+}
+
+/** An estimate from the log's average record size. */
+function fillsObject({ leader, endOffset }: UploadGoal, from: number, objectBytes: number): boolean {
+  const { log } = leader.replica;
+  return from < endOffset && log.sizeBytes * (endOffset - from) >= objectBytes * (log.endOffset - log.startOffset);
+}
+
+/** Whether compaction has removed most of what the remote log has. */
+function isBloated({ leader, remote }: UploadGoal, remoteBytes: number, objectBytes: number): boolean {
+  const { log, settings } = leader.replica;
+  return isCompacted(settings) && remote?.tiered !== true && remoteBytes > 2 * log.sizeBytes + smallExtentBytes(objectBytes);
+}

@@ -1,0 +1,188 @@
+import { type Clock, type Logger, messageOf, type ObjectStore, onAbort, type Random, type Timer } from "@ottla/host";
+import type { ClusterImage } from "@ottla/metadata";
+import { type pb, ProtocolError } from "@ottla/protocol";
+import type { NodeConfig } from "@ottla/settings";
+import type { ControllerLink } from "../membership/link.ts";
+import type { BackupHolds } from "../partition/environment.ts";
+import type { Leader } from "../partition/leader/leader.ts";
+import type { Partitions } from "../partition/partitions.ts";
+import type { Replica } from "../partition/replica.ts";
+import { Cuts, obstacle } from "./cuts.ts";
+import { hasWork, isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
+import { Uploader } from "./uploader.ts";
+
+/** How often the partitions are checked for records to upload. */
+const CHECK_EVERY_MS = 1000;
+/** The same while cuts are pending, or uploads are behind. */
+const CHECK_CUTS_EVERY_MS = 20;
+/** The next round follows at once if a partition has this many objects to upload. */
+const BACKLOG_OBJECTS = 2;
+const COMMAND_TIMEOUT_MS = 10_000;
+/** How long a deletion waits for the upload of its records. */
+const HOLD_MAX_MS = 10_000;
+
+export interface RemoteStorageOptions {
+  readonly nodeId: number;
+  readonly store: ObjectStore;
+  readonly config: NodeConfig;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly image: ClusterImage;
+  readonly partitions: Pick<Partitions, "get" | "all">;
+  controllerLink(): Pick<ControllerLink, "command" | "waitUntilCaughtUp">;
+}
+
+/**
+ * Copies the committed records of the partitions that this broker leads to the object store: whole objects as they fill, and the rest at
+ * each barrier (docs/internals/adr/0026-the-object-store-is-one-more-follower.md).
+ */
+export class RemoteStorage implements BackupHolds {
+  readonly store: ObjectStore;
+  /** Why the last round of uploads has failed; null if it has not. */
+  problem: string | null = null;
+  readonly #options: RemoteStorageOptions;
+  readonly #uploader: Uploader;
+  readonly #stop = new AbortController();
+  /** Those of the newest barrier that this broker has seen pending. */
+  #cuts: Cuts | null = null;
+  /** The barrier after which the controllers were last told of a change. */
+  #changedAfter = -1;
+  /** Null while a step runs. */
+  #timer: Timer | null = null;
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(options: RemoteStorageOptions) {
+    const { store, clock, random, config, controllerLink } = options;
+    this.store = store;
+    this.#options = options;
+    this.#uploader = new Uploader({
+      store,
+      clock,
+      random,
+      objectBytes: config.remoteStorageObjectBytes,
+      signal: this.#stop.signal,
+      commit: (command) => this.#untilClosed(controllerLink().command("changeRemoteLogs", command, COMMAND_TIMEOUT_MS)),
+    });
+    this.#schedule(this.#pauseMs);
+  }
+
+  /** Call this when the metadata has changed: after the partitions have taken their roles, and before any marker is written. */
+  onImageChanged(): void {
+    const { backup } = this.#options.image;
+    if (backup === null || this.#stop.signal.aborted) return;
+    if (!backup.pending) return this.#cuts?.end();
+    if (backup.barrier === this.#cuts?.barrier) return;
+    this.#cuts?.end();
+    this.#cuts = new Cuts({ ...this.#options, report: (command) => this.#report(command) }, backup.barrier);
+    if (this.#timer !== null) this.#schedule(0);
+  }
+
+  compactableTo(replica: Replica, leader: Leader | null): number {
+    const { image } = this.#options;
+    if (image.backup === null) return Infinity;
+    if (leader !== null && this.#uploader.isReplacing(leader)) return 0;
+    return image.remoteLog(replica.topicId, replica.index)?.upload?.stableOffset ?? 0;
+  }
+
+  async awaitBarriers(): Promise<void> {
+    const { image, controllerLink } = this.#options;
+    if (image.backup === null || (await controllerLink().waitUntilCaughtUp())) return;
+    throw new ProtocolError(
+      "REQUEST_TIMED_OUT",
+      "Cannot delete records now: the controllers cannot be reached, and only they know whether the backup needs the records; try again",
+    );
+  }
+
+  async release(leader: Leader, offset: number, timeoutMs = Infinity): Promise<void> {
+    await this.#cuts?.release(leader, offset, Math.min(HOLD_MAX_MS, timeoutMs / 2));
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort(new Error("the broker is shutting down"));
+    this.#timer?.cancel();
+    this.#cuts?.end();
+    await this.#running;
+    this.store.close();
+  }
+
+  get #pauseMs(): number {
+    return Math.min(CHECK_EVERY_MS, this.#options.config.remoteBackupIntervalMs / 4);
+  }
+
+  #schedule(delayMs: number): void {
+    this.#timer?.cancel();
+    if (this.#stop.signal.aborted) return;
+    this.#timer = this.#options.clock.after(delayMs, () => {
+      this.#timer = null;
+      this.#running = this.#step().then((nextMs) => this.#schedule(nextMs));
+    });
+  }
+
+  /** Never rejects. @returns the pause before the next step */
+  async #step(): Promise<number> {
+    const { image, config } = this.#options;
+    const { backup } = image;
+    if (backup === null) return this.#pauseMs;
+    const cuts = this.#cuts;
+    const goals = this.#goals();
+    if (cuts?.isPending !== true && this.#changedAfter < backup.barrier && !goals.every(isReached)) {
+      this.#changedAfter = backup.barrier;
+      void this.#report({ barrier: backup.barrier, report: { case: "changed", value: true } });
+    }
+    const due = goals.filter((goal) => hasWork(goal, config.remoteStorageObjectBytes));
+    const found = due.length === 0 ? null : await this.#upload(due, backup);
+    // A barrier may have come during the upload. Its cuts have not been tried yet.
+    if (found !== null) cuts?.giveUp(found);
+    await this.#cuts?.review();
+    if (this.#cuts?.isPending === true) return CHECK_CUTS_EVERY_MS;
+    const isBehind =
+      due.length > 0 && found === null && this.#goals().some((goal) => hasWork(goal, BACKLOG_OBJECTS * config.remoteStorageObjectBytes));
+    return isBehind ? CHECK_CUTS_EVERY_MS : this.#pauseMs;
+  }
+
+  #goals(): UploadGoal[] {
+    const { partitions, image } = this.#options;
+    // Until then, only whole objects are uploaded, so that the small remainders of all partitions share one.
+    const areCutsCommitted = this.#cuts?.areCommitted ?? true;
+    return partitions.all().flatMap(({ leader, topicId, index, highWatermark }) => {
+      if (leader === null) return [];
+      const cut = this.#cuts?.goalOf(leader);
+      if (cut !== undefined) return areCutsCommitted ? cut : { ...cut, endOffset: Math.min(cut.endOffset, highWatermark), isExact: false };
+      const remote = image.remoteLog(topicId, index);
+      return { leader, remote, startOffset: remoteStartOffset(leader, remote), endOffset: highWatermark, isExact: false };
+    });
+  }
+
+  /** @returns what has failed, if anything */
+  async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord): Promise<pb.BackupObstacle | null> {
+    const { nodeId, logger } = this.#options;
+    const [failure] = await this.#uploader.runRound(goals, backup).catch((error: unknown) => [{ leader: null, error }]);
+    if (failure === undefined) {
+      if (this.problem !== null) logger.info({}, `Uploads to ${this.store.url} work again`);
+      this.problem = null;
+      return null;
+    }
+    const replica = failure.leader?.replica ?? null;
+    const problem = `broker ${nodeId} cannot upload ${replica?.name ?? "records"}: ${messageOf(failure.error)}`;
+    if (this.problem === null && !this.#stop.signal.aborted) logger.warn({ err: failure.error }, `The backup is behind; ${problem}`);
+    this.problem = problem;
+    return obstacle(replica, problem);
+  }
+
+  #report(command: pb.ReportBackupCommand): Promise<boolean> {
+    return this.#untilClosed(this.#options.controllerLink().command("reportBackup", command, COMMAND_TIMEOUT_MS)).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** A shutdown does not wait for the controllers' reply. */
+  #untilClosed<T>(reply: Promise<T>): Promise<T> {
+    const { signal } = this.#stop;
+    return new Promise((resolve, reject) => {
+      if (signal.aborted) reject(signal.reason);
+      void reply.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
+    });
+  }
+}

@@ -1,0 +1,120 @@
+import { type Clock, Limiter, type ObjectStore, ObjectStoreError, type Random } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
+import { type BlobReader, blobReader, listClaims, type Manifest, readManifest } from "@ottla/remote";
+import type { Leader } from "../partition/leader/leader.ts";
+import { ObjectWriter } from "./object-writer.ts";
+import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
+
+/** A round ends with one command to the controllers. It takes no more partitions beyond these limits, so that a failure wastes little. */
+const PARTITIONS_PER_ROUND = 5000;
+const OBJECTS_PER_ROUND = 32;
+const PARTITIONS_AT_ONCE = 4;
+/** Manifests are small, and a new leader of many partitions needs them all. */
+const MANIFESTS_AT_ONCE = 32;
+
+export interface UploaderOptions {
+  readonly store: ObjectStore;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly objectBytes: number;
+  readonly signal: AbortSignal;
+  commit(command: pb.ChangeRemoteLogsCommand): Promise<pb.ChangeRemoteLogsReply>;
+}
+
+export interface UploadFailure {
+  readonly leader: Leader;
+  readonly error: unknown;
+}
+
+/** Uploads partitions in rounds, one round at a time. The partitions of a round share objects, and one command that commits them. */
+export class Uploader {
+  readonly #options: UploaderOptions;
+  readonly #read: BlobReader;
+  /** The last manifest that each leader has read or committed. */
+  readonly #manifests = new WeakMap<Leader, { readonly version: number; readonly key: string; readonly manifest: Manifest }>();
+  /** The last round in which each leader had its turn. */
+  readonly #turns = new WeakMap<Leader, number>();
+  #round = 0;
+  #verifiedStoreId = "";
+
+  constructor(options: UploaderOptions) {
+    this.#options = options;
+    this.#read = blobReader(options.store, options.signal);
+  }
+
+  /** Whether the leader is uploading its compacted log for the second time. */
+  isReplacing(leader: Leader): boolean {
+    return this.#manifests.get(leader)?.manifest.replacement !== undefined;
+  }
+
+  /** @returns the partitions that have failed on their own
+   * @throws when the store or the controllers fail */
+  async runRound(wanted: readonly UploadGoal[], { storeId, barrier: generation }: pb.BackupRecord): Promise<UploadFailure[]> {
+    const { store, clock, random, objectBytes, signal, commit } = this.#options;
+    await this.#verifyStore(storeId);
+    const turnOf = ({ leader }: UploadGoal): number => this.#turns.get(leader) ?? 0;
+    const goals = wanted.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, PARTITIONS_PER_ROUND);
+    const objects = new ObjectWriter({ store, random, generation, objectBytes, signal });
+    const [manifestSlots, uploadSlots] = [new Limiter(MANIFESTS_AT_ONCE), new Limiter(PARTITIONS_AT_ONCE)];
+    const uploads: (PartitionUpload & { readonly leader: Leader })[] = [];
+    const failures: UploadFailure[] = [];
+    // Once the store is down, the remaining partitions would each wait for their own timeout.
+    let outage: unknown = null;
+    this.#round++;
+    const upload = async (goal: UploadGoal): Promise<void> => {
+      const { leader } = goal;
+      try {
+        const manifest = await manifestSlots.run(async () => (outage === null ? this.#manifestOf(goal) : null));
+        await uploadSlots.run(async () => {
+          if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes) return;
+          this.#turns.set(leader, this.#round);
+          uploads.push({ leader, ...(await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read })) });
+        });
+      } catch (error) {
+        if (signal.aborted || (error instanceof ObjectStoreError && error.kind !== "missing")) outage ??= error;
+        else failures.push({ leader, error });
+      }
+    };
+    await Promise.all(goals.map(upload));
+    // A manifest is committed only after everything that it refers to is stored.
+    await objects.finish();
+    if (outage !== null) throw outage;
+    if (uploads.length === 0) return failures;
+    const { outcomes } = await commit({
+      storeId,
+      generation,
+      uploadedBytes: objects.sizeBytes,
+      changes: uploads.map(({ change }) => change),
+    });
+    for (const [at, { leader, change, manifest }] of uploads.entries()) {
+      const { errorCode = 0, errorMessage } = outcomes[at] ?? {};
+      if (errorCode !== 0) failures.push({ leader, error: new Error(errorMessage) });
+      else if (change.upload !== undefined) this.#remember(leader, change.upload, manifest);
+    }
+    return failures;
+  }
+
+  async #manifestOf({ leader, remote }: UploadGoal): Promise<Manifest> {
+    const upload = remote?.upload;
+    const known = this.#manifests.get(leader);
+    if (known !== undefined && known.version === upload?.version && known.key === upload.manifest?.key) return known.manifest;
+    const manifest = await readManifest(this.#read, upload);
+    this.#remember(leader, upload, manifest);
+    return manifest;
+  }
+
+  #remember(leader: Leader, upload: pb.RemoteUpload | undefined, manifest: Manifest): void {
+    this.#manifests.set(leader, { version: upload?.version ?? 0, key: upload?.manifest?.key ?? "", manifest });
+  }
+
+  /** Objects in another store than that of the controllers would be in no restore point. */
+  async #verifyStore(storeId: string): Promise<void> {
+    const { store, signal } = this.#options;
+    if (this.#verifiedStoreId === storeId) return;
+    if (!(await listClaims(store, signal)).some((claim) => claim.storeId === storeId))
+      throw new Error(
+        `${store.url} is not the object store that the controllers use: give all nodes the same remote.storage.url, and if it is a directory, one that they share`,
+      );
+    this.#verifiedStoreId = storeId;
+  }
+}
