@@ -38,7 +38,7 @@ export {
 } from "./network.ts";
 export { type ByteRange, type ListedObject, type ObjectStore, ObjectStoreError, type ObjectStoreFactory } from "./object-store.ts";
 export { isEndpoint, isRegion, type ObjectStoreLocation, parseObjectStoreUrl, type S3Location } from "./object-store-url.ts";
-export { onAbort } from "./on-abort.ts";
+export { abortable, onAbort } from "./on-abort.ts";
 export { isThenable } from "./is-thenable.ts";
 export { messageOf } from "./message-of.ts";
 export { gauge, type Labels, type Metric } from "./metrics.ts";

@@ -17,3 +17,16 @@ function listen(signal: AbortSignal): Set<() => void> {
   signal.addEventListener("abort", () => waiting.forEach((run) => run()), { once: true });
   return waiting;
 }
+
+/**
+ * Settles like the promise, or rejects with the signal's reason if that aborts first. The promise itself goes on, and its result is then
+ * ignored.
+ */
+export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) reject(signal.reason);
+    const removeListener = onAbort(signal, () => reject(signal.reason));
+    promise.then(resolve, reject).finally(removeListener);
+  });
+}

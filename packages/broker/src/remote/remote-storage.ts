@@ -1,4 +1,4 @@
-import { type Clock, type Logger, messageOf, type ObjectStore, onAbort, type Random, type Timer } from "@ottla/host";
+import { abortable, type Clock, type Logger, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
@@ -62,7 +62,7 @@ export class RemoteStorage implements BackupHolds {
       random,
       objectBytes: config.remoteStorageObjectBytes,
       signal: this.#stop.signal,
-      commit: (command) => this.#untilClosed(controllerLink().command("changeRemoteLogs", command, COMMAND_TIMEOUT_MS)),
+      commit: (command) => abortable(controllerLink().command("changeRemoteLogs", command, COMMAND_TIMEOUT_MS), this.#stop.signal),
     });
     this.#schedule(this.#pauseMs);
   }
@@ -171,18 +171,9 @@ export class RemoteStorage implements BackupHolds {
   }
 
   #report(command: pb.ReportBackupCommand): Promise<boolean> {
-    return this.#untilClosed(this.#options.controllerLink().command("reportBackup", command, COMMAND_TIMEOUT_MS)).then(
+    return abortable(this.#options.controllerLink().command("reportBackup", command, COMMAND_TIMEOUT_MS), this.#stop.signal).then(
       () => true,
       () => false,
     );
-  }
-
-  /** A shutdown does not wait for the controllers' reply. */
-  #untilClosed<T>(reply: Promise<T>): Promise<T> {
-    const { signal } = this.#stop;
-    return new Promise((resolve, reject) => {
-      if (signal.aborted) reject(signal.reason);
-      void reply.then(resolve, reject).finally(onAbort(signal, () => reject(signal.reason)));
-    });
   }
 }

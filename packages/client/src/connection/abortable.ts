@@ -1,6 +1,6 @@
-import { onAbort } from "@ottla/runtime";
+import { abortable, onAbort } from "@ottla/runtime";
 
-export { onAbort };
+export { abortable, onAbort };
 
 /**
  * Creates a child signal for one call, which aborts when `signal` does. The call adds its listeners to the child, so that many calls can
@@ -12,17 +12,4 @@ export function createChildSignal(signal: AbortSignal | undefined): Disposable &
   const abort = (): void => own.abort(signal.reason);
   if (signal.aborted) abort();
   return { signal: own.signal, [Symbol.dispose]: onAbort(signal, abort) };
-}
-
-/**
- * Settles like the promise, or rejects with the signal's reason if that aborts first. The promise itself goes on, and its result is then
- * ignored.
- */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) reject(signal.reason);
-    const removeListener = onAbort(signal, () => reject(signal.reason));
-    promise.then(resolve, reject).finally(removeListener);
-  });
 }

@@ -1,9 +1,8 @@
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { OptionError, type SchemaRegistryOptions } from "@ottla/client";
-import { messageOf } from "@ottla/runtime";
+import { abortable, messageOf } from "@ottla/runtime";
 import { SchemaRegistryError } from "./errors.ts";
-import { untilAborted } from "./shared-requests.ts";
 
 /** One request of a registry's HTTP API. */
 export interface RegistryRequest {
@@ -71,7 +70,7 @@ async function exchange(
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
   try {
-    const token = typeof options.token === "function" ? await untilAborted(Promise.resolve(options.token()), either) : options.token;
+    const token = typeof options.token === "function" ? await abortable(Promise.resolve(options.token()), either) : options.token;
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const send = url.protocol === "https:" ? httpsRequest : httpRequest;
       const { ca, crl, cert, key, passphrase } = options.tls ?? {};

@@ -1,4 +1,4 @@
-import { onAbort } from "@ottla/runtime";
+import { abortable } from "@ottla/runtime";
 
 interface Running<R> {
   readonly result: Promise<R>;
@@ -20,7 +20,7 @@ export class SharedRequests<K, R> {
     }
     running.waiting++;
     try {
-      return await (signal === undefined ? running.result : untilAborted(running.result, signal));
+      return await (signal === undefined ? running.result : abortable(running.result, signal));
     } finally {
       if (--running.waiting === 0) {
         this.#running.delete(key);
@@ -28,11 +28,4 @@ export class SharedRequests<K, R> {
       }
     }
   }
-}
-
-export function untilAborted<R>(result: Promise<R>, signal: AbortSignal): Promise<R> {
-  return new Promise((resolve, reject) => {
-    const stopListening = onAbort(signal, () => reject(signal.reason));
-    void result.then(resolve, reject).finally(stopListening);
-  });
 }
