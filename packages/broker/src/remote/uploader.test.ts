@@ -1,0 +1,187 @@
+import { memoryHost, SeededRandom } from "@ottla/host";
+import { Pace } from "@ottla/log";
+import { batches, decodeBatchSync, encodeBatchSync, type pb } from "@ottla/protocol";
+import { abortedWithin, blobReader, extentsFrom, readManifest, writeClaim } from "@ottla/remote";
+import { expect, test } from "vitest";
+import { batchOf, openRig, recordOf } from "../partition/partition.test.kit.ts";
+import { hasWork, isReached, remoteStartOffset } from "./partition-upload.ts";
+import { Uploader } from "./uploader.ts";
+
+const URL = "memory://backups";
+const { signal } = new AbortController();
+const storeId = "0".repeat(32);
+
+/** One partition with its uploader, and controllers that accept every upload. */
+async function uploading(objectBytes: number, overrides: Record<string, string> = {}) {
+  const host = memoryHost();
+  const { clock, random, codecs } = host;
+  const { partition, run } = await openRig(host, { overrides: { "segment.bytes": "1024", ...overrides } });
+  const store = host.objectStores.open(URL);
+  await run(writeClaim(store, { clusterId: "c", storeId }, signal));
+  const state: { remote: pb.RemoteLogRecord | undefined; tiered: boolean } = { remote: undefined, tiered: false };
+  const commit = async ({ changes }: pb.ChangeRemoteLogsCommand) => {
+    for (const change of changes) state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered };
+    return { outcomes: changes.map(() => ({ errorCode: 0, errorMessage: "" })) };
+  };
+  const uploader = new Uploader({ store, clock, random, objectBytes, signal, commit });
+  const read = blobReader(store, signal);
+  const goal = (isExact: boolean) => {
+    const leader = partition.requireLeader();
+    const { remote } = state;
+    return { leader, remote, startOffset: remoteStartOffset(leader, remote), endOffset: partition.highWatermark, isExact };
+  };
+  const round = async (isExact: boolean) => run(uploader.runRound([goal(isExact)], { storeId, barrier: 1 } as pb.BackupRecord));
+  const manifest = () => run(readManifest(read, state.remote?.upload));
+  return {
+    host,
+    partition,
+    run,
+    state,
+    read,
+    round,
+    manifest,
+    async upload() {
+      while (!isReached(goal(true)) || hasWork(goal(false), objectBytes)) expect(await round(!isReached(goal(true)))).toEqual([]);
+    },
+    async produce(batch: Uint8Array, transaction: number | null = null) {
+      await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: clock.wallMs(), transaction }).acknowledged);
+    },
+    compact: () =>
+      run(
+        partition.compact(clock.wallMs(), { mapBytes: 1 << 20, secret: new Uint8Array(8), codecs, pace: new Pace(clock, () => Infinity) }),
+      ),
+    /** The records in the store from its start offset on. */
+    async stored() {
+      const { log } = await manifest();
+      const start = state.remote?.startOffset ?? 0;
+      const download = async () => {
+        const records = [];
+        for await (const { blob } of extentsFrom(read, log.extents, start))
+          for (const { header, bytes } of batches(await read(blob))) if (!header.isControl) records.push(...decodeBatchSync(bytes));
+        return records.filter(({ offset }) => offset >= start);
+      };
+      const textOf = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString();
+      return (await run(download())).map(({ offset, key, value }) => ({ offset, key: textOf(key), value: textOf(value) }));
+    },
+  };
+}
+
+const keyed = (key: string, value: string | null) =>
+  encodeBatchSync([{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestamp: Date.UTC(2026, 0) }]);
+
+test.each([1, 2, 3, 4])(
+  "the store has every record and aborted transaction, whenever uploads and deletions happen (seed %i)",
+  async (seed) => {
+    const rig = await uploading(seed % 2 === 0 ? 1024 : 8192);
+    const { host, partition, run } = rig;
+    const random = new SeededRandom(seed);
+    const producers = [1, 2, 3].map((producerId) => ({ producerId, sequence: 0, number: 1, firstOffset: -1 }));
+    const written: { offset: number; key: null; value: string }[] = [];
+    const aborted: pb.AbortedRange[] = [];
+    for (let step = 0; step < 400; step++) {
+      const producer = producers[random.below(4)];
+      const offset = partition.highWatermark;
+      if (producer !== undefined && producer.firstOffset >= 0 && random.below(3) === 0) {
+        const { producerId, number, firstOffset } = producer;
+        const committed = random.below(2) === 0;
+        await run(partition.requireLeader().endTransaction({ producerId, producerEpoch: 0, number, committed }, 1_000, 0));
+        if (!committed) aborted.push({ producerId, firstOffset, endOffset: offset });
+        Object.assign(producer, { number: number + 1, firstOffset: -1 });
+      } else {
+        const value = `${step}-`;
+        await rig.produce(batchOf(host, { value, ...(producer && { ...producer, isTransactional: true }) }), producer?.number);
+        written.push({ offset, key: null, value: `${value}0` });
+        if (producer)
+          Object.assign(producer, {
+            sequence: producer.sequence + 1,
+            firstOffset: producer.firstOffset < 0 ? offset : producer.firstOffset,
+          });
+      }
+      if (random.below(3) === 0) await rig.upload();
+      if (step % 150 === 149) await run(partition.deleteRecords(partition.log.startOffset + 1 + random.below(60), 1_000));
+    }
+    await rig.upload();
+    const { startOffset } = partition.log;
+    expect(await rig.stored()).toEqual(written.filter(({ offset }) => offset >= startOffset));
+    const { log } = await rig.manifest();
+    expect(rig.state.remote?.upload?.stableOffset).toBe(partition.lastStableOffset);
+    for (let from = startOffset; from < partition.lastStableOffset; from += 7)
+      expect(await run(abortedWithin(rig.read, log.extents, from, from + 1))).toEqual(
+        aborted.filter(({ firstOffset, endOffset }) => firstOffset <= from && endOffset >= from),
+      );
+    expect(log.extents.length).toBeLessThan(20);
+  },
+);
+
+test("a partition with a record a minute needs one object a minute, and few extents", async () => {
+  const rig = await uploading(8 << 20, { "segment.bytes": "1000000" });
+  const { shared } = rig.host.objectStores;
+  const before = { ...shared.requests };
+  for (let minute = 0; minute < 600; minute++) {
+    await rig.produce(batchOf(rig.host));
+    await rig.upload();
+  }
+  expect(shared.requests).toMatchObject({ put: before.put + 600, get: 0 });
+  expect((await rig.manifest()).log.extents.length).toBeLessThanOrEqual(20);
+  expect(await rig.stored()).toHaveLength(600);
+});
+
+test("nothing is committed if an object may not be stored", async () => {
+  const rig = await uploading(1024);
+  for (let count = 0; count < 100; count++) await rig.produce(batchOf(rig.host));
+  rig.host.objectStores.shared.fault = ({ kind, key }) => (kind === "put" && key.startsWith("logs/") ? "lose-answer" : null);
+  await expect(rig.round(true)).rejects.toMatchObject({ name: "ObjectStoreError" });
+  expect(rig.state.remote).toBeUndefined();
+});
+
+test("a compacted log is uploaded again once the store has twice its size", async () => {
+  const rig = await uploading(1024, { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" });
+  for (let count = 0; count < 1000; count++) await rig.produce(keyed(`k${count % 250}`, `v${count}`));
+  await rig.upload();
+  expect(await rig.stored()).toHaveLength(1000);
+  await rig.compact();
+  await rig.upload();
+  const stored = await rig.stored();
+  expect(stored.length).toBeLessThan(270);
+  expect(new Map(stored.map(({ key, value }) => [key, value]))).toEqual(
+    new Map(Array.from({ length: 250 }, (_, key) => [`k${key}`, `v${750 + key}`])),
+  );
+});
+
+test("a key that was deleted while the backup was off does not come back", async () => {
+  const rig = await uploading(1 << 20, {
+    "cleanup.policy": "compact",
+    "delete.retention.ms": "1",
+    "message.timestamp.type": "LogAppendTime",
+  });
+  await rig.produce(keyed("gone", "v"));
+  await rig.upload();
+  await rig.produce(keyed("gone", null));
+  for (let round = 0; round < 2; round++) {
+    for (let count = 0; count < 50; count++) await rig.produce(keyed("other", "v"));
+    await rig.compact();
+    await rig.host.clock.advance(10);
+  }
+  await rig.upload();
+  expect(new Set((await rig.stored()).map(({ key }) => key))).toEqual(new Set(["other"]));
+});
+
+test.each([
+  { name: "above", keptOffsets: 70 },
+  { name: "at", keptOffsets: 41 },
+])("a tiered log that is truncated $name its local start offset keeps its earlier records", async ({ keptOffsets }) => {
+  const rig = await uploading(1024);
+  const { partition, run, host } = rig;
+  rig.state.tiered = true;
+  for (let count = 0; count < 100; count++) await rig.produce(batchOf(host, { value: "old" }));
+  await rig.upload();
+  await run(partition.log.deleteRecordsTo(41));
+  partition.resign();
+  await run(partition.log.truncateTo(keptOffsets));
+  partition.lead(recordOf({ leaderEpoch: 4 }));
+  for (let count = keptOffsets; count < 120; count++) await rig.produce(batchOf(host, { value: "new" }));
+  await rig.upload();
+  expect(await rig.stored()).toEqual(
+    Array.from({ length: 120 }, (_, offset) => ({ offset, key: null, value: offset < keptOffsets ? "old0" : "new0" })),
+  );
+});
