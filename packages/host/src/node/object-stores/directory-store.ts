@@ -69,7 +69,7 @@ export class DirectoryStore implements ObjectStore {
   async get(key: string, range: ByteRange | null, signal: AbortSignal): Promise<Uint8Array> {
     const file = this.#pathOf(key);
     assert(range === null || range.length > 0, "A range must have at least one byte");
-    const bytes = await this.#request(`read ${key}`, signal, () => unlessMissing(read(file, range)));
+    const bytes = await this.#request(`read ${key}`, signal, () => this.#unlessAbsent(read(file, range)));
     if (bytes === null) throw new ObjectStoreError("missing", `Cannot read ${key} in ${this.url}: there is no such object`);
     return bytes;
   }
@@ -100,7 +100,7 @@ export class DirectoryStore implements ObjectStore {
   async *#listFolder(folder: string, prefix: string, after: string, signal: AbortSignal): AsyncIterable<ListedObject> {
     const what = `list "${folder}"`;
     const entries = await this.#request(what, signal, () =>
-      unlessMissing(fs.readdir(path.join(this.#root, folder), { withFileTypes: true })),
+      this.#unlessAbsent(fs.readdir(path.join(this.#root, folder), { withFileTypes: true })),
     );
     const isWanted = (name: string): boolean =>
       name.endsWith("/")
@@ -157,6 +157,13 @@ export class DirectoryStore implements ObjectStore {
         if (!hasCode(error, "ENOENT") || tries === RENAME_TRIES) throw error;
       }
     }
+  }
+
+  /** Null if the file is missing, but not if the whole store has disappeared since the first upload. */
+  async #unlessAbsent<T>(operation: Promise<T>): Promise<T | null> {
+    const result = await unlessMissing(operation);
+    if (result === null && this.#sweptAtMs !== null) await fs.stat(path.join(this.#root, UPLOADS));
+    return result;
   }
 
   #pathOf(key: string): string {
