@@ -1,15 +1,23 @@
 import { Command } from "commander";
+import { UsageError } from "../exit-codes.ts";
 import { parseTime } from "../groups/times.ts";
-import type { CommandContext } from "../invocation.ts";
+import { type ClusterFlags, type CommandContext, withClusterOptions } from "../invocation.ts";
 import { type ClusterRestoreOptions, restoreIntoDirectory } from "../restore/restore-cluster.ts";
+import { restoreTopicHelp, runRestoreTopic } from "./restore-topic.ts";
 
-interface Options extends Omit<ClusterRestoreOptions, "untilMs"> {
+interface Options extends Omit<ClusterRestoreOptions, "untilMs">, ClusterFlags {
   readonly until?: string;
+  readonly topic?: string;
+  readonly as?: string;
 }
 
+/** The options for a whole cluster, and those for both uses. All others go with --topic. */
+const CLUSTER_OPTIONS: readonly string[] = ["--data-dir", "--brokers", "--remote-storage-url", "--config"];
+const SHARED_OPTIONS: readonly string[] = ["--from", "--until", "--json"];
+
 export function restoreCommand(context: CommandContext): Command {
-  return new Command("restore")
-    .description("restore a cluster from its backup into the empty data directory of one node; the other nodes copy from that node")
+  const command = new Command("restore")
+    .description("restore a cluster from its backup into the empty data directory of one node, or one topic into a running cluster")
     .argument("[settings...]", "the settings with which the node will be started: --node-id, --controller-quorum-voters")
     .requiredOption("--from <url>", "the remote.storage.url of the cluster that was backed up; it is only read")
     .option("--until <time>", "take the newest restore point at or before this time, such as 2026-03-01T02:00Z; default: the newest")
@@ -17,11 +25,31 @@ export function restoreCommand(context: CommandContext): Command {
     .option("--brokers <ids>", "the node ids of the new cluster's brokers, such as 1,2,3; default: those of the voters")
     .option("--remote-storage-url <url>", "a new, empty prefix for the new cluster: tiered records are copied there instead of to the disk")
     .option("-c, --config <file>", "the node's settings in a .properties file")
-    .option("--json", "print JSON, for programs", false)
+    .optionsGroup("One topic, into a running cluster:")
+    .option("--topic <name>", "the topic's name in the backup")
+    .option("--as <name>", "the name of the new topic");
+  return withClusterOptions(command)
+    .addHelpText(
+      "after",
+      `\nA whole cluster is restored onto one node; the other nodes start empty and copy from it.\n  ottla restore --from s3://backups/shop --data-dir ./restored\n${restoreTopicHelp}`,
+    )
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
+      const { topic } = options;
+      rejectOptionsOfOtherUse(command, topic !== undefined, settings);
       const until = options.until === undefined ? undefined : parseTime("--until", options.until);
       if (until !== undefined) context.terminal.error(`Looking for the newest restore point at or before ${until.interpretation}\n`);
-      await restoreIntoDirectory(settings, { ...options, untilMs: until?.timestamp }, context);
+      if (topic !== undefined) await runRestoreTopic({ ...options, topic }, context);
+      else await restoreIntoDirectory(settings, { ...options, untilMs: until?.timestamp }, context);
     });
+}
+
+function rejectOptionsOfOtherUse(command: Command, hasTopic: boolean, settings: readonly string[]): void {
+  const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === "cli");
+  const wrong = given.find(({ long = "" }) => !SHARED_OPTIONS.includes(long) && CLUSTER_OPTIONS.includes(long) === hasTopic)?.long;
+  if (!hasTopic && wrong !== undefined)
+    throw new UsageError(`${wrong} needs --topic: a whole cluster is restored offline, into --data-dir`);
+  // Only the name: the value may be a secret.
+  const unused = wrong ?? settings[0]?.split("=")[0];
+  if (hasTopic && unused !== undefined) throw new UsageError(`${unused} cannot be used with --topic; see ottla restore --help`);
 }

@@ -1,0 +1,205 @@
+import { type Admin, type Ottla, type Producer, ProtocolError } from "@ottla/client";
+import { messageOf } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
+import {
+  blobReader,
+  committedBatches,
+  cutOf,
+  findTopic,
+  forEachConcurrently,
+  outcomesAt,
+  type PointName,
+  type PointTopic,
+  readPoint,
+  topicsOf,
+} from "@ottla/remote";
+import type { CommandContext } from "../invocation.ts";
+import { ProgressLine } from "../output/progress.ts";
+import { type Checkpoint, Checkpoints, type Origin } from "./checkpoints.ts";
+import { copyPartition, ForeignRecordsError } from "./copy-partition.ts";
+import { type Chunk, recordChunks } from "./record-chunks.ts";
+import { type BackupSource, counted, isoTime } from "./source.ts";
+import { type ChangedConfig, isOn, topicConfigs } from "./topic-configs.ts";
+
+/** Each may hold a decompressed batch of 64 MiB. */
+const CONCURRENT_PARTITIONS = 4;
+
+export interface TopicRestore {
+  readonly ottla: Ottla;
+  readonly source: BackupSource;
+  /** The name in the backup, and the new one. */
+  readonly topic: string;
+  readonly as: string;
+  /** Whether the user has chosen a time. Otherwise an unfinished restore continues with its point, even if there are newer ones. */
+  readonly hasUntil: boolean;
+  readonly context: CommandContext;
+}
+
+export interface RestoredTopic {
+  readonly topic: string;
+  readonly as: string;
+  readonly point: PointName;
+  readonly resumed: boolean;
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  readonly records: number;
+  readonly changedConfigs: readonly ChangedConfig[];
+  /** The last restore point of an earlier topic with the same name, if one was found. */
+  readonly earlierTopicMs: number | null;
+}
+
+/** Copies the committed records of a topic from a restore point into a new topic, or continues an unfinished copy. */
+export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic> {
+  const { ottla, source, as, context } = restore;
+  const { signal } = context;
+  const admin = ottla.admin();
+  const checkpoints = new Checkpoints(admin, as);
+  const exists = (await admin.listTopics({ signal })).includes(as);
+  const unfinished = exists ? await checkpoints.load(signal) : null;
+  const refuse = (why: string): Error =>
+    new Error(`Cannot restore "${restore.topic}" as "${as}": ${why}; choose another name with --as, or first run ottla topic delete ${as}`);
+  if (exists && unfinished === null) throw refuse("that topic exists");
+
+  const { name, earlierTopicMs } = await choose(restore, unfinished?.origin, refuse);
+  const point = await readPoint(source.store, source.codecs, name, signal);
+  const topic = topicsOf(point).find((each) => each.name === restore.topic);
+  if (topic === undefined || (unfinished !== null && unfinished.origin.clusterId !== point.clusterId))
+    throw refuse("that topic is an unfinished restore from another backup");
+  const origin: Origin = { clusterId: point.clusterId, topic: topic.name, point: name };
+
+  const brokers = (await admin.describeCluster({ signal })).nodes.filter(({ broker, fenced, draining }) => broker && !fenced && !draining);
+  const [existing] = exists ? await admin.describeTopics([as], { signal }) : [];
+  const replicationFactor =
+    existing?.partitions[0]?.replicas.length ?? Math.min(brokers.length, topic.partitions[0]?.replicationFactor ?? 1);
+  const canTier = isOn(topic.configs, "remote.storage.enable") && (await acceptsTiering(admin, as, exists, signal));
+  const configs = topicConfigs(topic.configs, { name: as, replicationFactor, canTier });
+  if (!exists) {
+    // Without the signal: a topic that has no checkpoint cannot be resumed.
+    await admin.createTopic({ name: as, partitions: topic.partitions.length, replicationFactor, configs: configs.whileCopying });
+    await checkpoints.save(origin, { partition: 0, records: 0, sourceOffset: 0 });
+  }
+
+  let records: number;
+  try {
+    records = await copyTopic(restore, point, topic, unfinished?.checkpoints ?? [], (checkpoint) => checkpoints.save(origin, checkpoint));
+  } catch (error) {
+    if (error instanceof ForeignRecordsError) {
+      await checkpoints.remove();
+      throw refuse(`something else has written to ${error.message}`);
+    }
+    context.terminal.error(`The topic ${as} is incomplete; run the same command again to continue\n`);
+    throw error;
+  }
+  await admin.alterConfigs([{ resource: { topic: as }, set: configs.afterwards }]);
+  await checkpoints.remove();
+  const partitions = topic.partitions.length;
+  return {
+    topic: topic.name,
+    as,
+    point: name,
+    resumed: exists,
+    partitions,
+    replicationFactor,
+    records,
+    changedConfigs: configs.changed,
+    earlierTopicMs,
+  };
+}
+
+async function choose(
+  { source, topic, hasUntil, context: { terminal, signal } }: TopicRestore,
+  unfinished: Origin | undefined,
+  refuse: (why: string) => Error,
+): Promise<{ name: PointName; earlierTopicMs: number | null }> {
+  const { store, codecs } = source;
+  const { all: points, newest } = await source.points();
+  const refuseUnfinished = (origin: Origin, more = ""): Error =>
+    refuse(`that topic is an unfinished restore of "${origin.topic}" from the restore point ${isoTime(origin.point.timeMs)}${more}`);
+  if (unfinished !== undefined && unfinished.topic !== topic) throw refuseUnfinished(unfinished);
+  if (unfinished !== undefined && !hasUntil) {
+    if (!points.some((point) => isSamePoint(point, unfinished.point))) throw refuseUnfinished(unfinished, `, which is not in ${store.url}`);
+    return { name: unfinished.point, earlierTopicMs: null };
+  }
+  const onLongSearch = (): void => terminal.error(`Searching ${counted(points.length, "restore point")} for the topic\n`);
+  const found = await findTopic({ store, codecs, points, name: topic, onLongSearch }, signal);
+  if (found === undefined)
+    throw new Error(
+      `No restore point up to ${isoTime(newest.timeMs)} in ${store.url} has a topic "${topic}"; see ottla backup list --topics`,
+    );
+  if (unfinished !== undefined && !isSamePoint(found.point, unfinished.point)) throw refuseUnfinished(unfinished);
+  return { name: found.point, earlierTopicMs: found.namesake?.timeMs ?? null };
+}
+
+function isSamePoint(one: PointName, other: PointName): boolean {
+  return one.barrier === other.barrier && one.timeMs === other.timeMs;
+}
+
+async function acceptsTiering(admin: Admin, name: string, exists: boolean, signal: AbortSignal): Promise<boolean> {
+  const configs = { "remote.storage.enable": "true", "cleanup.policy": "delete" };
+  try {
+    if (exists) await admin.alterConfigs([{ resource: { topic: name }, set: configs }], { validateOnly: true, signal });
+    else await admin.createTopic({ name, partitions: 1, replicationFactor: 1, configs }, { validateOnly: true, signal });
+    return true;
+  } catch (error) {
+    if (error instanceof ProtocolError && error.error === "INVALID_CONFIG") return false;
+    throw error;
+  }
+}
+
+/** @returns the number of records in the new topic */
+async function copyTopic(
+  { ottla, source: { store, codecs }, as, context }: TopicRestore,
+  point: pb.RestorePoint,
+  topic: PointTopic,
+  checkpoints: readonly Checkpoint[],
+  save: (checkpoint: Checkpoint) => Promise<void>,
+): Promise<number> {
+  const stop = new AbortController();
+  const signal = AbortSignal.any([context.signal, stop.signal]);
+  const read = blobReader(store, signal);
+  const isCommitted = outcomesAt(point);
+  const queries = topic.partitions.map(({ partition }) => ({ topic: as, partition, at: "latest" as const }));
+  const ends = new Map((await ottla.admin().listOffsets(queries, { signal })).map(({ partition, offset }) => [partition, offset]));
+  const saved = new Map(checkpoints.map((checkpoint) => [checkpoint.partition, checkpoint]));
+  const partitions = topic.partitions.map(({ partition, stored }) => {
+    if (stored === undefined) throw new Error(`Cannot restore ${topic.name}-${partition}: the restore point has no cut for it`);
+    const checkpoint = saved.get(partition) ?? { partition, records: 0, sourceOffset: 0 };
+    return { partition, stored, checkpoint, from: Math.max(cutOf(stored).startOffset, checkpoint.sourceOffset) };
+  });
+  const offsets = partitions.reduce((sum, { stored, from }) => sum + cutOf(stored).endOffset - from, 0);
+  using progress = new ProgressLine(context.terminal, `Restoring ${topic.name}`, offsets);
+  const producers = new Map<Chunk["codec"], Producer>();
+  const producerFor = (compression: Chunk["codec"]): Producer => {
+    const producer = producers.get(compression) ?? ottla.producer({ compression, lingerMs: 0 });
+    producers.set(compression, producer);
+    return producer;
+  };
+
+  let records = 0;
+  try {
+    await forEachConcurrently(partitions, CONCURRENT_PARTITIONS, async ({ partition, stored, checkpoint, from }) => {
+      let next = from;
+      const chunks = recordChunks(committedBatches(read, stored, isCommitted, from), { partition, from, codecs });
+      const onCopied = ({ sourceOffset }: { sourceOffset: number }, bytes: number): void => {
+        progress.add(sourceOffset + 1 - next, bytes);
+        next = sourceOffset + 1;
+      };
+      const endOffset = ends.get(partition) ?? 0;
+      try {
+        const copied = await copyPartition({ ottla, topic: as, checkpoint, endOffset, chunks, producerFor, save, onCopied }, signal);
+        records += copied;
+      } catch (error) {
+        // The other partitions end with this reason.
+        stop.abort(
+          error instanceof ForeignRecordsError
+            ? new ForeignRecordsError(`${as}-${partition}: ${error.message}`)
+            : new Error(`Cannot restore ${topic.name}-${partition} from offset ${next} on: ${messageOf(error)}`, { cause: error }),
+        );
+        throw signal.reason;
+      }
+    });
+  } finally {
+    await Promise.all(Array.from(producers.values(), (producer) => producer.close()));
+  }
+  return records;
+}

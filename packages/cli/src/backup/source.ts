@@ -1,0 +1,58 @@
+import { type Codecs, nodeHost, type ObjectStore, silentLogger } from "@ottla/host";
+import { choosePoint, listPoints, openObjectStore, type PointName, retryingStore } from "@ottla/remote";
+import type { Command } from "commander";
+import { UsageError } from "../exit-codes.ts";
+import { parseTime } from "../groups/times.ts";
+import type { CommandContext } from "../invocation.ts";
+
+export interface SourceFlags {
+  readonly from?: string | undefined;
+  readonly until?: string | undefined;
+}
+
+/** The backup that a command reads. */
+export interface BackupSource extends Disposable {
+  readonly store: ObjectStore;
+  readonly codecs: Codecs;
+  /** The restore points up to --until, oldest first, and the last of them.
+   * @throws Error if there is none */
+  points(): Promise<{ readonly all: PointName[]; readonly newest: PointName }>;
+}
+
+export function withSourceOptions(command: Command): Command {
+  return command
+    .option("--from <url>", "the object store, such as s3://backups/shop or file:///mnt/backups (OTTLA_REMOTE_STORAGE_URL)")
+    .option("--json", "print JSON, for programs", false);
+}
+
+/** @throws UsageError */
+export function openSource({ from, until }: SourceFlags, { env, terminal, signal }: CommandContext): BackupSource {
+  const untilMs = until === undefined ? undefined : parseTime("--until", until).timestamp;
+  const host = nodeHost();
+  const opened = openObjectStore(host, from ?? env.OTTLA_REMOTE_STORAGE_URL ?? "");
+  if (opened === null)
+    throw new UsageError(
+      "Name the backup with --from or OTTLA_REMOTE_STORAGE_URL, such as --from s3://backups/shop or --from file:///mnt/backups",
+    );
+  const warn = (_: object, text: string): void => terminal.error(`Warning: ${text}\n`);
+  const store = retryingStore(opened, host.clock, { ...silentLogger, warn });
+  return {
+    store,
+    codecs: host.codecs,
+    async points() {
+      const newest = await choosePoint(store, untilMs, signal);
+      const older = (await listPoints(store, signal)).filter(({ barrier }) => barrier < newest.barrier);
+      return { all: [...older, newest], newest };
+    },
+    [Symbol.dispose]: () => store.close(),
+  };
+}
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+/** Formats 2 and "point" as "2 points". */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+}

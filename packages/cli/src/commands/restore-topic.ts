@@ -1,0 +1,65 @@
+import { shellQuote } from "@ottla/protocol";
+import { checkTopicName } from "@ottla/settings";
+import type { RestoredTopic } from "../backup/restore-topic.ts";
+import { counted, isoTime, openSource, type SourceFlags } from "../backup/source.ts";
+import { UsageError } from "../exit-codes.ts";
+import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
+import { showJson } from "../output/show.ts";
+import { alignColumns } from "../output/table.ts";
+
+export interface RestoreTopicFlags extends ClusterFlags, SourceFlags {
+  readonly topic: string;
+  readonly as?: string | undefined;
+}
+
+export const restoreTopicHelp = `
+With --topic, the committed records of one topic are copied into a new topic of a running cluster, from the newest restore point that has
+it, so also if it was deleted since. Partitions, order, keys, values, headers and timestamps stay; offsets begin at 0. The new topic keeps
+its records until you set a retention. If the copy is interrupted, the same command continues it.
+  ottla restore --from s3://backups/shop --topic orders --as orders-restored
+  ottla restore --from s3://backups/shop --topic orders --as orders-at-2 --until 2026-03-01T02:00Z`;
+
+export async function runRestoreTopic(flags: RestoreTopicFlags, context: CommandContext): Promise<void> {
+  const { topic, as } = flags;
+  if (as === undefined) throw new UsageError(`--topic needs the name of the new topic, such as --as ${shellQuote(`${topic}-restored`)}`);
+  checkTopicName(as);
+  const cluster = clusterOptions(flags, context);
+  using source = openSource(flags, context);
+  // It loads the client, which other commands do without.
+  const { restoreTopic } = await import("../backup/restore-topic.ts");
+  const restored = await withClient(cluster, (ottla) =>
+    restoreTopic({ ottla, source, topic, as, hasUntil: flags.until !== undefined, context }),
+  );
+  await (cluster.json ? showJson(context.terminal, restored) : context.terminal.write(report(restored)));
+}
+
+function report({
+  topic,
+  as,
+  point,
+  resumed,
+  partitions,
+  replicationFactor,
+  records,
+  changedConfigs,
+  earlierTopicMs,
+}: RestoredTopic): string {
+  const changes = changedConfigs.map(({ name, was, value, reason }) => [
+    `${name}=${value ?? "(default)"}`,
+    `was ${was ?? "the default"}`,
+    reason,
+  ]);
+  return [
+    `${resumed ? "Finished restoring" : "Restored"} ${topic} as ${as} from the restore point ${isoTime(point.timeMs)}`,
+    `${counted(records, "record")} in ${counted(partitions, "partition")}, replication factor ${replicationFactor}`,
+    "Offsets are renumbered from 0 in each partition, and no group's offsets are restored",
+    ...(changes.length === 0 ? [] : [`Changed settings (ottla topic alter ${as} --set NAME=VALUE sets them):`]),
+    ...alignColumns(changes).map((line) => `  ${line}`),
+    ...(earlierTopicMs === null
+      ? []
+      : [
+          `Note: an earlier topic named ${topic} was deleted before this one was created. To restore that one, use --until ${isoTime(earlierTopicMs)}`,
+        ]),
+    "",
+  ].join("\n");
+}

@@ -1,0 +1,92 @@
+import { type BatchHeader, batches, type pb } from "@ottla/protocol";
+import type { BlobReader } from "./blobs.ts";
+import { abortedWithin, extentsFrom, readManifest } from "./extents.ts";
+import type { IsCommitted } from "./outcomes.ts";
+import { cutOf } from "./points.ts";
+
+const READ_AHEAD_EXTENTS = 16;
+const READ_AHEAD_BYTES = 12 * 1024 * 1024;
+const CACHED_BLOBS = 32;
+
+export interface StoredBatch {
+  readonly header: BatchHeader;
+  readonly bytes: Uint8Array;
+}
+
+/** The batches of a restore point's partition that have committed records at or above the offset `from`, one extent at a time. Their CRCs
+ * are not checked.
+ * @throws ObjectStoreError, DamagedObjectError; Error if offsets are missing */
+export async function* committedBatches(
+  read: BlobReader,
+  partition: pb.PointPartition,
+  isCommitted: IsCommitted,
+  from: number,
+): AsyncGenerator<Iterable<StoredBatch>, void, undefined> {
+  const cut = cutOf(partition);
+  if (from >= cut.endOffset) return;
+  const { log } = await readManifest(read, partition.upload);
+  const committed = new Set(cut.transactions.filter((open) => isCommitted(cut, open)).map(({ producerId }) => producerId));
+  const unfinished = log.open.filter(({ producerId }) => !committed.has(producerId)).map((open) => ({ ...open, endOffset: Infinity }));
+  // The search for aborted transactions passes the same pages for each extent.
+  const readCached = cached(read);
+
+  let nextOffset = from;
+  for await (const { extent, bytes } of readAhead(read, extentsFrom(readCached, log.extents, from))) {
+    if (extent.baseOffset > nextOffset) throw missingOffsets(nextOffset, extent.baseOffset);
+    const aborted = await abortedWithin(readCached, log.extents, extent.baseOffset, extent.endOffset);
+    yield withoutAborted(await bytes, [...aborted, ...unfinished], nextOffset);
+    nextOffset = extent.endOffset;
+  }
+  if (nextOffset < cut.endOffset) throw missingOffsets(nextOffset, cut.endOffset);
+}
+
+function missingOffsets(from: number, until: number): Error {
+  return new Error(`the backup lacks the offsets ${from} to ${until - 1}`);
+}
+
+/** @param aborted in order of their ends */
+function* withoutAborted(bytes: Uint8Array, aborted: readonly pb.AbortedRange[], from: number): Generator<StoredBatch> {
+  const latestFirst = new Map<number, pb.AbortedRange[]>();
+  for (const range of aborted.toReversed())
+    if (latestFirst.get(range.producerId)?.push(range) === undefined) latestFirst.set(range.producerId, [range]);
+  const isAborted = ({ producerId, baseOffset, lastOffset }: BatchHeader): boolean => {
+    const ranges = latestFirst.get(producerId) ?? [];
+    while ((ranges.at(-1)?.endOffset ?? Infinity) < baseOffset) ranges.pop();
+    return (ranges.at(-1)?.firstOffset ?? Infinity) <= lastOffset;
+  };
+  for (const batch of batches(bytes)) {
+    const { header } = batch;
+    if (header.isControl || header.recordCount === 0 || header.lastOffset < from) continue;
+    if (!header.isTransactional || !isAborted(header)) yield batch;
+  }
+}
+
+interface Download {
+  readonly extent: pb.Extent;
+  readonly bytes: Promise<Uint8Array>;
+}
+
+async function* readAhead(read: BlobReader, extents: AsyncIterable<pb.Extent>): AsyncGenerator<Download, void, undefined> {
+  const downloads: Download[] = [];
+  const size = (): number => downloads.reduce((sum, { extent }) => sum + extent.sizeBytes, 0);
+  for await (const extent of extents) {
+    const bytes = read(extent.blob);
+    // A failure is reported when it is the turn of its extent.
+    bytes.catch(() => {});
+    downloads.push({ extent, bytes });
+    while (downloads.length > READ_AHEAD_EXTENTS || size() > READ_AHEAD_BYTES) yield* downloads.splice(0, 1);
+  }
+  yield* downloads;
+}
+
+function cached(read: BlobReader): BlobReader {
+  const recent = new Map<string, Uint8Array>();
+  return async (blob) => {
+    const id = `${blob?.key} ${blob?.position}`;
+    const bytes = recent.get(id) ?? (await read(blob));
+    recent.delete(id);
+    recent.set(id, bytes);
+    for (const oldest of recent.keys()) if (recent.size > CACHED_BLOBS) recent.delete(oldest);
+    return bytes;
+  };
+}
