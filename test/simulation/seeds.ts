@@ -2,7 +2,10 @@ import { readFileSync } from "node:fs";
 import type { Job } from "./simulator-worker.ts";
 
 /** The programs that use the cluster, in addition to those that every run has. */
-export type Load = Pick<Job, "workers" | "processors" | "streams" | "sharers" | "registrars" | "windows" | "journalBytes" | "transport"> &
+export type Load = Pick<
+  Job,
+  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "windows" | "journalBytes" | "transport"
+> &
   Partial<Pick<Job, "faultsMs">>;
 
 const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
@@ -11,7 +14,7 @@ const kafkaLoads = groupLoads.map((load): Load => ({ ...load, transport: "kafka"
 
 /**
  * The load of a seed that is run with `--mixed`. Seeds use the loads in turn, so that a few minutes cover all. The nodes of every fifth
- * seed run on Windows, and a third of the seeds change schemas.
+ * seed run on Windows, a third of the seeds change schemas, and another third have an object store.
  * @param transport both in turn if undefined
  */
 export function mixedLoad(seed: number, transport: Job["transport"]): Load {
@@ -20,6 +23,7 @@ export function mixedLoad(seed: number, transport: Job["transport"]): Load {
     ...loads[seed % loads.length],
     ...(seed % 5 === 0 ? { windows: true } : {}),
     ...(Math.floor(seed / loads.length) % 3 === 0 ? { registrars: 3 } : {}),
+    ...(Math.floor(seed / loads.length) % 3 === 1 ? { remote: true } : {}),
   };
 }
 
@@ -30,7 +34,7 @@ export function mixedLoad(seed: number, transport: Job["transport"]): Load {
 export function regressionSeeds(): ReadonlyMap<number, Load> {
   const text = readFileSync(new URL("regression-seeds.txt", import.meta.url), "utf8");
   return new Map(
-    Array.from(text.matchAll(/^(\d+)((?: --windows| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
+    Array.from(text.matchAll(/^(\d+)((?: --windows| --remote| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
       Number(seed),
       Object.fromEntries(Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => fieldOf(name, value))),
     ]),
@@ -64,6 +68,7 @@ export function commandFor(job: Job, sabotage: string | null): string {
     windows === true ? "--windows" : "",
     sharers === undefined ? "" : `--sharers ${sharers}`,
     job.registrars === undefined ? "" : `--registrars ${job.registrars}`,
+    job.remote === true ? "--remote" : "",
     journalBytes === undefined ? "" : `--journal ${journalBytes}`,
     faultsMs === 60_000 ? "" : `--seconds ${faultsMs / 1000}`,
     only === undefined ? "" : `--only "${only.join(",")}"`,

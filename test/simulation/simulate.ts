@@ -22,7 +22,8 @@ const usage = `npm run simulate -- [options]
   --windows         nodes that run on Windows, whose disks treat names and open files in another way
   --sharers N       members of a share group, each of which gets single records (0)
   --registrars N    programs that register, import and delete schemas (0)
-  --mixed           gives the seeds in turn 2 members, 2 processors, 2 streams or 3 sharers, a third of them 3 registrars, and every fifth one Windows
+  --remote          backs up and tiers to an object store that has faults too, and restores half of the seeds; with --mixed all seeds
+  --mixed           gives the seeds in turn 2 members, 2 processors, 2 streams or 3 sharers, a third of them 3 registrars, a third an object store, and every fifth one Windows
   --journal BYTES   the size of the write journal, 0 for none (drawn for each seed)
   --seconds N       virtual time with faults (60)
   --workers N       processes that run seeds in parallel (2)
@@ -53,6 +54,7 @@ const { values } = parseArgs({
     sharers: { type: "string", default: "0" },
     registrars: { type: "string", default: "0" },
     journal: { type: "string" },
+    remote: { type: "boolean", default: false },
     mixed: { type: "boolean", default: false },
     workers: { type: "string", default: "2" },
     only: { type: "string" },
@@ -133,6 +135,7 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
     nodes: countOption("nodes", values.nodes),
     faultsMs: 1000 * countOption("seconds", values.seconds),
     ...loadOf(seed),
+    ...(values.remote ? { remote: true } : {}),
     ...(journalBytes === undefined ? {} : { journalBytes }),
     without: leftOut,
     listen: values.trace !== undefined,

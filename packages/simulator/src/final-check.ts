@@ -114,7 +114,10 @@ function dumpsOf({ cluster, recorder, invariants, acknowledgesUnsynced, damagedR
 }
 
 /** Reads all records of the topic, and collects the offsets that brokers report as damaged. */
-async function drain(ottla: Ottla, { recorder, topic, partitions: count }: FinalCheckOptions): Promise<FinalRead[]> {
+export async function drain(
+  ottla: Ottla,
+  { recorder, topic, partitions: count }: Pick<FinalCheckOptions, "recorder" | "topic" | "partitions">,
+): Promise<FinalRead[]> {
   const admin = ottla.admin();
   const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }));
   const [starts, ends] = await Promise.all([

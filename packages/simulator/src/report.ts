@@ -21,6 +21,8 @@ export interface SimulationOptions {
   readonly sharers?: number;
   /** How many programs change the schema registry; none by default. */
   readonly registrars?: number;
+  /** Whether the cluster backs up and tiers to an object store; false by default. */
+  readonly remote?: boolean;
   /** The size of the write journal, 0 for none; drawn from the seed by default. */
   readonly journalBytes?: number;
   /** How long faults are injected, in virtual time. */

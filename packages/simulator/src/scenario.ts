@@ -3,6 +3,7 @@ import type { ImitatedCluster } from "@ottla/testbed";
 import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
+import { drawRemote, type RemoteScenario } from "./remote/remote-scenario.ts";
 
 /** The cluster that the programs meet when they speak Kafka's protocol. */
 export interface KafkaScenario {
@@ -22,6 +23,8 @@ export interface Scenario {
   readonly nodes: number;
   /** Null if the programs speak gRPC. */
   readonly kafka: KafkaScenario | null;
+  /** Null if the cluster has no object store. */
+  readonly remote: RemoteScenario | null;
   readonly partitions: number;
   /** The number of client programs that send and read records. */
   readonly programs: number;
@@ -69,6 +72,7 @@ export interface ScenarioOptions {
   readonly streams?: number;
   readonly windows?: boolean;
   readonly sharers?: number;
+  readonly remote?: boolean;
   /** The size of the write journal, 0 for none; drawn when absent. */
   readonly journalBytes?: number;
   readonly faultsMs?: number;
@@ -108,6 +112,7 @@ export function drawScenario({
   streams = 0,
   windows = false,
   sharers = 0,
+  remote = false,
   journalBytes: chosenJournalBytes,
   faultsMs = 60_000,
   only,
@@ -117,6 +122,7 @@ export function drawScenario({
   const drawn = {
     nodes,
     kafka: transport === "kafka" ? drawKafka(seed) : null,
+    remote: remote ? drawRemote(seed, faultsMs) : null,
     partitions: 2 + random.below(4),
     programs: 2,
     workers,

@@ -22,6 +22,8 @@ import type { Worker } from "./load/worker.ts";
 import { Liveness } from "./measurements/liveness.ts";
 import { MetadataLag } from "./measurements/metadata-lag.ts";
 import { observe } from "./observe.ts";
+import { RemoteLoad } from "./remote/remote-load.ts";
+import { RestoredCluster } from "./remote/restored-cluster.ts";
 import type { SimulationOptions, SimulationReport } from "./report.ts";
 import { drawScenario, type Scenario } from "./scenario.ts";
 import { StepLimit } from "./step-limit.ts";
@@ -79,6 +81,7 @@ class Simulation {
   readonly #jobSender: JobSender | null;
   readonly #streams: StreamsLoad | null;
   readonly #schemas: SchemaLoad | null;
+  readonly #remote: RemoteLoad | null;
   /** Measures how soon the cluster works again after a fault. */
   readonly #liveness: Liveness;
   readonly #metadataLag: MetadataLag;
@@ -121,7 +124,7 @@ class Simulation {
       windows: scenario.windows,
       imitate: scenario.kafka?.imitate,
       saslSessionMs: scenario.kafka?.saslSessionMs,
-      hasRetention: scenario.sharers > 0,
+      hasRetention: scenario.sharers > 0 || scenario.remote !== null,
       observer: (nodeId) => invariants.observer(nodeId),
       onBroker(broker) {
         broker.inspect().shareGroups.observeLocks = ({ topicId, index, leaderEpoch }) =>
@@ -165,6 +168,8 @@ class Simulation {
     this.#streams = scenario.streams === 0 ? null : new StreamsLoad({ cluster, clock, trace, random: random.fork() });
     this.#schemas =
       registrars === 0 ? null : new SchemaLoad({ cluster, clock, registrars, random: new SeededRandom(seed ^ 0x5c4e).fork() });
+    const { remote } = scenario;
+    this.#remote = remote && new RemoteLoad({ ...context, driver: this.#driver, health, remote });
     this.#faultSchedule = new FaultSchedule({ cluster, clock, random, trace, scenario, operator, health, liveness, without });
   }
 
@@ -193,8 +198,11 @@ class Simulation {
     const { events } = this.#recorder;
     const hasPassed = isOver && this.#findings.length === 0;
     // The measurements of the run.
-    const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams].flatMap((measured) => measured?.timings ?? []);
+    const figures = [this.#healing, this.#liveness, this.#metadataLag, this.#streams, this.#remote].flatMap(
+      (measured) => measured?.timings ?? [],
+    );
     for (const machine of [...this.#cluster.allMachines, ...this.#cluster.programMachines]) machine.kill();
+    if (hasPassed) await this.#checkRestore().catch((error: unknown) => this.#addFinding(error));
     const sends = events.filter((event) => event.kind === "send");
     return {
       seed: this.#options.seed,
@@ -216,7 +224,7 @@ class Simulation {
 
   /** All programs that use the cluster. */
   get #load(): readonly { readonly errors: ReadonlyMap<string, number>; stop(): Promise<void> }[] {
-    const optional = [this.#jobSender, this.#streams, this.#schemas].filter((program) => program !== null);
+    const optional = [this.#jobSender, this.#streams, this.#schemas, this.#remote].filter((program) => program !== null);
     return [...this.#programs, this.#table, ...this.#workers, ...this.#processors, ...this.#sharers, ...optional];
   }
 
@@ -242,8 +250,11 @@ class Simulation {
     this.#jobSender?.start();
     this.#schemas?.start();
     await this.#streams?.start();
+    if (this.#remote !== null) await this.#remote.start();
     await delay(clock, 500);
+    const storeFaults = this.#remote?.injectFaults();
     await this.#faultSchedule.run();
+    if (storeFaults !== undefined) await storeFaults;
     await this.#healing.heal();
     // If no node could be spared while faults were injected, the planned permanent loss of a node is tried again now that the cluster has
     // recovered.
@@ -251,6 +262,7 @@ class Simulation {
       await this.#faultSchedule.loseNode(clock.monotonicMs(), clock.monotonicMs() + HEALED_WITHIN_MS);
       await this.#healing.heal();
     }
+    if (this.#remote !== null) await this.#remote.checkRecovery();
     if (damage !== null) await this.#healing.damageAllReplicas(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
     this.#streams?.endFaults();
     await this.#healing.awaitReaders(Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`));
@@ -264,6 +276,18 @@ class Simulation {
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
     if (this.#schemas !== null) await this.#schemas.finish();
     await this.#checkHistory();
+    if (this.#remote !== null) await this.#remote.finish();
+  }
+
+  /** Restores the backup onto new machines. Not after a loss of records, whose offsets were used again. */
+  async #checkRestore(): Promise<void> {
+    const scenario = this.#scenario;
+    const { remote } = scenario;
+    const backup = this.#remote?.backup ?? null;
+    const invariants = this.#invariants;
+    if (remote?.restores !== true || backup === null || invariants.electionLosses.length > 0) return;
+    const run = { scenario, remote, invariants, recorder: this.#recorder, streams: this.#streams, trace: this.#trace, topic: TOPIC };
+    this.#findings.push(...(await new RestoredCluster({ ...run, backup, nowMs: this.#driver.clock.monotonicMs() }).run()));
   }
 
   /** Waits until no transaction is open any more, and then lets one processor write the results that are still missing. */
@@ -313,8 +337,8 @@ class Simulation {
     const orders = Array.from({ length: this.#scenario.partitions }, (_, partition) => `${TOPIC}-${partition}`);
     const ends = [...orders, `${JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
-      const { stableOffset = 0, startOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
-      return { log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(startOffset, compactedTo)) };
+      const { stableOffset = 0, logStartOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
+      return { log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(logStartOffset, compactedTo)) };
     });
     const hasMovedOn = (): boolean => ends.every(({ log, removedTo }) => shareGroup.isFinishedTo(log, removedTo));
     await this.#health.until("J6", SHARED_WITHIN_MS, "healing", hasMovedOn, "the share group has not got past removed records");
@@ -368,7 +392,7 @@ class Simulation {
     }));
     for (const { name, offsets } of [...orders, { name: `${JOBS_TOPIC}-0`, offsets: jobs }]) {
       const log = this.#invariants.logOf(name);
-      const startOffset = this.#invariants.committedLogs.get(log)?.startOffset ?? 0;
+      const startOffset = this.#invariants.committedLogs.get(log)?.logStartOffset ?? 0;
       const kept = offsets.filter((offset) => offset >= startOffset);
       const skipped = this.#invariants.metadata.shareGroup.firstFinishedUnprocessed(log, kept);
       if (skipped !== null)

@@ -15,7 +15,8 @@ export type Kept = "nothing" | "hash" | "lines";
  * lines.
  */
 export class Trace {
-  readonly #clock: Clock;
+  /** Gives the times. A restored cluster continues the trace on its own clock. */
+  clock: Clock;
   readonly #lines: string[] = [];
   readonly #hashing: boolean;
   readonly #keepsLines: boolean;
@@ -25,7 +26,7 @@ export class Trace {
   frames = 0;
 
   constructor(clock: Clock, kept: Kept) {
-    this.#clock = clock;
+    this.clock = clock;
     this.#hashing = kept !== "nothing";
     this.#keepsLines = kept === "lines";
   }
@@ -46,7 +47,7 @@ export class Trace {
     this.#hashText(from);
     this.#hashText(to);
     this.#hashText(service);
-    this.#hashNumber(Math.round(this.#clock.monotonicMs() * 1000));
+    this.#hashNumber(Math.round(this.clock.monotonicMs() * 1000));
     for (const part of frame) {
       this.#mix(part.byteLength);
       this.#mix(crc32c(part));
@@ -55,7 +56,7 @@ export class Trace {
 
   /** Records an event of the scenario, such as a fault. Its text is part of the hash. */
   note(text: string): void {
-    this.#hashNumber(Math.round(this.#clock.monotonicMs() * 1000));
+    this.#hashNumber(Math.round(this.clock.monotonicMs() * 1000));
     this.#hashText(text);
     this.#addLine("scenario", text);
   }
@@ -78,7 +79,7 @@ export class Trace {
 
   #addLine(who: string, text: string): void {
     if (!this.#keepsLines || this.#lines.length >= MAX_LINES) return;
-    this.#lines.push(`${(this.#clock.monotonicMs() / 1000).toFixed(4).padStart(9)} ${who.padEnd(8)} ${text}`);
+    this.#lines.push(`${(this.clock.monotonicMs() / 1000).toFixed(4).padStart(9)} ${who.padEnd(8)} ${text}`);
   }
 
   #hashText(text: string): void {

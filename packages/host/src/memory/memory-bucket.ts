@@ -5,6 +5,8 @@ import type { ListedObject } from "@ottla/runtime";
 export class MemoryBucket {
   /** The keys for which a second content was refused. Kept because the caller may have swallowed the error. */
   readonly overwrites: string[] = [];
+  /** Called before an object is stored, or with null before it is deleted. */
+  beforeChange: ((key: string, bytes: Uint8Array | null) => void) | null = null;
   readonly #objects = new Map<string, Uint8Array>();
   readonly #sortedKeys: string[] = [];
   #sizeBytes = 0;
@@ -35,6 +37,7 @@ export class MemoryBucket {
 
   /** @throws AssertionError if the key has another content */
   put(key: string, bytes: Uint8Array): void {
+    this.beforeChange?.(key, bytes);
     const existing = this.#objects.get(key);
     if (existing === undefined) {
       this.#objects.set(key, bytes);
@@ -49,6 +52,7 @@ export class MemoryBucket {
   delete(key: string): void {
     const existing = this.#objects.get(key);
     if (existing === undefined) return;
+    this.beforeChange?.(key, null);
     this.#objects.delete(key);
     this.#sortedKeys.splice(this.#indexOf(key), 1);
     this.#sizeBytes -= existing.length;

@@ -1,5 +1,6 @@
 import { Ottla } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost } from "@ottla/host";
+import { unobserved } from "../disk/replica-logs.ts";
 import { CommittedMetadata } from "../invariants/decisions.ts";
 import { Trace } from "../trace.ts";
 import { Cluster } from "./cluster.ts";
@@ -27,14 +28,7 @@ export class TestCluster implements AsyncDisposable {
       trace: this.trace,
       flushPolicy: "commit",
       racks: false,
-      observer: () => ({
-        appended: () => {},
-        onBatchesRemoved: () => {},
-        onDirectoryRemoved: () => {},
-        onCompacted: () => {},
-        onSynced: () => {},
-        syncedAfterFailure: () => {},
-      }),
+      observer: () => unobserved,
       onReplayed: (...entry) => this.decisions.onReplayed(...entry),
       onEnded: (nodeId, error) => this.#fail(new Error(`Node ${nodeId} has ended by itself`, { cause: error })),
     });

@@ -4,7 +4,7 @@ import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 export const GRPC_PORT = 9093;
 export const KAFKA_PORT = 9092;
-const NODE_PORT = 9095;
+export const NODE_PORT = 9095;
 
 /**
  * For groups of streams programs, and all groups on the Kafka transport. It is shorter than usual, because the partitions of a dead process

@@ -31,6 +31,16 @@ export interface LogObserver {
   onWrongReplay?(log: string, batch: WrittenBatch, why: string): void;
 }
 
+/** For a cluster whose logs are not checked. */
+export const unobserved: LogObserver = {
+  appended: () => {},
+  onBatchesRemoved: () => {},
+  onDirectoryRemoved: () => {},
+  onCompacted: () => {},
+  onSynced: () => {},
+  syncedAfterFailure: () => {},
+};
+
 /** The content of all replicas on one machine, as observed at its disk and not as the node reports it. */
 export class ReplicaLogs implements DiskObserver {
   readonly logs = new Map<string, ReplicaLog>();

@@ -2,11 +2,17 @@ import { batchIndexOf, type ReplicaLog, type WrittenBatch } from "../disk/replic
 import { LatestRecords } from "./latest-records.ts";
 import { Violation } from "./violation.ts";
 
-interface CommittedBatch {
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly leaderEpoch: number;
-  readonly crc: number;
+type BatchIdentity = Pick<WrittenBatch, "baseOffset" | "lastOffset" | "leaderEpoch" | "crc">;
+
+/** How the controllers ended a transaction, and the index of that entry in their log. */
+interface Decision {
+  readonly index: number;
+  readonly committed: boolean;
+}
+
+export interface CommittedBatch extends BatchIdentity, Pick<WrittenBatch, "transaction" | "producerId" | "records"> {
+  /** Of the batch's transaction. It is set only in runs with an object store, and may be missing for an abort. */
+  decision?: Decision;
   /** Set when the batch was damaged in every replica. A replica may then have the batch as it was written, or not at all. */
   damaged?: true;
 }
@@ -24,6 +30,8 @@ export class CommittedLog {
   stableOffset = 0;
   /** The highest start offset of any replica. */
   startOffset = 0;
+  /** The highest start offset that clients may have seen. It is below `startOffset` only if the partition is tiered. */
+  logStartOffset = 0;
   /** The leader epoch of the last election that lost records; -1 if there was none. High watermarks of earlier epochs are ignored. */
   lastLossEpoch = -1;
   /** Below this offset replicas may be compacted, and differ in bytes. */
@@ -120,6 +128,21 @@ export class CommittedLog {
     if (offset > this.startOffset) this.startOffset = offset;
   }
 
+  /** The batches with offsets from `from` to `until` (exclusive). */
+  between(from: number, until: number): readonly CommittedBatch[] {
+    return this.batches.slice(batchIndexOf(this.batches, from), batchIndexOf(this.batches, until));
+  }
+
+  /** Called when the controllers have ended a producer's transaction that includes this partition. */
+  onDecided(producerId: number, decision: Decision): void {
+    for (let at = this.batches.length - 1; at >= 0; at -= 1) {
+      const batch = this.batches[at];
+      if (batch?.producerId !== producerId) continue;
+      if (batch.transaction !== "part" || batch.decision !== undefined) return;
+      batch.decision = decision;
+    }
+  }
+
   /** Marks batches that were damaged in every replica. */
   markDamaged(fromOffset: number, untilOffset: number): void {
     for (const batch of this.batches) if (batch.baseOffset >= fromOffset && batch.baseOffset < untilOffset) batch.damaged = true;
@@ -174,7 +197,7 @@ export class CommittedLog {
       throw new Violation("P1", `${this.name} has an epoch ${leaderEpoch} at ${baseOffset} after epoch ${last.leaderEpoch}`);
     if (last !== undefined && last.lastOffset + 1 !== baseOffset)
       throw new Violation("P5", `${this.name} continues at ${baseOffset} after ${last.lastOffset}`);
-    this.batches.push({ baseOffset, lastOffset, leaderEpoch, crc });
+    this.batches.push({ baseOffset, lastOffset, leaderEpoch, crc, producerId, transaction: batch.transaction, records: batch.records });
     this.#latest.commit(batch);
     // A control batch has no sequence.
     if (producerId < 0 || baseSequence < 0) return;
@@ -189,7 +212,12 @@ export class CommittedLog {
   }
 }
 
-function same(one: CommittedBatch, other: CommittedBatch): boolean {
+/** Whether committed-only readers get the records of the batch, given the controllers' decisions up to the entry `index`. */
+export function isVisibleAt({ transaction, decision }: CommittedBatch, index: number): boolean {
+  return transaction === null || (decision?.committed === true && decision.index <= index);
+}
+
+export function same(one: BatchIdentity, other: BatchIdentity): boolean {
   return (
     one.baseOffset === other.baseOffset &&
     one.lastOffset === other.lastOffset &&
@@ -198,7 +226,7 @@ function same(one: CommittedBatch, other: CommittedBatch): boolean {
   );
 }
 
-function batchText(batch: CommittedBatch | undefined): string {
+export function batchText(batch: BatchIdentity | undefined): string {
   if (batch === undefined) return "nothing";
   return `the batch ${batch.baseOffset} to ${batch.lastOffset} of epoch ${batch.leaderEpoch}, CRC ${batch.crc.toString(16)}`;
 }

@@ -36,6 +36,8 @@ export class CommittedMetadata {
   readonly groupOwnership = new GroupOwnership(this.topics);
   /** Checks the deliveries and acknowledgements of the simulated share group. */
   readonly shareGroup = new ShareGroupChecks();
+  /** Is called once for each entry, after its records were applied here. */
+  onEntry: ((index: number, records: readonly pb.MetadataRecord[]) => void) | null = null;
   readonly #entries = new Map<number, LogEntry>();
   /** The leader of each partition in each epoch. */
   readonly #leaders = new Map<string, string>();
@@ -73,6 +75,7 @@ export class CommittedMetadata {
       this.shareGroup.replay(record);
       this.#replay(record, recordedLoss);
     }
+    this.onEntry?.(index, records);
   }
 
   #replay({ record }: pb.MetadataRecord, recordedLoss: boolean): void {

@@ -10,6 +10,7 @@ import type { ObservedNode, ReplicaInspection } from "./inspection.ts";
 import { Ledger, type ObservedCluster } from "./ledger.ts";
 import { QuorumChecks } from "./quorum.ts";
 import { RecordLocks } from "./record-locks.ts";
+import { RemoteChecks, type RemoteChecksOptions } from "./remote/remote-checks.ts";
 import { RetryPauses } from "./retry-pauses.ts";
 import { checkTruncation } from "./truncation.ts";
 import { Violation } from "./violation.ts";
@@ -78,6 +79,18 @@ export class Invariants {
   /** The records that elections have lost. */
   get electionLosses(): readonly ElectionLoss[] {
     return this.#elections.losses;
+  }
+
+  /** Adds the checks of a run with an object store. The caller tells them of the store's changes. */
+  checkRemoteStorage(options: RemoteChecksOptions): RemoteChecks {
+    const checks = new RemoteChecks(this.#ledger, options);
+    this.metadata.onEntry = (index, records) => checks.onEntry(index, records);
+    return checks;
+  }
+
+  /** Makes the next {@link step} throw a violation that a client program has found. */
+  report(violation: Violation): void {
+    this.#ledger.report(violation);
   }
 
   /** Returns the observer for the disk of a node. It marks the logs that have changed, so that the next {@link step} checks them. */
@@ -162,7 +175,7 @@ export class Invariants {
    * finished (J7).
    */
   orderedProcessingBegan(log: string, offset: number, key: string): void {
-    this.#ledger.runCheck(() => this.metadata.shareGroup.begunInOrder(log, offset, key, this.#ledger.committedLog(log).startOffset));
+    this.#ledger.runCheck(() => this.metadata.shareGroup.begunInOrder(log, offset, key, this.#ledger.committedLog(log).logStartOffset));
   }
 
   /** Checks everything that has changed since the last step.
@@ -207,7 +220,7 @@ export class Invariants {
       const { highWatermark, startOffset } = replica;
       if (seen.highWatermark === highWatermark && seen.startOffset === startOffset) continue;
       const before = seen.highWatermark;
-      this.#ledger.committedLog(replica.log).raiseStartOffset(startOffset);
+      this.#ledger.onLocalStart(nodeId, replica.log, startOffset);
       seen.highWatermark = highWatermark;
       seen.startOffset = startOffset;
       if (highWatermark !== before) this.#ledger.runCheck(() => this.#checkHighWatermark(nodeId, replica));

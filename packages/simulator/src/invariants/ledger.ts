@@ -1,3 +1,4 @@
+import type { pb } from "@ottla/protocol";
 import type { ReplicaLog } from "../disk/replica-log.ts";
 import { CommittedLog } from "./committed-log.ts";
 import type { CommittedMetadata } from "./decisions.ts";
@@ -23,6 +24,8 @@ export class Ledger {
   readonly observed: ObservedCluster;
   readonly metadata: CommittedMetadata;
   readonly committed = new Map<string, CommittedLog>();
+  /** The committed pointer to each log's copy in the object store. */
+  readonly remoteLogs = new Map<string, pb.RemoteLogRecord>();
   /** Logs that have changed since they were last checked. */
   readonly changedLogs = new Set<string>();
   /** The first violation that was found. */
@@ -49,6 +52,23 @@ export class Ledger {
     const created = new CommittedLog(this.nameOf(log));
     this.committed.set(log, created);
     return created;
+  }
+
+  /** Called with the local start offset of a replica. In a tiered partition, the records below it must be in the object store (B6). */
+  onLocalStart(nodeId: number, log: string, offset: number): void {
+    const committed = this.committedLog(log);
+    if (offset <= committed.startOffset) return;
+    committed.raiseStartOffset(offset);
+    const { tiered = false, upload } = this.remoteLogs.get(log) ?? {};
+    const storedTo = upload?.stableOffset ?? 0;
+    if (!tiered) committed.logStartOffset = Math.max(committed.logStartOffset, offset);
+    else if (offset > Math.max(committed.logStartOffset, storedTo))
+      this.report(
+        new Violation(
+          "B6",
+          `node ${nodeId} deleted ${committed.name} up to ${offset}, but the log starts at ${committed.logStartOffset} and the committed manifest is stable up to ${storedTo}`,
+        ),
+      );
   }
 
   report(violation: Violation): void {

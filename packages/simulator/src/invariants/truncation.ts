@@ -35,7 +35,7 @@ export function checkTruncation(ledger: Ledger, nodeId: number, log: string, rem
   const endOffset = ledger.observed.replicaLog(nodeId, log)?.endOffset ?? 0;
   if (!mayLead && (how === "directory" || endOffset < committed.compactedTo)) return;
   // The start offset may have moved in the same step, so that earlier batches were removed.
-  for (const replica of ledger.node(nodeId)?.replicas ?? []) if (replica.log === log) committed.raiseStartOffset(replica.startOffset);
+  for (const replica of ledger.node(nodeId)?.replicas ?? []) if (replica.log === log) ledger.onLocalStart(nodeId, log, replica.startOffset);
   const lost = removed.find((batch) => batch.lastOffset >= committed.startOffset && committed.isCommitted(batch));
   if (lost !== undefined)
     throw new Violation(

@@ -5,7 +5,7 @@ import type { Scenario } from "../scenario.ts";
 import { skippingDamage } from "./damaged-offsets.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
-const PROCESSOR_GROUP = "processors";
+export const PROCESSOR_GROUP = "processors";
 /** The topic of the results. */
 export const RESULTS_TOPIC = "payments";
 /** When a processor dies in a transaction, readers of the results wait until the transaction times out. */

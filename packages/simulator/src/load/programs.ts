@@ -82,7 +82,7 @@ function rackFor({ racks, nodes }: Scenario, at: number): string {
   return racks ? rackOf(1 + (at % nodes)) : "";
 }
 
-function memberOptions({ kafka }: Scenario): MemberOptions {
+export function memberOptions({ kafka }: Scenario): MemberOptions {
   const assignor = kafka?.classicAssignor ?? null;
   return assignor === null ? {} : { assignor, sessionTimeoutMs: SESSION_TIMEOUT_MS };
 }

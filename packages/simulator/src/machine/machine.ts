@@ -114,12 +114,17 @@ export class Machine {
     return this.#process?.broker ?? null;
   }
 
+  /** Returns the host for a new process, which need not be the node. */
+  boot(): MemoryHost {
+    if (this.#host.crashed) this.#host = this.#host.restart();
+    return this.#host;
+  }
+
   /** Starts the node on its disk.
    * @param prepare changes the disk before the start */
   async start(prepare: (host: MemoryHost) => Promise<void> = async () => {}): Promise<void> {
     if (this.#process !== null || this.gone) return;
-    if (this.#host.crashed) this.#host = this.#host.restart();
-    const host = this.#host;
+    const host = this.boot();
     const nodeProcess = this.#createProcess(host);
     // After a power failure, rebuild `logs` from what the disk has kept. Do that before `prepare`, which may flip bits: `logs` must still
     // list the batches that get damaged. After a kill or an exit all written data is still there, so `onProcessKilled` only forgets the

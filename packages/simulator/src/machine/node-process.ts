@@ -7,6 +7,7 @@ import type { Trace } from "../trace.ts";
 import { MachineClock } from "./machine-clock.ts";
 import { type DiskObserver, MachineDisk } from "./machine-disk.ts";
 import { type ImitateKafka, MachineNetwork } from "./machine-network.ts";
+import { machineObjectStores } from "./machine-object-stores.ts";
 
 /** Called when a controller has replayed an entry of its log. */
 export type OnCommitted = NonNullable<Controller["onCommitted"]>;
@@ -48,7 +49,7 @@ export class NodeProcess {
    * @throws Error that says why the node does not serve */
   async start(settings: Settings, trace: Trace, onBroker: (broker: Broker) => void, onCommitted: OnCommitted): Promise<Node> {
     const { clock, disk } = this;
-    const { random, stores, codecs, deriveKey, network } = this.host;
+    const { random, stores, codecs, deriveKey, network, objectStores } = this.host;
     const imitation = this.#imitation;
     const imitate: ImitateKafka = (connection) => (imitation === null ? connection : imitatedConnection(connection, imitation, clock));
     const host: Host = {
@@ -56,6 +57,7 @@ export class NodeProcess {
       random,
       disk,
       stores,
+      objectStores: machineObjectStores(objectStores, clock),
       network: new MachineNetwork(network, trace, this.#onActivity, imitate),
       codecs,
       deriveKey,

@@ -7,6 +7,8 @@ import { drawKeepUnsynced } from "../faults/fault.ts";
 import type { ProgramMachine } from "../machine/program-machine.ts";
 import type { Trace } from "../trace.ts";
 
+/** The id of the program, and so of its group. */
+export const STREAMS_GROUP = "sums";
 const STATE_DIRECTORY = "/state";
 const RESTART_MS = 200;
 /**
@@ -116,7 +118,7 @@ export class ProgramProcess {
         ...access,
         ...session,
         logger,
-        id: "sums",
+        id: STREAMS_GROUP,
         stateDirectory: STATE_DIRECTORY,
         commitInterval: commitMs,
       });

@@ -35,7 +35,7 @@ export interface StreamsLoadOptions {
 export class StreamsLoad {
   /** Measured durations with their limits, for the report of the run. */
   readonly timings: RecoveryTime[] = [];
-  readonly #options: StreamsLoadOptions;
+  #options: StreamsLoadOptions;
   /**
    * The program's one to three random computations, each with its output topic, a description (`text`), the steps that it adds to the
    * program (`part`), and a function that computes the expected content.
@@ -61,7 +61,7 @@ export class StreamsLoad {
   }
 
   async start(): Promise<void> {
-    const { cluster, random } = this.#options;
+    const { random } = this.#options;
     this.#partitions = 2 + random.below(2);
     await this.#withClient(async (ottla) => {
       // The four input topics, and the output topics.
@@ -71,6 +71,20 @@ export class StreamsLoad {
       await ottla.admin().createTopics(names.map((name) => ({ name, partitions: this.#partitions, configs: topicSettings })));
     });
     await this.#writer.start();
+    this.#startProcesses();
+  }
+
+  /** Runs the program, which has finished, in a restored cluster on the input that is there.
+   * @returns the same as {@link finish} */
+  continueIn(cluster: Cluster, clock: Clock): Promise<SimulationReport["findings"]> {
+    this.#options = { ...this.#options, cluster, clock };
+    this.#startProcesses();
+    this.endFaults();
+    return this.finish();
+  }
+
+  #startProcesses(): void {
+    const { cluster, random } = this.#options;
     const commitMs = [50, 100, 500][random.below(3)] ?? 100;
     this.#processes = cluster.programMachines.map(
       (machine) =>

@@ -1,0 +1,48 @@
+import { type Clock, delay, type MemoryObjectStores, type ObjectFault, type Random } from "@ottla/host";
+import { pick } from "../remote/remote-scenario.ts";
+import type { Trace } from "../trace.ts";
+
+/** When a request that hangs gives up. */
+export const STORE_DEADLINE_MS = 3_000;
+
+type Condition = "healthy" | "flaky" | "slow" | "down" | "silent";
+
+/** Makes the object store slow, failing or silent for a while, for all nodes or for one. */
+export class StoreFaults {
+  /** What the store does to requests now. */
+  condition: Condition = "healthy";
+  /** The only machine that is affected; null for all. */
+  #hostName: string | null = null;
+  readonly #random: Random;
+
+  constructor(stores: MemoryObjectStores, random: Random) {
+    this.#random = random;
+    stores.deadlineMs = STORE_DEADLINE_MS;
+    stores.pageSize = pick(random, [7, 1000]);
+  }
+
+  /** Changes the condition at random times, and leaves the store healthy after `forMs`. */
+  async run(clock: Clock, trace: Trace, hostNames: readonly string[], forMs: number): Promise<void> {
+    const random = this.#random;
+    const untilMs = clock.monotonicMs() + forMs;
+    while (clock.monotonicMs() < untilMs) {
+      this.condition = pick(random, ["healthy", "healthy", "healthy", "healthy", "flaky", "flaky", "slow", "slow", "down", "silent"]);
+      this.#hostName = random.below(2) === 0 ? null : (hostNames[random.below(hostNames.length)] ?? null);
+      trace.note(`the object store is ${this.condition} for ${this.#hostName ?? "all nodes"}`);
+      await delay(clock, Math.min(untilMs - clock.monotonicMs(), 200 + random.below(random.below(5) === 0 ? 15_000 : 5_000)));
+    }
+    this.condition = "healthy";
+    this.#hostName = null;
+    trace.note("the object store is healed");
+  }
+
+  faultFor(hostName: string): ObjectFault | null {
+    const random = this.#random;
+    if (this.condition === "healthy" || (this.#hostName ?? hostName) !== hostName) return null;
+    if (this.condition === "down") return "fail";
+    if (this.condition === "silent") return "hang";
+    if (this.condition === "slow") return { slowMs: random.below(1_500) };
+    if (random.below(3) > 0) return null;
+    return pick<ObjectFault>(random, ["fail", "refuse", "hang", "lose-answer", "lose-answer", { lateMs: random.below(STORE_DEADLINE_MS) }]);
+  }
+}
