@@ -1,7 +1,7 @@
 import type { ObjectStore } from "@ottla/host";
 import { metadataVersions } from "@ottla/metadata";
 import { assert, type Uuid } from "@ottla/protocol";
-import { openObjectStore } from "./backup/backup.ts";
+import { openObjectStore } from "@ottla/remote";
 import type { ControllerOptions } from "./controller-options.ts";
 import { directoryIdOf } from "./controller-directory.ts";
 import type { ReplicaListener } from "./replica-options.ts";
@@ -56,7 +56,7 @@ export async function openComponents(
     assert(opened !== null, "the replica reported an event before it was opened");
     return opened;
   };
-  const store = openObjectStore(host, config);
+  const store = openObjectStore(host, config.remoteStorageUrl);
   const replica = await Replica.open(
     {
       host,

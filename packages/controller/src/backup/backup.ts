@@ -15,14 +15,6 @@ export interface BackupOptions {
   readonly store: ObjectStore | null;
 }
 
-/** @returns null without remote.storage.url
- * @throws ObjectStoreError for a URL that cannot be used */
-export function openObjectStore({ objectStores }: Host, { remoteStorageUrl }: NodeConfig): ObjectStore | null {
-  if (remoteStorageUrl === "") return null;
-  if (objectStores === undefined) throw new Error("Cannot use remote.storage.url: this host has no object stores; leave the setting empty");
-  return objectStores.open(remoteStorageUrl);
-}
-
 /** A controller's part in the backup, which it has only while it is the active one. */
 export class Backup {
   readonly #options: BackupOptions;

@@ -29,13 +29,30 @@ export async function fingerprintOf(clock: Clock, facts: FactSnapshot, partition
   return digest.bytes();
 }
 
+type KeyedFact = readonly [FactKey, Fact];
+
 /** The facts that belong in a point, in key order. */
 export async function factsForPoint(clock: Clock, facts: FactSnapshot): Promise<pb.MetadataRecord[]> {
-  const kept: (readonly [FactKey, Fact])[] = [];
+  const kept: KeyedFact[] = [];
   let count = 0;
   for (const entry of facts) {
     if (belongsInPoint(entry[1])) kept.push(entry);
     if (++count % FACTS_PER_TURN === 0) await nextTurn(clock);
   }
-  return kept.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, record]) => ({ record }));
+  return (await sorted(clock, kept)).map(([, record]) => ({ record }));
+}
+
+/** A merge sort that takes turns with other work. Array.sort needs a fifth of a second for 100,000 facts. */
+async function sorted(clock: Clock, facts: KeyedFact[]): Promise<KeyedFact[]> {
+  if (facts.length <= FACTS_PER_TURN) return facts.sort(([a], [b]) => (a < b ? -1 : 1));
+  const left = await sorted(clock, facts.slice(0, facts.length >> 1));
+  const right = await sorted(clock, facts.slice(facts.length >> 1));
+  const merged: KeyedFact[] = [];
+  let at = 0;
+  for (const fact of left) {
+    for (let next = right[at]; next !== undefined && next[0] < fact[0]; next = right[++at])
+      if (merged.push(next) % FACTS_PER_TURN === 0) await nextTurn(clock);
+    if (merged.push(fact) % FACTS_PER_TURN === 0) await nextTurn(clock);
+  }
+  return merged.concat(right.slice(at));
 }
