@@ -41,6 +41,11 @@ x-environment: &environment
   # Kafka's clients are told the addresses of the listener that they came through: INTERNAL from other containers, HOST from this machine.
   OTTLA_LISTENERS: INTERNAL://0.0.0.0:9092,HOST://0.0.0.0:19092
   OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,HOST:PLAINTEXT
+  # A continuous backup (docs/operations/backup.md), with the keys of your shell:
+  # OTTLA_REMOTE_STORAGE_URL: s3://backups/shop
+  # AWS_REGION: ${AWS_REGION}
+  # AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID}
+  # AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY}
 
 services:
   ottla-1:

@@ -23,6 +23,8 @@ tests:
       - { series: 'ottla_broker_writes_refused{instance="a:9094"}', values: 0x400 }
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 2x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 31536000x400 }
+      - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 65x400 }
+      - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
       - { expr: "count(ALERTS)", eval_time: 90m }
 
@@ -48,11 +50,13 @@ tests:
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 91800x400 }
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
+      - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
+      - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 15 }]
+        exp_samples: [{ labels: "{}", value: 16 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m
@@ -74,3 +78,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: "a:9094" }
             exp_annotations: { summary: "a:9094 has 1GiB free, and will soon refuse writes" }
+      - alertname: OttlaBackupBehind
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "The backup is 10m 0s behind; `ottla backup status` says why" }
+
+  - name: the backup's alert names what blocks it, and lasts when that changes
+    interval: 15s
+    input_series:
+      - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x100 }
+      - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 3600x100 }
+      - { series: 'ottla_backup_blocked{instance="a:9094",topic="orders",partition="0",node="1"}', values: 1x39 stale }
+      - { series: 'ottla_backup_blocked{instance="a:9094",node="2"}', values: _x40 1x60 }
+    alert_rule_test:
+      - alertname: OttlaBackupBehind
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "The backup is 10m 0s behind, blocked by orders-0; `ottla backup status` says why" }
+      - alertname: OttlaBackupBehind
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "The backup is 10m 0s behind, blocked by node 2; `ottla backup status` says why" }

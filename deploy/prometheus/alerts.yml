@@ -99,6 +99,21 @@ groups:
         annotations:
           summary: "Jobs of the topic {{ $labels.topic }} were deleted before the share group {{ $labels.group }} had finished them"
 
+      # The labels of what blocks the backup stay out of the alert, which would otherwise start again whenever they change.
+      - alert: OttlaBackupBehind
+        expr: >-
+          max by () (ottla_backup_lag_seconds) > 2 * max by () (ottla_backup_interval_seconds)
+          or (max by () (ottla_backup_lag_seconds) and max by () (ottla_backup_blocked))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The backup is {{ $value | humanizeDuration }} behind
+            {{- with query "ottla_backup_blocked" }}{{ with first . }}
+            {{- if .Labels.topic }}, blocked by {{ .Labels.topic }}-{{ .Labels.partition }}
+            {{- else if .Labels.node }}, blocked by node {{ .Labels.node }}{{ end }}
+            {{- end }}{{ end }}; `ottla backup status` says why
+
       - alert: OttlaCertificateEnds
         expr: min by (instance) (ottla_certificate_end_timestamp_seconds) - time() < 14 * 86400
         labels: { severity: warning }

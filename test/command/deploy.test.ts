@@ -16,7 +16,11 @@ let metrics: string;
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "ottla-deploy-"));
   await ottla(["cert", "create", "--dir", directory, "--node", "1"]);
-  const settings = { "grpc.listeners": "127.0.0.1:0", "ssl.keystore.location": join(directory, "node-1.pem") };
+  const settings = {
+    "grpc.listeners": "127.0.0.1:0",
+    "ssl.keystore.location": join(directory, "node-1.pem"),
+    "remote.storage.url": join(directory, "backup"),
+  };
   node = await NodeProcess.start({ dataDir: join(directory, "data"), settings });
   metrics = await (await fetch(`http://${node.http}/metrics`)).text();
 });

@@ -1,5 +1,6 @@
 import { Ottla } from "@ottla/client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { temporaryDirectory } from "../command/ottla.ts";
 import { browserPath } from "./browser.ts";
 import { Browsing, ShownNode } from "./browsing.test.kit.ts";
 
@@ -33,5 +34,28 @@ test.skipIf(browserPath === null)("the overview names an eight-minute open trans
   await page.getByText("Leads 2 of its 2 partitions").waitFor();
   await page.getByRole("link", { name: "Settings" }).click();
   await page.getByRole("row", { name: "log.retention.ms 86400000 24 h static" }).waitFor();
+  expect(browsing.problems).toEqual([]);
+});
+
+test.skipIf(browserPath === null)("the overview shows the backup, and leads to the partition that blocks it", async () => {
+  await using store = await temporaryDirectory();
+  await using shown = await ShownNode.start({ "remote.storage.url": store.path, "remote.backup.interval.ms": "500" });
+  await using ottla = new Ottla({ bootstrap: shown.node.bootstrap });
+  await ottla.admin().createTopic({ name: "orders" });
+  await using browsing = await Browsing.start();
+  browsing.context.setDefaultTimeout(30_000);
+  const page = await browsing.open(shown.url);
+  const backup = page.getByRole("region", { name: "Backup" });
+  await backup.getByText(/Newest restore point\d.* UTC/).waitFor();
+  expect(await backup.textContent()).toContain(store.path);
+
+  // A single node cannot have a partition without a leader and still respond.
+  const health = await ottla.admin().describeHealth();
+  const problems = [{ topic: "orders", partition: 0, nodeId: 1, reason: "<b>Access denied</b>" }];
+  const result = { ...health, backup: { ...health.backup, behind: true, lagMs: 600_000, problems, problemCount: 1 } };
+  await page.route("**/api/admin/describeHealth", (route) => route.fulfill({ json: { result } }));
+  await page.getByText("The backup is 10 min behindorders-0 on node 1: <b>Access denied</b>").waitFor();
+  await page.getByRole("link", { name: "orders-0" }).click();
+  await page.getByRole("button", { name: "Add partitions…" }).waitFor();
   expect(browsing.problems).toEqual([]);
 });
