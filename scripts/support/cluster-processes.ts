@@ -69,6 +69,17 @@ export class ClusterProcesses {
     return [...this.#sites.values()].map(({ host, kafka }) => `${host}:${kafka}`);
   }
 
+  /** The value of controller.quorum.voters. */
+  get voters(): string {
+    return this.#controllers.map(({ id, at }) => `${id}@${at}`).join(",");
+  }
+
+  get #controllers(): { id: number; at: string }[] {
+    return this.#voters
+      .map((id) => [id, this.#sites.get(id)] as const)
+      .flatMap(([id, at]) => (at ? [{ id, at: `${at.host}:${at.node}` }] : []));
+  }
+
   get running(): NodeProcess[] {
     return [...this.#running.values()];
   }
@@ -104,12 +115,9 @@ export class ClusterProcesses {
   async startNode(nodeId: number): Promise<NodeProcess> {
     const site = this.#sites.get(nodeId);
     if (!site) throw new Error(`No node ${nodeId} was planned`);
-    const addresses = this.#voters
-      .map((id) => [id, this.#sites.get(id)] as const)
-      .flatMap(([id, at]) => (at ? [{ id, at: `${at.host}:${at.node}` }] : []));
     const place: Record<string, string> = this.#voters.includes(nodeId)
-      ? { "controller.quorum.voters": addresses.map(({ id, at }) => `${id}@${at}`).join(",") }
-      : { "controller.quorum.bootstrap.servers": addresses.map(({ at }) => at).join(",") };
+      ? { "controller.quorum.voters": this.voters }
+      : { "controller.quorum.bootstrap.servers": this.#controllers.map(({ at }) => at).join(",") };
     const { settings } = this.#options;
     const started = await NodeProcess.start({
       dataDir: this.dataDir(nodeId),

@@ -9,6 +9,7 @@ export class Load implements AsyncDisposable {
   readonly topic: string;
   readonly #partitions: number;
   readonly #running: Promise<void>[] = [];
+  readonly #producers: Producer[] = [];
   readonly #reading = new AbortController();
   #stopped = false;
   #inFlight = 0;
@@ -81,6 +82,13 @@ export class Load implements AsyncDisposable {
     await Promise.all(this.#running);
   }
 
+  /** Ends sending without waiting for a cluster that is gone. */
+  async abandon(): Promise<void> {
+    const stopped = this.stop();
+    await Promise.all(this.#producers.map((producer) => producer.close({ timeoutMs: 0 })));
+    await Promise.all([this.#ottla.close(), stopped]);
+  }
+
   /** Everything there is, read to the end. */
   async drain(): Promise<FinalRead[]> {
     const partitions = Array.from({ length: this.#partitions }, (_, partition) => ({ topic: this.topic, partition }));
@@ -110,6 +118,7 @@ export class Load implements AsyncDisposable {
 
   async #produce(name: string, maxInFlight: number, perSecond: number): Promise<void> {
     await using producer = this.#ottla.producer({ lingerMs: 1, deliveryTimeoutMs: 120_000 });
+    this.#producers.push(producer);
     let mine = 0;
     let wake = (): void => {};
     const startedMs = performance.now();
