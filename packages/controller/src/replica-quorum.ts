@@ -21,6 +21,7 @@ export function quorumSettings(
     listed: config.controllerQuorumVoters,
     bootstrap: config.controllerQuorumBootstrapServers,
     addresses: () => addressesOf(state.voters),
+    replacing: () => state.votersRecord.replacing,
     // Decodes the voters' addresses from a log entry that changes the voters.
     addressesIn: (data) => pb.Entry.decode(data).records.flatMap(({ record }) => addressesOf(votersNamedBy(record))),
     nodeAddress: () => options.nodeAddress(),

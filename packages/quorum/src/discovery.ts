@@ -121,7 +121,8 @@ export class Discovery {
     const { logger, nodeId, listed } = this.#options;
     this.#foundingBlockers = [];
     const withoutMajority = this.#engine.raft.leader === null ? lostMajorityAdvice(voters, this.#directories()) : null;
-    const concern = this.#problem.update(withoutMajority ?? voterListProblem({ nodeId, listed }, voters, this.#options.addresses()));
+    const listProblem = voterListProblem({ nodeId, listed }, voters, this.#options.addresses(), this.#options.replacing?.() ?? []);
+    const concern = this.#problem.update(withoutMajority ?? listProblem);
     if (concern === (this.#warnings[0] ?? null)) return;
     this.#warnings = concern === null ? [] : [concern];
     if (concern !== null) logger.warn({ controller: nodeId }, concern);

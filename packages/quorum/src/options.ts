@@ -40,6 +40,8 @@ export interface QuorumOptions {
   readonly bootstrap: readonly Address[];
   /** The addresses of the voters according to the replicated state. */
   addresses(): readonly Peer[];
+  /** The nodes that become voters once their new directories have caught up, according to the replicated state. */
+  replacing?(): readonly number[];
   /** Decodes the addresses of the voters from the data of a log entry that changes the voters. */
   addressesIn(data: Uint8Array): readonly Peer[];
   /** The address at which other nodes reach this one. */

@@ -9,11 +9,14 @@ interface ThisNode {
 }
 
 /** Describes how controller.quorum.voters differs from the actual voters; null when it does not, or is not set.
- * @param addresses the addresses of the voters according to the replicated state */
-export function voterListProblem({ nodeId, listed }: ThisNode, voters: Voters, addresses: readonly Peer[]): string | null {
+ * @param addresses the addresses of the voters according to the replicated state
+ * @param replacing the nodes that will become voters by themselves */
+export function voterListProblem({ nodeId, listed }: ThisNode, voters: Voters, addresses: readonly Peer[], replacing: readonly number[]): string | null {
   if (listed.length === 0 || voters.length === 0) return null;
   const listedIds = new Set(listed.map((peer) => peer.nodeId));
   if (listedIds.size === voters.length && voters.every((voter) => listedIds.has(voter.nodeId))) return null;
+  const expected = new Set([...voters.map((voter) => voter.nodeId), ...replacing]);
+  if (listedIds.size === expected.size && [...expected].every((id) => listedIds.has(id))) return null;
   const isVoter = voters.some((voter) => voter.nodeId === nodeId);
   // A single node that founded its own cluster lists only itself, and the cluster may have grown since.
   if (isVoter && listedIds.size === 1 && listedIds.has(nodeId)) return null;

@@ -189,6 +189,6 @@ export class BrokerConnections {
     this.#cluster ??= { id, label };
     const { id: expected, label: first } = this.#cluster;
     if (expected === id) return null;
-    return `${label} belongs to cluster ${id}, and ${first} to cluster ${expected}: remove the address of the wrong cluster from bootstrap`;
+    return `${label} belongs to cluster ${id}, and ${first} to cluster ${expected}: remove the address of the wrong cluster from bootstrap, or, if the cluster was restored from a backup or replaced, restart this application`;
   }
 }
