@@ -47,7 +47,10 @@ describe("the logs", () => {
     const names = ["committed", "aborted", "undecided", "next one", "other partition", "unlisted"];
     const markers = (producerId: number, changes: Partial<pb.MarkersRecord> = {}): Fact => {
       const partitions = [{ topicId: topicIdOf(0), partitions: [0] }];
-      return { case: "markers", value: { producerId, producerEpoch: 0, number: 1, committed: true, transactionalId: "t", partitions, ...changes } };
+      return {
+        case: "markers",
+        value: { producerId, producerEpoch: 0, number: 1, committed: true, transactionalId: "t", partitions, ...changes },
+      };
     };
     const transactions = [0, 1, 2, 3, 4].map((producerId) => ({ producerId, producerEpoch: 0, lastEnded: producerId === 3 ? 1 : 0 }));
     const extents = [[...names.map((name, id) => batch(id, [name], id)), batch(6, ["plain"])]];
@@ -90,33 +93,36 @@ describe("the cluster", () => {
     );
   });
 
-  test.each([1, 2])("grows from node %i to three voters and to the source's replicas, although the empty nodes start first", async (nodeId) => {
-    await using at = new Machines();
-    const ids = [1, 2, 3];
-    const configs = { "unclean.leader.election.enable": "true" };
-    await writeBackup(at.stores, [
-      { ...orders, replicas: [3, 1, 2], configs },
-      { ...orders, name: "single", replicas: [3], configs },
-    ]);
-    await at.restore({ nodeId, voters: ids });
-    const others = ids.filter((id) => id !== nodeId);
-    const waiting = at.starting(others, ids);
-    await at.clock.advance(20_000);
-    await at.clock.run(Promise.all([waiting, at.starting([nodeId], ids)]));
-    await at.clock.advance(20_000);
-    const admin = at.client().admin();
-    const { members } = await at.clock.run(admin.describeQuorum());
-    expect(members.map(({ voter }) => voter)).toEqual([true, true, true]);
-    const topics = await at.clock.run(admin.describeTopics(["orders", "single"]));
-    expect(topics.map(({ partitions: [one] }) => [one?.replicas, one?.inSyncReplicas.toSorted()])).toEqual([
-      [[3, 1, 2], ids],
-      [[3], [3]],
-    ]);
-    at.crash(nodeId);
-    await at.clock.advance(20_000);
-    const ottla = at.client("node-3:9093");
-    expect([await at.read("orders", ottla), await at.read("single", ottla)]).toEqual([ORDERS, ORDERS]);
-  });
+  test.each([1, 2])(
+    "grows from node %i to three voters and to the source's replicas, although the empty nodes start first",
+    async (nodeId) => {
+      await using at = new Machines();
+      const ids = [1, 2, 3];
+      const configs = { "unclean.leader.election.enable": "true" };
+      await writeBackup(at.stores, [
+        { ...orders, replicas: [3, 1, 2], configs },
+        { ...orders, name: "single", replicas: [3], configs },
+      ]);
+      await at.restore({ nodeId, voters: ids });
+      const others = ids.filter((id) => id !== nodeId);
+      const waiting = at.starting(others, ids);
+      await at.clock.advance(20_000);
+      await at.clock.run(Promise.all([waiting, at.starting([nodeId], ids)]));
+      await at.clock.advance(20_000);
+      const admin = at.client().admin();
+      const { members } = await at.clock.run(admin.describeQuorum());
+      expect(members.map(({ voter }) => voter)).toEqual([true, true, true]);
+      const topics = await at.clock.run(admin.describeTopics(["orders", "single"]));
+      expect(topics.map(({ partitions: [one] }) => [one?.replicas, one?.inSyncReplicas.toSorted()])).toEqual([
+        [[3, 1, 2], ids],
+        [[3], [3]],
+      ]);
+      at.crash(nodeId);
+      await at.clock.advance(20_000);
+      const ottla = at.client("node-3:9093");
+      expect([await at.read("orders", ottla), await at.read("single", ottla)]).toEqual([ORDERS, ORDERS]);
+    },
+  );
 
   test("can be read before the other nodes have started", async () => {
     await using at = new Machines();

@@ -23,8 +23,15 @@ export interface WrittenTopic {
 /** @param producerId makes the batch transactional */
 export function batch(offset: number, values: readonly string[], producerId?: number): Uint8Array {
   const { clock } = memoryHost();
-  const records = values.map((value) => ({ key: new TextEncoder().encode("k"), value: new TextEncoder().encode(value), timestamp: clock.wallMs() }));
-  const bytes = encodeBatchSync(records, producerId === undefined ? {} : { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true });
+  const records = values.map((value) => ({
+    key: new TextEncoder().encode("k"),
+    value: new TextEncoder().encode(value),
+    timestamp: clock.wallMs(),
+  }));
+  const bytes = encodeBatchSync(
+    records,
+    producerId === undefined ? {} : { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true },
+  );
   setBaseOffset(bytes, offset);
   setLeaderEpoch(bytes, SOURCE_EPOCH);
   return bytes;
@@ -33,7 +40,11 @@ export function batch(offset: number, values: readonly string[], producerId?: nu
 export async function writeBackup(
   stores: MemoryObjectStores,
   topics: readonly WrittenTopic[],
-  { facts = [], barrier = 5, timeMs = 5_000 }: { readonly facts?: readonly Fact[]; readonly barrier?: number; readonly timeMs?: number } = {},
+  {
+    facts = [],
+    barrier = 5,
+    timeMs = 5_000,
+  }: { readonly facts?: readonly Fact[]; readonly barrier?: number; readonly timeMs?: number } = {},
 ): Promise<void> {
   const { random, codecs } = memoryHost({ seed: barrier });
   const { signal } = new AbortController();
@@ -57,7 +68,17 @@ export async function writeBackup(
       const blob = typeof content === "number" ? undefined : put(Buffer.concat(content));
       const maxTimestamp = headers[0]?.maxTimestamp ?? 0;
       const times = { maxTimestamp, newestMs: maxTimestamp };
-      return { level: 0, blob, baseOffset, endOffset, sizeBytes: blob?.length ?? 0, ...times, lastEpoch: SOURCE_EPOCH, aborted: undefined, open: [] };
+      return {
+        level: 0,
+        blob,
+        baseOffset,
+        endOffset,
+        sizeBytes: blob?.length ?? 0,
+        ...times,
+        lastEpoch: SOURCE_EPOCH,
+        aborted: undefined,
+        open: [],
+      };
     });
     const manifest = put(pb.Manifest.encode({ log: { extents, endOffset, open: [], tombstonesRemovedTo: 0 }, replacement: undefined }));
     const upload = { version: 1, manifest, endOffset, stableOffset: endOffset, lastEpoch: SOURCE_EPOCH, sizeBytes: 0 };

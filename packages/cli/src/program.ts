@@ -2,6 +2,7 @@ import { version } from "@ottla/protocol";
 import { Command, CommanderError } from "commander";
 import { refusalAdvice } from "./acls/refusal-advice.ts";
 import { aclCommand } from "./commands/acl.ts";
+import { backupCommand } from "./commands/backup.ts";
 import { benchCommand } from "./commands/bench.ts";
 import { brokerCommand } from "./commands/broker.ts";
 import { captureCommand } from "./commands/capture.ts";
@@ -99,6 +100,7 @@ export function createProgram(context: CommandContext): Command {
     captureCommand,
     testCommand,
     benchCommand,
+    backupCommand,
     restoreCommand,
     recoverCommand,
     debugCommand,

@@ -11,7 +11,12 @@ interface ThisNode {
 /** Describes how controller.quorum.voters differs from the actual voters; null when it does not, or is not set.
  * @param addresses the addresses of the voters according to the replicated state
  * @param replacing the nodes that will become voters by themselves */
-export function voterListProblem({ nodeId, listed }: ThisNode, voters: Voters, addresses: readonly Peer[], replacing: readonly number[]): string | null {
+export function voterListProblem(
+  { nodeId, listed }: ThisNode,
+  voters: Voters,
+  addresses: readonly Peer[],
+  replacing: readonly number[],
+): string | null {
   if (listed.length === 0 || voters.length === 0) return null;
   const listedIds = new Set(listed.map((peer) => peer.nodeId));
   if (listedIds.size === voters.length && voters.every((voter) => listedIds.has(voter.nodeId))) return null;

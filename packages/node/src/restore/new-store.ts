@@ -2,8 +2,7 @@
 
 import type { ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
-import { blobReader, blobsFrom, DamagedObjectError, listClaims, readManifest } from "@ottla/remote";
-import { inParallel } from "./in-parallel.ts";
+import { blobReader, blobsFrom, DamagedObjectError, forEachConcurrently, listClaims, readManifest } from "@ottla/remote";
 
 const PARTITIONS_AT_ONCE = 32;
 const OBJECTS_AT_ONCE = 12;
@@ -38,7 +37,7 @@ export async function objectsOf(
     if (blobs === undefined) objects.set(blob.key, [blob]);
     else blobs.push(blob);
   };
-  await inParallel(partitions, PARTITIONS_AT_ONCE, async ({ cut, upload }) => {
+  await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ cut, upload }) => {
     add(upload?.manifest);
     const { log, replacement } = await readManifest(read, upload);
     for await (const blob of blobsFrom(read, [...log.extents, ...(replacement?.extents ?? [])], cut.startOffset)) add(blob);
@@ -65,14 +64,15 @@ export async function copyObjects(
   signal: AbortSignal,
   onCopied: (blobs: readonly pb.BlobRef[]) => void,
 ): Promise<number> {
-  const sizes = await inParallel(objects, OBJECTS_AT_ONCE, async ([key, blobs]) => {
+  let copiedBytes = 0;
+  await forEachConcurrently(objects, OBJECTS_AT_ONCE, async ([key, blobs]) => {
     const bytes = await source.get(key, null, signal);
     for (const { position, length, crc } of blobs)
       if (position + length > bytes.length || crc32c(bytes.subarray(position, position + length)) !== crc)
         throw new DamagedObjectError(source.url, key, `the checksum of bytes ${position} to ${position + length - 1} is wrong`);
     await store.put(key, [bytes], signal);
     onCopied(blobs);
-    return bytes.length;
+    copiedBytes += bytes.length;
   });
-  return sizes.reduce((sum, size) => sum + size, 0);
+  return copiedBytes;
 }

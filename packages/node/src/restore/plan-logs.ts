@@ -1,9 +1,8 @@
 import type { LogToRestore } from "@ottla/broker";
 import type { RestoredPartition } from "@ottla/controller";
 import { messageOf } from "@ottla/host";
-import { type BlobReader, emptyChain, extentsFrom, readManifest, sizeFrom } from "@ottla/remote";
+import { type BlobReader, emptyChain, extentsFrom, forEachConcurrently, readManifest, sizeFrom } from "@ottla/remote";
 import { type NodeConfig, topicSettings } from "@ottla/settings";
-import { inParallel } from "./in-parallel.ts";
 
 const MANIFESTS_AT_ONCE = 64;
 
@@ -15,14 +14,14 @@ export interface PlannedLog extends LogToRestore {
 /** Reads the manifests, and decides what each log has on disk.
  * @param staysTiered whether the new cluster reads the partition's older records from its own store
  * @throws Error that names the partition and the object, or the signal's reason */
-export function planLogs(
+export async function planLogs(
   partitions: readonly RestoredPartition[],
   staysTiered: (partition: RestoredPartition) => boolean,
   config: NodeConfig,
   read: BlobReader,
   signal: AbortSignal,
 ): Promise<PlannedLog[]> {
-  return inParallel(partitions, MANIFESTS_AT_ONCE, async (partition) => {
+  const plan = async (partition: RestoredPartition): Promise<PlannedLog> => {
     const { topic, cut, upload, configs, leaderEpoch } = partition;
     const name = `${topic}-${cut.partition}`;
     const common = { name, cut, leaderEpoch, settings: topicSettings(config, configs) };
@@ -42,5 +41,8 @@ export function planLogs(
       signal.throwIfAborted();
       throw new Error(`Cannot restore partition ${name}: ${messageOf(error)}`, { cause: error });
     }
-  });
+  };
+  const logs: PlannedLog[] = [];
+  await forEachConcurrently(partitions, MANIFESTS_AT_ONCE, async (partition) => void logs.push(await plan(partition)));
+  return logs;
 }

@@ -3,14 +3,13 @@ import { restoreLogs } from "@ottla/broker";
 import { newClusterId, type RestoredPartition, RestoredState } from "@ottla/controller";
 import { type Address, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
 import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
-import { blobReader, choosePoint, outcomesAt, readPoint, writeClaim } from "@ottla/remote";
+import { blobReader, choosePoint, openObjectStore, outcomesAt, readPoint, retryingStore, writeClaim } from "@ottla/remote";
 import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
 import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
 import { writeMetaProperties } from "../meta-properties.ts";
 import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.ts";
 import { planLogs, type PlannedLog } from "./plan-logs.ts";
 import { markRestoreFinished, readUnfinishedRestore, type UnfinishedRestore, writeUnfinishedRestore } from "./restore-file.ts";
-import { retryingStore } from "./retrying-store.ts";
 
 export interface RestoreOptions {
   /** The URL of the backup. Nothing is written there. */
@@ -76,15 +75,15 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
   for (const [role, ids] of Object.entries({ voters, brokers }))
     if (!ids.includes(nodeId)) throw new Error(`Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);
   const stores: ObjectStore[] = [];
-  const open = (url: string): ObjectStore => {
-    if (host.objectStores === undefined) throw new Error("Cannot restore: this host has no object stores");
-    const store = retryingStore(host.objectStores.open(url), host.clock, logger);
-    stores.push(store);
-    return store;
+  const open = (url: string): ObjectStore | null => {
+    const store = openObjectStore(host, url);
+    if (store !== null) stores.push(store);
+    return store && retryingStore(store, host.clock, logger);
   };
   try {
     const source = open(options.from);
-    const store = remoteStorageUrl === "" ? null : open(remoteStorageUrl);
+    if (source === null) throw new Error("Cannot restore: the URL of the backup is empty; give one such as s3://backups/shop");
+    const store = open(remoteStorageUrl);
     const dataDir = resolve(options.dataDir);
     return await new Restore({ ...options, host, logger, signal, config, dataDir, brokers: [...new Set(brokers)] }, source, store).run();
   } finally {
