@@ -76,6 +76,7 @@ export async function cluster(settings: Readonly<Record<string, string | number>
       }
     },
     health: () => [...nodes.values()].map(({ health }) => health.ready),
+    node: (nodeId: number) => nodes.get(nodeId) as Node,
     isReady: (nodeId: number) => nodes.get(nodeId)?.health.ready === true,
     async [Symbol.asyncDispose]() {
       await clock.run(ottla.close());

@@ -34,6 +34,7 @@ import { SchemaStore } from "./schemas/schema-store.ts";
 import { ShareRecordReader } from "./share-groups/record-reading.ts";
 import { ShareGroups } from "./share-groups/share-groups.ts";
 import { shutDown } from "./shutdown.ts";
+import { Tiering } from "./tiered/tiering.ts";
 import { Timeouts } from "./timeouts.ts";
 import type { MarkerWriter } from "./transactions/marker-writer.ts";
 import { TransactionStarts } from "./operations/transactions/transaction-starts.ts";
@@ -82,6 +83,7 @@ export class Broker implements AsyncDisposable {
   readonly #compactor: Compactor;
   /** Null without an object store. */
   readonly #remoteStorage: RemoteStorage | null;
+  readonly #tiering: Tiering;
   readonly #shareGroups: ShareGroups;
   /** Sends a request to any broker, this one included, as a client would. */
   readonly #askBroker: AskBroker;
@@ -106,6 +108,15 @@ export class Broker implements AsyncDisposable {
     this.#timeouts = timeouts;
     this.#replication = this.#openReplication();
     this.#remoteStorage = store && this.#openRemoteStorage(store);
+    this.#tiering = new Tiering({
+      clock,
+      logger,
+      config,
+      image,
+      store,
+      controllerLink: () => this.#membership.controllerLink,
+      partitions: () => this.#partitions.all(),
+    });
     this.#partitions = new Partitions(
       {
         nodeId,
@@ -119,6 +130,7 @@ export class Broker implements AsyncDisposable {
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: this.#replication,
         backup: this.#remoteStorage,
+        tiering: this.#tiering,
         // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },
@@ -161,7 +173,7 @@ export class Broker implements AsyncDisposable {
       partitions: this.#partitions,
       controllerLink: this.#membership.controllerLink,
     });
-    this.#retention = new Retention(clock, this.#partitions, config.logRetentionCheckIntervalMs, logger, (partitions) =>
+    this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, (partitions) =>
       this.#shareGroups.onRecordsExpired(partitions),
     );
     this.#compactor = new Compactor({ nodeId, clock, random: host.random, codecs, logger, image, partitions: this.#partitions });
@@ -281,6 +293,7 @@ export class Broker implements AsyncDisposable {
     const serving = this.#failed === null && this.#shuttingDown === null && this.#membership.isServing;
     if (low)
       reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes requires ${limitBytes}`);
+    if (low && this.#tiering.whyDiskFills !== null) reasons.push(this.#tiering.whyDiskFills);
     const ready = serving && this.#catchingUp.isWaitOver();
     const behind = this.#catchingUp.whyBehind;
     if (serving && behind !== null) reasons.push(behind);
@@ -303,6 +316,7 @@ export class Broker implements AsyncDisposable {
     return [
       ...this.#clients.samples(),
       ...this.authentication.samples(),
+      ...this.#tiering.samples(),
       ...shareSamples(this.#shareGroups.all(), this.#shareGroups.removedRecords.all()),
       ...brokerSamples({
         nodeId: this.#options.nodeId,
@@ -354,6 +368,7 @@ export class Broker implements AsyncDisposable {
       retention: this.#retention,
       compactor: this.#compactor,
       remoteStorage: this.#remoteStorage,
+      tiering: this.#tiering,
       replication: this.#replication,
       partitions: this.#partitions,
       directory: this.#directory,

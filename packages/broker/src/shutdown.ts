@@ -9,6 +9,7 @@ import type { Retention } from "./partition/cleanup/retention.ts";
 import type { RemoteStorage } from "./remote/remote-storage.ts";
 import type { Replication } from "./replication/replication.ts";
 import type { ShareGroups } from "./share-groups/share-groups.ts";
+import type { Tiering } from "./tiered/tiering.ts";
 import type { Timeouts } from "./timeouts.ts";
 
 /**
@@ -30,6 +31,7 @@ export interface ShutdownComponents {
   readonly retention: Retention;
   readonly compactor: Compactor;
   readonly remoteStorage: RemoteStorage | null;
+  readonly tiering: Tiering;
   readonly replication: Replication;
   readonly partitions: Partitions;
   readonly directory: LogDirectory;
@@ -54,6 +56,7 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
     retention,
     compactor,
     remoteStorage,
+    tiering,
     replication,
     partitions,
     directory,
@@ -76,7 +79,14 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
   }
   clients.close();
   shareGroups.close();
-  await Promise.all([retention.stop(), compactor.stop(), remoteStorage?.close(), membership.stopFollowing(), replication.close()]);
+  await Promise.all([
+    retention.stop(),
+    compactor.stop(),
+    tiering.stop(),
+    remoteStorage?.close(),
+    membership.stopFollowing(),
+    replication.close(),
+  ]);
   await partitions.close(
     new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: refresh the metadata and ask the new leader"),
   );

@@ -132,7 +132,7 @@ export class GroupLag {
     const topic = image.topic(id);
     const replica = partitions.get(id, partition);
     if (offset < 0 || topic === undefined || replica === undefined || topic.partitions[partition]?.leader !== nodeId) return [];
-    const next = Math.max(offset, replica.log.startOffset);
+    const next = Math.max(offset, replica.startOffset);
     return [{ group, topic: topic.name, partition: replica, offset, next, end: replica.highWatermark, unreadSinceMs: null }];
   }
 }

@@ -171,7 +171,7 @@ export class LagSampler {
     for (const log of logs) {
       const isInSync = image.topic(log.topicId)?.partitions[log.partition]?.isr.includes(nodeId) === true;
       const replica = isInSync ? partitions.get(log.topicId, log.partition) : undefined;
-      log.start = replica?.log.startOffset ?? Number.NaN;
+      log.start = replica?.startOffset ?? Number.NaN;
       log.end = replica?.highWatermark ?? Number.NaN;
       if (replica === undefined) remote.push({ log });
     }

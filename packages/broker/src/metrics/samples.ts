@@ -172,9 +172,15 @@ function partitionSamples(all: readonly Partition[]): Metric[] {
   });
   return [
     series("kafka_log_log_size", "Bytes of the partition's log", ({ log }) => log.sizeBytes),
-    series("kafka_log_log_logstartoffset", "First offset of the partition's log", ({ log }) => log.startOffset),
+    series("kafka_log_log_logstartoffset", "First offset of the partition's log", ({ startOffset }) => startOffset),
     series("kafka_log_log_logendoffset", "Next offset of the partition's log", ({ log }) => log.endOffset),
     series("kafka_topic_partition_current_offset", "High watermark of the partition", ({ highWatermark }) => highWatermark),
-    series("kafka_topic_partition_oldest_offset", "First offset of the partition", ({ log }) => log.startOffset),
+    series("kafka_topic_partition_oldest_offset", "First offset of the partition", ({ startOffset }) => startOffset),
+    {
+      type: "gauge",
+      name: "ottla_tiered_local_start_offset",
+      help: "First offset of a tiered partition that is on this broker's disk",
+      values: rows.flatMap(({ labels, partition }) => (partition.isTiered ? { labels, value: partition.log.startOffset } : [])),
+    },
   ];
 }

@@ -3,6 +3,7 @@ import type { LogDirectory } from "@ottla/log";
 import type { pb, ProtocolError, RecordTimes, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "../metrics/topic-metrics.ts";
+import type { TieredLeader } from "../tiered/tiered-leader.ts";
 import type { Timeouts } from "../timeouts.ts";
 import type { Follower } from "./follower/follower.ts";
 import type { InSyncProposal } from "./leader/in-sync.ts";
@@ -27,6 +28,15 @@ export interface PartitionEnvironment {
   onLeading(leader: Leader): void;
   /** Null without an object store. */
   readonly backup: BackupHolds | null;
+  readonly tiering: PartitionTiering;
+}
+
+/** How partitions reach tiered storage. */
+export interface PartitionTiering {
+  remoteLog(topicId: Uuid, index: number): pb.RemoteLogRecord | undefined;
+  of(leader: Leader): TieredLeader;
+  /** Why tiered partitions take more of the disk than their settings allow; null if they do not. */
+  readonly whyDiskFills: string | null;
 }
 
 /** Keeps compaction, retention and DeleteRecords from removing what a restore point needs. */

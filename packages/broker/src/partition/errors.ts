@@ -86,11 +86,18 @@ export function lostBatchError(partition: string, from: number, until: number): 
   );
 }
 
-/** @param action such as "append to partition 0 of topic orders" */
-export function lowSpaceError(action: string, path: string, freeBytes: number, limitBytes: number): ProtocolError {
+/** @param action such as "append to partition 0 of topic orders"
+ * @param cause why the disk is full, if that is known */
+export function lowSpaceError(
+  action: string,
+  path: string,
+  freeBytes: number,
+  limitBytes: number,
+  cause: string | null = null,
+): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}. Free some space, and writes resume automatically; reads are not affected`,
+    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}${cause === null ? "" : `; ${cause}`}. Free some space, and writes resume automatically; reads are not affected`,
     { notAppended: true },
   );
 }

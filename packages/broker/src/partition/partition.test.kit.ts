@@ -7,6 +7,14 @@ import { Timeouts } from "../timeouts.ts";
 import { Partition } from "./partition.ts";
 import type { PartitionPeers, PartitionEnvironment } from "./environment.ts";
 
+export const noTiering: PartitionEnvironment["tiering"] = {
+  remoteLog: () => undefined,
+  of: () => {
+    throw new Error("no partition of this test is tiered");
+  },
+  whyDiskFills: null,
+};
+
 export const topicId = "000102030405060708090a0b0c0d0e0f" as Uuid;
 export const NODE = 1;
 
@@ -76,6 +84,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     lagMaxMs: config.replicaLagTimeMaxMs,
     peers: nobody,
     backup: null,
+    tiering: noTiering,
     onLeading: () => {},
   };
   const settings = topicSettings(config, new Map(Object.entries(options.overrides ?? {})));

@@ -1,13 +1,14 @@
-import type { CompactionResult, Log, ReadResult } from "@ottla/log";
+import type { CompactionResult, Log } from "@ottla/log";
 import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "../metrics/topic-metrics.ts";
+import type { PartitionRead } from "../tiered/tiered-reader.ts";
 import { type CompactionResources, compactLog, dirtyRatio, isCompacted } from "./cleanup/compaction.ts";
 import { deleteRecords } from "./cleanup/delete-records.ts";
 import { Follower } from "./follower/follower.ts";
 import { Leader } from "./leader/leader.ts";
 import { ProducerStateManager } from "./producers/producer-state-manager.ts";
-import { ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
+import { PRODUCERS_MAX, ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
 import type { ReadableRange } from "./reading/readable.ts";
 import { logFailedError, leadershipUncertainError, notLeading, followerCannotServe, wrongEpochError } from "./errors.ts";
 import { Replica } from "./replica.ts";
@@ -22,9 +23,6 @@ import {
   type ProduceOptions,
   type WaitingFetch,
 } from "./environment.ts";
-
-/** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
-const PRODUCERS_MAX = 5000;
 
 /** A replica of one partition with its role: leader, follower, or none while the cluster has no leader for it. */
 export class Partition {
@@ -74,6 +72,19 @@ export class Partition {
 
   get log(): Log {
     return this.#replica.log;
+  }
+
+  get isTiered(): boolean {
+    return this.#replica.isTiered;
+  }
+
+  /** The log start offset that clients see. In a tiered partition `log.startOffset` is the local start offset. */
+  get startOffset(): number {
+    return this.#replica.startOffset;
+  }
+
+  get downloadsEnded(): number {
+    return this.#replica.downloadsEnded;
   }
 
   get topicName(): string {
@@ -237,7 +248,8 @@ export class Partition {
         "OFFSET_NOT_AVAILABLE",
         `Node ${environment.nodeId} does not follow the leader of ${name} yet: try again, or fetch from the leader`,
       );
-    const { startOffset, endOffset } = this.log;
+    const { endOffset } = this.log;
+    const startOffset = Math.max(this.startOffset, this.log.startOffset);
     if (from < startOffset || from > endOffset)
       throw followerCannotServe(
         name,
@@ -252,8 +264,15 @@ export class Partition {
     return { epoch, highWatermark, lastStableOffset: this.#stableOffset(highWatermark) };
   }
 
-  read(from: number, until: number, maxBytes: number): Promise<ReadResult> {
-    return this.log.read({ from, until, maxBytes });
+  /** @throws as `Log.read`; below the local start offset DownloadPendingError, RemoteReadError, and as {@link requireLeader} */
+  read(from: number, until: number, maxBytes: number): Promise<PartitionRead> {
+    const local = this.log.read({ from, until, maxBytes });
+    if (!this.isTiered) return local;
+    // The local start offset may also pass `from` during the read.
+    return local.catch((error: unknown) => {
+      if (from >= this.log.startOffset || from < this.startOffset) throw error;
+      return this.#replica.environment.tiering.of(this.requireLeader()).reader.read({ from, until, maxBytes });
+    });
   }
 
   addReader(reader: WaitingFetch): void {
@@ -272,17 +291,24 @@ export class Partition {
     return deleteRecords(this.requireLeader(), before, timeoutMs, () => this.requireLeader(epoch));
   }
 
-  /** Deletes expired segments if this replica leads; the followers delete what their leader has deleted.
+  /** Deletes expired segments if this replica leads and is not tiered; the followers delete what their leader has deleted.
    * @returns segments deleted */
   async applyRetention(nowMs: number): Promise<number> {
     this.#replica.producers.expire(nowMs - this.#replica.environment.producerExpirationMs);
     const { leader } = this;
-    const isLeading = (): boolean => leader === this.leader && this.#unavailable === null && !this.failed;
-    return leader !== null && isLeading() ? deleteExpiredSegments(leader, nowMs, isLeading) : 0;
+    if (leader === null || leader.mayBeTiered || !this.isLedBy(leader)) return 0;
+    return deleteExpiredSegments(leader, nowMs, () => this.isLedBy(leader));
+  }
+
+  /** Whether that leadership lasts, and may change the log. */
+  isLedBy(leader: Leader): boolean {
+    return leader === this.leader && this.#unavailable === null && !this.failed;
   }
 
   /** The share of the log that awaits compaction: see {@link dirtyRatio}. Null also while the log cannot be compacted. */
   dirtyRatio(nowMs: number): number | null {
+    // The compacted log would replace the remote log, which has more records.
+    if (this.isTiered) return null;
     return isCompacted(this.settings) && this.#unavailable === null && !this.failed ? dirtyRatio(this.#replica, this.leader, nowMs) : null;
   }
 
@@ -322,7 +348,7 @@ export class Partition {
    * an open transaction.
    */
   #stableOffset(highWatermark: number): number {
-    return Math.min(highWatermark, Math.max(this.log.startOffset, this.#replica.producers.stableOffset(highWatermark)));
+    return Math.min(highWatermark, Math.max(this.startOffset, this.#replica.producers.stableOffset(highWatermark)));
   }
 
   async #recover(): Promise<void> {

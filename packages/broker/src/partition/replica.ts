@@ -1,5 +1,5 @@
 import type { Log } from "@ottla/log";
-import type { Uuid } from "@ottla/protocol";
+import type { pb, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "../metrics/topic-metrics.ts";
 import type { ProducerStateManager } from "./producers/producer-state-manager.ts";
@@ -22,6 +22,8 @@ export class Replica {
   topicName: string;
   settings: TopicSettings;
   metrics: TopicMetrics;
+  /** How many downloads from tiered storage that readers waited for have ended. */
+  downloadsEnded = 0;
   #highWatermark: number;
 
   constructor(options: PartitionOptions, environment: PartitionEnvironment, log: Log, producers: ProducerStateManager) {
@@ -42,6 +44,21 @@ export class Replica {
   /** The partition's name in messages. */
   get name(): string {
     return `partition ${this.index} of topic ${this.topicName}`;
+  }
+
+  get remoteLog(): pb.RemoteLogRecord | undefined {
+    return this.environment.tiering.remoteLog(this.topicId, this.index);
+  }
+
+  /** Whether the records below the start of `log` are read from the object store. The metadata decide that, not the topic's settings. */
+  get isTiered(): boolean {
+    return this.remoteLog?.tiered === true;
+  }
+
+  /** The log start offset that clients see. */
+  get startOffset(): number {
+    const { remoteLog, log } = this;
+    return remoteLog?.tiered === true ? Math.min(remoteLog.startOffset, log.endOffset) : log.startOffset;
   }
 
   /**
@@ -79,6 +96,11 @@ export class Replica {
   /** Whether the log accepts no records at present, because a write has failed or the disk is full. */
   get refusesWrites(): boolean {
     return this.log.failure !== null || this.environment.directory.freeSpace.full;
+  }
+
+  onDownloadEnded(): void {
+    this.downloadsEnded++;
+    this.wakeReaders();
   }
 
   /** Wakes all waiting fetches, so that they check the partition again. */

@@ -10,15 +10,17 @@ import {
   topicSettings,
   type TopicSettings,
 } from "@ottla/settings";
+import { rollLimits } from "../tiered/retention.ts";
 import { isCompacted } from "./cleanup/compaction.ts";
 
 /** The settings of a partition's log. Without `delete` in cleanup.policy nothing expires. */
 export function logSettings(topic: TopicSettings): LogSettings {
   const deletes = topic.cleanupPolicy.includes("delete");
+  const roll = topic.remoteStorageEnable ? rollLimits(topic) : { ms: Infinity, bytes: Infinity };
   return {
-    segmentBytes: topic.segmentBytes,
+    segmentBytes: Math.min(topic.segmentBytes, roll.bytes),
     // The active segment is never compacted, so a new one must begin before its records have waited for longer than max.compaction.lag.ms.
-    segmentMs: isCompacted(topic) ? Math.min(topic.segmentMs, topic.maxCompactionLagMs) : topic.segmentMs,
+    segmentMs: Math.min(topic.segmentMs, isCompacted(topic) ? topic.maxCompactionLagMs : roll.ms),
     indexIntervalBytes: topic.indexIntervalBytes,
     retentionMs: deletes ? topic.retentionMs : -1,
     retentionBytes: deletes ? topic.retentionBytes : -1,

@@ -4,6 +4,7 @@ import { ClusterImage } from "@ottla/metadata";
 import { encodeBatchSync, errors, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type NodeConfig, testConfig } from "@ottla/settings";
 import type { Partition } from "../partition/partition.ts";
+import { noTiering } from "../partition/partition.test.kit.ts";
 import { Partitions } from "../partition/partitions.ts";
 import { Timeouts } from "../timeouts.ts";
 import { Replication } from "./replication.ts";
@@ -280,6 +281,7 @@ export class ReplicationNode {
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: replication,
         backup: null,
+        tiering: noTiering,
         onLeading: () => {},
       },
       config,

@@ -1,9 +1,11 @@
 import { messageOf } from "@ottla/host";
 import { batches, type BatchHeader, provesCorruption } from "@ottla/protocol";
 import type { Partition } from "../partition/partition.ts";
-import { readRecords } from "../partition/reading/read-records.ts";
+import { isAborted, readRecords } from "../partition/reading/read-records.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
 import { type BatchHost, withOpenedBatch } from "../partition/reading/walk-batch.ts";
+import { DownloadPendingError, RemoteReadError } from "../tiered/errors.ts";
+import type { PartitionRead } from "../tiered/tiered-reader.ts";
 import { BatchCache, type ShareBatch } from "./batch-cache.ts";
 import type { FoundRecord, AcquiredRecord } from "./deliveries.ts";
 import { DecompressedBatch } from "./opened-batch.ts";
@@ -59,7 +61,8 @@ export class ShareRecordReader {
    * skipped.
    */
   async find(partition: Partition, isolation: Isolation, from: number, until: number): Promise<ScanResult> {
-    const { parts, nextOffset } = await readRecords(partition, from, until, LOOK_AHEAD_BYTES);
+    const read = await readRecords(partition, from, until, LOOK_AHEAD_BYTES);
+    const visible = read.parts.flatMap((part) => [...batches(part)]).filter(({ header }) => !isHidden(partition, read, isolation, header));
     const records: FoundRecord[] = [];
     const unopened: UnopenedBatch[] = [];
     const resultUntil = (end: number): ScanResult => ({
@@ -68,17 +71,15 @@ export class ShareRecordReader {
       unopened,
     });
     let expandedBytes = 0;
-    for (const part of parts)
-      for (const { header, bytes } of batches(part)) {
-        if (isHidden(partition, isolation, header)) continue;
-        const batch = this.#cache.get(partition, header.baseOffset) ?? (await this.#open(partition, header, bytes));
-        if (batch instanceof UnopenedBatch) unopened.push(batch);
-        const scannedUntil = batch.scan(from, SCAN_RECORDS_MAX - records.length, records);
-        expandedBytes += batch.bytes;
-        if (scannedUntil <= header.lastOffset || records.length >= SCAN_RECORDS_MAX || expandedBytes >= SCAN_EXPANDED_BYTES_MAX)
-          return resultUntil(scannedUntil);
-      }
-    return resultUntil(nextOffset);
+    for (const { header, bytes } of visible) {
+      const batch = this.#cache.get(partition, header.baseOffset) ?? (await this.#open(partition, header, bytes));
+      if (batch instanceof UnopenedBatch) unopened.push(batch);
+      const scannedUntil = batch.scan(from, SCAN_RECORDS_MAX - records.length, records);
+      expandedBytes += batch.bytes;
+      if (scannedUntil <= header.lastOffset || records.length >= SCAN_RECORDS_MAX || expandedBytes >= SCAN_EXPANDED_BYTES_MAX)
+        return resultUntil(scannedUntil);
+    }
+    return resultUntil(read.nextOffset);
   }
 
   /** Reads the given records. Stops when their batches take `maxBytes` decompressed, but returns the first batch even if it is larger.
@@ -89,7 +90,15 @@ export class ShareRecordReader {
     let [bytes, expandedBytes, headerCount, at] = [0, 0, 0, 0];
     while (at < acquired.length && (bytes === 0 || expandedBytes < maxBytes)) {
       const from = acquired[at]?.offset ?? 0;
-      const batch = from < partition.log.startOffset ? null : (this.#cache.get(partition, from) ?? (await this.#readAt(partition, from)));
+      const batch =
+        from < partition.startOffset
+          ? null
+          : (this.#cache.get(partition, from) ?? (await this.#readAt(partition, from).catch(orRemoteError)));
+      if (batch instanceof Error) {
+        // The records read so far do not wait for the object store.
+        if (at > 0) break;
+        throw batch;
+      }
       // No batch with records covers this offset any more: retention or compaction has removed the record.
       const isRemoved = batch === null || batch.header.baseOffset > from;
       if (isRemoved || (batch instanceof UnopenedBatch && batch.isCorrupt)) {
@@ -144,6 +153,11 @@ export class ShareRecordReader {
 }
 
 /** Whether the batch is never delivered: it is a control batch, or it was aborted and the group reads committed records only. */
-function isHidden(partition: Partition, isolation: Isolation, header: BatchHeader): boolean {
-  return header.isControl || (isolation === "read_committed" && header.isTransactional && partition.producers.isAborted(header));
+function isHidden(partition: Partition, read: PartitionRead, isolation: Isolation, header: BatchHeader): boolean {
+  return header.isControl || (isolation === "read_committed" && isAborted(partition, read, header));
+}
+
+function orRemoteError(error: unknown): Error {
+  if (error instanceof DownloadPendingError || error instanceof RemoteReadError) return error;
+  throw error;
 }

@@ -1,4 +1,5 @@
 import { readableEnd } from "../partition/reading/readable.ts";
+import { DownloadPendingError, RemoteReadError } from "../tiered/errors.ts";
 import type { Deliveries } from "./deliveries.ts";
 import type { ShareSource, ShareComponents } from "./share-components.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
@@ -55,14 +56,21 @@ export class RecordSearch {
       if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
       if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
       this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
-      await this.#runningScan;
+      try {
+        await this.#runningScan;
+      } catch (error) {
+        // The records found so far do not wait for the object store.
+        const isRemote = error instanceof DownloadPendingError || error instanceof RemoteReadError;
+        if (isRemote && this.#deliveries.availableCount > 0) return;
+        throw error;
+      }
     }
   }
 
   /** Marks as finished the records that retention or an administrator has removed since the last call.
    * @returns whether the start of the log has moved */
   forgetRemoved(): boolean {
-    const { startOffset } = this.#source.partition.log;
+    const { startOffset } = this.#source.partition;
     if (startOffset <= this.#logStart) return false;
     this.#logStart = startOffset;
     this.#deliveries.finishRemovedBelow(startOffset);

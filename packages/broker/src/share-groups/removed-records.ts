@@ -38,10 +38,10 @@ export class RemovedRecords {
     if (count === 0) return;
     this.#add(share, count);
     const { group } = share;
-    const { topicName: topic, index: partition, log } = share.partition;
+    const { topicName: topic, index: partition, startOffset } = share.partition;
     this.#logger.warn(
-      { group, topic, partition, count, startOffset: log.startOffset },
-      `Share group "${group}" has lost ${count} unfinished ${count === 1 ? "record" : "records"} below offset ${log.startOffset} of partition ${partition} of topic "${topic}", which retention or an administrator has deleted: retention.ms and retention.bytes must cover delays, retry pauses and times without workers`,
+      { group, topic, partition, count, startOffset },
+      `Share group "${group}" has lost ${count} unfinished ${count === 1 ? "record" : "records"} below offset ${startOffset} of partition ${partition} of topic "${topic}", which retention or an administrator has deleted: retention.ms and retention.bytes must cover delays, retry pauses and times without workers`,
     );
   }
 

@@ -162,7 +162,7 @@ export class ShareGroups {
       const progress = await controllerLink.command("describeShareOffsets", { group, partitions: [] }, OPEN_TIMEOUT_MS);
       for (const { topicId, partition: index, startOffset } of progress.partitions) {
         const partition = byKey.get(keyOf("", uuidFromBytes(topicId), index));
-        if (!partition?.leader || startOffset < 0 || startOffset >= partition.log.startOffset || this.#closed) continue;
+        if (!partition?.leader || startOffset < 0 || startOffset >= partition.startOffset || this.#closed) continue;
         const share = await this.open(group, partition);
         share.finishRemoved();
         this.writeSoon(share);

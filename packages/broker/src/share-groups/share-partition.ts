@@ -3,6 +3,7 @@ import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
+import { DownloadPendingError } from "../tiered/errors.ts";
 import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
 import { isSuspect } from "./fetch-limit.ts";
@@ -76,6 +77,8 @@ export class SharePartition implements WaitingFetch {
   /** When a member last fetched. */
   #fetchedMs: number;
   #closed: ProtocolError | null = null;
+  /** If the last fetch needed tiered records that had not arrived: the partition's `downloadsEnded` at which to try again. */
+  #awaitedDownload: number | null = null;
   /** Whether a write to the controllers is in flight. */
   #isWriting = false;
   /** The last check whether the group was reset or deleted; null if the next fetch has to check again. */
@@ -188,7 +191,19 @@ export class SharePartition implements WaitingFetch {
    * @param isAbandoned whether the fetch was abandoned meanwhile; its records are then released again
    * @returns null if no record is available now
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
-  async acquire(
+  async acquire(member: string, room: FetchRoom, isAbandoned: () => boolean): Promise<TakenRecords | null> {
+    const { downloadsEnded } = this.partition;
+    this.#awaitedDownload = null;
+    try {
+      return await this.#acquire(member, room, isAbandoned);
+    } catch (error) {
+      if (!(error instanceof DownloadPendingError)) throw error;
+      this.#awaitedDownload = downloadsEnded + 1;
+      return null;
+    }
+  }
+
+  async #acquire(
     member: string,
     { maxRecords, maxBytes, fetchedBefore }: FetchRoom,
     isAbandoned: () => boolean,
@@ -243,7 +258,7 @@ export class SharePartition implements WaitingFetch {
   #finishGone(offset: number): void {
     this.#deliveries.finish(offset, offset);
     // Otherwise compaction has replaced the record with a later one, which the group gets instead.
-    if (offset < this.partition.log.startOffset) this.#deliveries.removedCount++;
+    if (offset < this.partition.startOffset) this.#deliveries.removedCount++;
   }
 
   /** Finishes the records that were removed from the log since the last check. */
@@ -449,6 +464,7 @@ export class SharePartition implements WaitingFetch {
 
   /** Whether a fetch could acquire records now. */
   get mayHaveRecords(): boolean {
+    if (this.#awaitedDownload !== null && this.partition.downloadsEnded < this.#awaitedDownload) return false;
     const maxLocks = this.#limits().taken;
     if (this.#deliveries.lockedCount >= maxLocks) return false;
     return this.#deliveries.availableCount > 0 || this.#search.mayFindMore;

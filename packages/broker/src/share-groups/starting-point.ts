@@ -2,11 +2,15 @@ import type { Log } from "@ottla/log";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
+import { afterDownloads } from "../tiered/waiting.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";
 import type { ShareSource, ShareComponents } from "./share-components.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
+
+/** The fetch that opens a share partition waits this long for a download. Then it serves its other partitions, and tries again. */
+const DOWNLOAD_WAIT_MS = 500;
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
  * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists
@@ -17,8 +21,7 @@ export async function restoreDeliveries(
   progress: pb.ShareProgressRecord,
   blocks: readonly pb.ShareBlockRecord[],
 ): Promise<Deliveries> {
-  const { log } = source.partition;
-  const { startOffset } = log;
+  const { log, startOffset } = source.partition;
   const end = survivingEnd(log, progress);
   const runs = blocks.flatMap(decodeRuns);
   // Cut each run to the offsets that the log still has.
@@ -68,11 +71,18 @@ export async function initialDeliveries(components: ShareComponents, source: Sha
 async function firstOffset(components: ShareComponents, { partition, isolation }: ShareSource, reset: string): Promise<number> {
   // How long ago the group starts: null for `earliest`, 0 for `latest`, else the duration of `by_duration`.
   const agoMs = shareGroupStartMs(reset);
-  if (agoMs === null) return partition.log.startOffset;
+  if (agoMs === null) return partition.startOffset;
   // -1 in place of a client's leader epoch: no epoch is checked.
   const end = (await listOffset(partition, LATEST, -1, isolation, components)).offset;
   if (agoMs === 0) return end;
-  const { offset } = await listOffset(partition, components.clock.wallMs() - agoMs, -1, isolation, components);
+  const { offset } = await listOffset(
+    partition,
+    components.clock.wallMs() - agoMs,
+    -1,
+    isolation,
+    components,
+    components.clock.monotonicMs() + DOWNLOAD_WAIT_MS,
+  );
   // The offset is negative if no record is that recent.
   return offset < 0 ? end : offset;
 }
@@ -84,7 +94,7 @@ async function firstOffset(components: ShareComponents, { partition, isolation }
  * delivered before an earlier one with the same key
  */
 async function keysOf(
-  { records: reader }: ShareComponents,
+  { records: reader, clock }: ShareComponents,
   { partition, isolation }: ShareSource,
   runs: readonly UnfinishedRun[],
 ): Promise<Map<number, number | null>> {
@@ -95,7 +105,9 @@ async function keysOf(
   let at = 0;
   for (const { offset, length } of runs.filter((run) => !isBacklogRun(run)).sort((one, other) => one.offset - other.offset))
     for (at = Math.max(at, offset); at < Math.min(offset + length, endOffset);) {
-      const { records, until } = await reader.find(partition, isolation, at, endOffset);
+      const { records, until } = await afterDownloads(clock, clock.monotonicMs() + DOWNLOAD_WAIT_MS, () =>
+        reader.find(partition, isolation, at, endOffset),
+      );
       if (until <= at)
         throw new ProtocolError(
           "OFFSET_NOT_AVAILABLE",

@@ -6,9 +6,11 @@ import type { CallLimits, Cluster } from "./cluster.ts";
 export const LATEST_TIMESTAMP = -1;
 export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
+export const EARLIEST_LOCAL_TIMESTAMP = -4;
+export const LATEST_TIERED_TIMESTAMP = -5;
 
 export interface OffsetRequest extends PartitionRequest {
-  /** Milliseconds since the Unix epoch, or one of {@link LATEST_TIMESTAMP}, {@link EARLIEST_TIMESTAMP} and {@link MAX_TIMESTAMP}. */
+  /** Milliseconds since the Unix epoch, or one of the special timestamps. */
   readonly timestamp: number;
   /** Instead of a time: the first record at or after this offset, to learn its timestamp. */
   readonly atOffset?: number;

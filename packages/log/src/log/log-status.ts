@@ -3,6 +3,7 @@ import { compactedTo } from "../compaction/compaction-state.ts";
 import { segmentName } from "../segment/segment.ts";
 import type { LogCore, Recovery } from "./core.ts";
 import type { EpochEnd, EpochEntry } from "./epoch-cache.ts";
+import { newestMs } from "./maintenance.ts";
 
 /** A range of offsets that cannot be read. */
 export interface DamagedOffsets {
@@ -21,6 +22,14 @@ export interface Gap {
   readonly epochs: readonly EpochEntry[];
   /** Whether an operator has accepted the loss of the records: then reads skip the range. */
   readonly accepted: boolean;
+}
+
+export interface SegmentSummary {
+  /** Exclusive. */
+  readonly endOffset: number;
+  readonly sizeBytes: number;
+  /** The time from which retention counts. */
+  readonly newestMs: number;
 }
 
 /** The read-only view of a log: its offsets, leader epochs, damage and compaction state. No member accesses the disk. `Log` extends it. */
@@ -78,6 +87,15 @@ export class LogStatus {
 
   get sizeBytes(): number {
     return this.#core.segments.reduce((sum, segment) => sum + segment.sizeBytes, 0);
+  }
+
+  /** Oldest first. */
+  segmentSummaries(): SegmentSummary[] {
+    return this.#core.segments.map((segment) => ({
+      endOffset: segment.endOffset,
+      sizeBytes: segment.sizeBytes,
+      newestMs: newestMs(segment),
+    }));
   }
 
   /** The newest leader epoch, even if it has no batch yet; -1 if there is none. */

@@ -36,7 +36,7 @@ function describe(components: Components<"image" | "nodeId">, partition: Partiti
     topicId: idBytes,
     partition: index,
     sizeBytes: log.sizeBytes,
-    logStartOffset: log.startOffset,
+    logStartOffset: partition.startOffset,
     highWatermark,
     logEndOffset: log.endOffset,
     damaged: log.unreadableRanges.map(({ from, until }) => ({ from, until })),

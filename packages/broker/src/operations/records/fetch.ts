@@ -8,7 +8,7 @@ import { makeBeyondEndRetriable, viewPartition, type PartitionView } from "./par
 import { mapInTurns } from "../bulk.ts";
 import { ParkedFetch } from "./parked-fetch.ts";
 import { readPartitions } from "./read-partitions.ts";
-import type { AbortedTransaction } from "../../partition/producers/transactions.ts";
+import { RemoteReadError } from "../../tiered/errors.ts";
 
 export interface FetchRequest {
   readonly maxWaitMs: number;
@@ -51,7 +51,7 @@ export interface FetchedPartition {
   /** The broker from which the client should read the partition instead; -1 for none. If there is one, no records are returned. */
   readonly preferredReplica: number;
   /** The aborted transactions among these records if the isolation level is read_committed; otherwise empty. */
-  readonly aborted: readonly AbortedTransaction[];
+  readonly aborted: readonly pb.AbortedRange[];
   /** Whole record batches, in order. */
   readonly records: readonly Uint8Array[];
   readonly bytes: number;
@@ -67,6 +67,13 @@ export interface FetchAnswer {
 }
 
 const WAIT_MAX_MS = 300_000;
+/** A failure of the object store ends the wait only after this time, because some clients fetch again without a pause. */
+const REMOTE_FAILURE_WAIT_MS = 500;
+/**
+ * A download may be waiting for room in the cache, which the same client makes by reading its other partitions. Clients have few fetches in
+ * flight, so this one must not stay for long.
+ */
+const DOWNLOAD_WAIT_MS = 50;
 
 /**
  * Reads from many partitions. While it has fewer than `minBytes`, it waits for more records, for at most `maxWaitMs`. An error in any
@@ -82,7 +89,7 @@ export async function fetch(
 ): Promise<FetchAnswer> {
   const maxBytes = Math.min(request.maxBytes, components.config.fetchMaxBytes);
   const minBytes = Math.min(request.minBytes, maxBytes);
-  const untilMs = components.clock.monotonicMs() + Math.min(request.maxWaitMs, WAIT_MAX_MS);
+  let untilMs = components.clock.monotonicMs() + Math.min(request.maxWaitMs, WAIT_MAX_MS);
   const { partitions } = request;
   // The partition that is read first gets most of `maxBytes`, so start at a random one for fairness. Kafka's fetch sessions rotate their
   // partitions themselves.
@@ -121,6 +128,7 @@ export async function fetch(
     });
     // Releases the reserved memory that the records do not need.
     reservation.shrinkTo(bytes);
+    untilMs = Math.min(untilMs, components.clock.monotonicMs() + tieredWaitMs(fetched, views, partitions));
     // `draining` aborts when the connection is about to close, or when requests behind this one hold memory that others need. The fetch
     // then stops waiting.
     const leftMs = context.draining.aborted ? 0 : untilMs - components.clock.monotonicMs();
@@ -137,7 +145,21 @@ export async function fetch(
 
 /** Whether the fetch must return at once because of what it has found for this partition. */
 function mustReturnNow({ error, diverging, preferredReplica }: FetchedPartition, view: PartitionView | undefined): boolean {
-  return diverging !== null || preferredReplica >= 0 || (error !== null && view?.isErrorTemporary !== true);
+  const endsWait = error !== null && view?.isErrorTemporary !== true && !(error instanceof RemoteReadError);
+  return diverging !== null || preferredReplica >= 0 || endsWait;
+}
+
+/** How much longer a fetch may wait, as far as tiered storage is concerned. */
+function tieredWaitMs(fetched: readonly FetchedPartition[], views: readonly PartitionView[], wanted: readonly FetchPartition[]): number {
+  let waitMs = Infinity;
+  for (let i = 0; i < fetched.length; i++) {
+    const [one, view, asked] = [fetched[i], views[i], wanted[i]];
+    if (!one || !asked || !view?.partition || asked.fetchOffset >= view.partition.log.startOffset || !view.partition.isTiered) continue;
+    // Tiered records do not wait for `minBytes`: they might be evicted meanwhile.
+    if (one.bytes > 0) return 0;
+    waitMs = Math.min(waitMs, one.error === null ? DOWNLOAD_WAIT_MS : REMOTE_FAILURE_WAIT_MS);
+  }
+  return waitMs;
 }
 
 /** Reserves memory for the largest possible answer. */

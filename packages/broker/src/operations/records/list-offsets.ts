@@ -9,6 +9,10 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 
+/** How long a request waits for tiered storage. A lookup by offset serves only the lag in seconds, which must not hold up the rest. */
+const TIME_LOOKUP_WAIT_MS = 10_000;
+const OFFSET_LOOKUP_WAIT_MS = 1000;
+
 /**
  * ListOffsets. Handles one partition after the other: reading compressed batches takes time, and a request for many partitions must not
  * block other requests.
@@ -26,9 +30,10 @@ export async function listOffsets(
     return authorizationErrorFor?.(topicId) ?? missingReplicaError(components, topicId, partition);
   });
   const listed: pb.ListedOffset[] = [];
+  const startedMs = components.clock.monotonicMs();
   for (const [i, query] of partitions.entries()) {
     context.signal.throwIfAborted();
-    listed.push(toListedOffset(components, query, earlyErrors[i] ?? (await listOne(components, query, isolationOf(isolation)))));
+    listed.push(toListedOffset(components, query, earlyErrors[i] ?? (await listOne(components, query, isolationOf(isolation), startedMs))));
   }
   return { partitions: listed };
 }
@@ -61,12 +66,14 @@ async function listOne(
   components: Components<"clock" | "codecs" | "image" | "nodeId" | "partitions">,
   { topicId, partition: index, timestamp, leaderEpoch, atOffset }: pb.ListOffsetsPartition,
   isolation: Isolation,
+  startedMs: number,
 ): Promise<FoundOffset | ProtocolError> {
   try {
     const partition = findPartition(components, uuidFromBytes(topicId), index);
     // With `atOffset` the client looks up the record at an offset, instead of the offset for a timestamp.
-    if (atOffset !== undefined) return await recordAt(partition, atOffset, leaderEpoch, isolation, components);
-    return await listOffset(partition, timestamp, leaderEpoch, isolation, components);
+    if (atOffset !== undefined)
+      return await recordAt(partition, atOffset, leaderEpoch, isolation, components, startedMs + OFFSET_LOOKUP_WAIT_MS);
+    return await listOffset(partition, timestamp, leaderEpoch, isolation, components, startedMs + TIME_LOOKUP_WAIT_MS);
   } catch (error) {
     return asProtocolError(error);
   }

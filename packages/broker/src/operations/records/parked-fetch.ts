@@ -59,7 +59,10 @@ function hasTransactionEnded({ partition, lastStableOffset }: PartitionView): bo
   return partition !== null && partition.lastStableOffset > lastStableOffset;
 }
 
-/** Whether the offset up to which consumers may read, or the replica's leader epoch, has changed since the view was taken. */
-function hasChanged({ partition, highWatermark, epoch }: PartitionView): boolean {
-  return partition !== null && (partition.readableTo !== highWatermark || partition.roleEpoch !== epoch);
+/** Whether the offset up to which consumers may read, or the replica's leader epoch, has changed since the view was taken, or a download has ended. */
+function hasChanged({ partition, highWatermark, epoch, downloadsEnded }: PartitionView): boolean {
+  return (
+    partition !== null &&
+    (partition.readableTo !== highWatermark || partition.roleEpoch !== epoch || partition.downloadsEnded !== downloadsEnded)
+  );
 }

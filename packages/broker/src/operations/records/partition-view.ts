@@ -23,6 +23,7 @@ export interface PartitionView {
   readonly epoch: number;
   readonly highWatermark: number;
   readonly lastStableOffset: number;
+  readonly downloadsEnded: number;
   readonly isolation: Isolation;
   /** The offset up to which this client may read here, exclusive; -1 when it should read nothing here. */
   readonly readableEndOffset: number;
@@ -52,8 +53,8 @@ export function viewPartition(
       return viewOf(partition, partition.requireFollowing(wanted.leaderEpoch, wanted.fetchOffset, wanted.lastFetchedEpoch), isolation);
     // All other clients must read from the leader: `requireReadable` throws if this replica does not lead.
     const readable = partition.requireReadable(wanted.leaderEpoch, wanted.fetchOffset);
-    const { startOffset, endOffset } = partition.log;
-    if (wanted.fetchOffset < startOffset) throw outOfRange(partition, wanted);
+    const { endOffset } = partition.log;
+    if (wanted.fetchOffset < partition.startOffset) throw outOfRange(partition, wanted);
     // A client that has diverged is told where, even if its offset is beyond the log end.
     const diverging = wanted.lastFetchedEpoch < 0 ? null : divergence(partition, wanted);
     if (diverging === null && wanted.fetchOffset > endOffset) throw outOfRange(partition, wanted);
@@ -69,10 +70,11 @@ export function viewPartition(
       partition: isTemporary ? partition : null,
       error,
       isErrorTemporary: isTemporary,
-      isBeyondEnd: error.error === "OFFSET_OUT_OF_RANGE" && wanted.fetchOffset >= (partition?.log.startOffset ?? 0),
+      isBeyondEnd: error.error === "OFFSET_OUT_OF_RANGE" && wanted.fetchOffset >= (partition?.startOffset ?? 0),
       epoch: partition?.roleEpoch ?? -1,
       highWatermark: partition?.readableTo ?? -1,
       lastStableOffset: -1,
+      downloadsEnded: partition?.downloadsEnded ?? 0,
       isolation,
       readableEndOffset: -1,
       preferredReplica: -1,
@@ -91,6 +93,7 @@ function viewOf(partition: Partition, readable: ReadableRange, isolation: Isolat
     epoch,
     highWatermark,
     lastStableOffset,
+    downloadsEnded: partition.downloadsEnded,
     isolation,
     readableEndOffset: readableEnd(readable, isolation),
     preferredReplica: -1,
@@ -121,9 +124,9 @@ function divergence(partition: Partition, wanted: FetchPartition): { epoch: numb
 }
 
 function outOfRange(partition: Partition, { partition: index, fetchOffset }: FetchPartition): ProtocolError {
-  const { startOffset, endOffset } = partition.log;
+  const { startOffset, log } = partition;
   return new ProtocolError(
     "OFFSET_OUT_OF_RANGE",
-    `Offset ${fetchOffset} is outside of partition ${index} of topic ${partition.topicName}, whose log start offset is ${startOffset} and log end offset is ${endOffset}`,
+    `Offset ${fetchOffset} is outside of partition ${index} of topic ${partition.topicName}, whose log start offset is ${startOffset} and log end offset is ${log.endOffset}`,
   );
 }

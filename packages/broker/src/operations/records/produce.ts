@@ -145,7 +145,7 @@ function append(
       refusalUnlessDuplicate: prepared?.schemaError ?? null,
     });
     refusedBatches.onAccepted(topic, index, records);
-    return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.log.startOffset };
+    return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {
     refusedBatches.add(topic, index, records);
     if (!(cause instanceof ProtocolError))

@@ -1,14 +1,15 @@
-import { copyReadResult, type ReadResult } from "@ottla/log";
-import { assert } from "@ottla/protocol";
+import { copyReadResult } from "@ottla/log";
+import { assert, type pb } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { FetchedPartition, FetchPartition } from "./fetch.ts";
 import { asProtocolError, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import type { PartitionView } from "./partition-view.ts";
 import { readRecords } from "../../partition/reading/read-records.ts";
-import type { AbortedTransaction } from "../../partition/producers/transactions.ts";
+import { DownloadPendingError } from "../../tiered/errors.ts";
+import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 
 const NO_RECORDS: readonly Uint8Array[] = [];
-const NO_ABORTED: readonly AbortedTransaction[] = [];
+const NO_ABORTED: readonly pb.AbortedRange[] = [];
 
 /**
  * Reads the records for a fetch, one partition after the other, beginning at index `first`, until the records add up to `maxBytes`.
@@ -55,7 +56,8 @@ function readOne(
   if (view.diverging !== null || wanted.fetchOffset >= readableEndOffset || (limit <= 0 && !mayExceedLimit))
     return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: readableEndOffset, maxBytes: Math.max(1, limit) };
-  const recent = partition.log.readCached(options);
+  // The cache may still have batches below the local start offset, but their aborted transactions may be forgotten.
+  const recent = options.from < partition.log.startOffset ? null : partition.log.readCached(options);
   if (recent !== null) {
     const read = ifWithinLimit(recent, limit, mayExceedLimit);
     // Cached records are copied, because the log may reuse their memory before the response is sent.
@@ -63,32 +65,38 @@ function readOne(
   }
   return readRecords(partition, options.from, options.until, options.maxBytes).then(
     (stored) => successResult(view, wanted.fetchOffset, ifWithinLimit(stored, limit, mayExceedLimit)),
-    (error: unknown) => errorResult(components, wanted, asProtocolError(error)),
+    (error: unknown) =>
+      error instanceof DownloadPendingError
+        ? successResult(view, wanted.fetchOffset, null)
+        : errorResult(components, wanted, asProtocolError(error)),
   );
 }
 
 /**
  * The result of a read if it may be sent, else null. A read can exceed the limit because a log returns at least one batch, however large.
  */
-function ifWithinLimit(read: ReadResult, limit: number, mayExceedLimit: boolean): ReadResult | null {
+function ifWithinLimit(read: PartitionRead, limit: number, mayExceedLimit: boolean): PartitionRead | null {
   return read.bytes > limit && !mayExceedLimit ? null : read;
 }
 
 function successResult(
   { partition, epoch, highWatermark, lastStableOffset, isolation, diverging, preferredReplica }: PartitionView,
   from: number,
-  read: ReadResult | null,
+  read: PartitionRead | null,
 ): FetchedPartition {
   return {
     error: null,
     leader: undefined,
     highWatermark,
     lastStableOffset,
-    logStartOffset: partition?.log.startOffset ?? -1,
+    logStartOffset: partition?.startOffset ?? -1,
     leaderEpoch: epoch,
     diverging,
     preferredReplica,
-    aborted: read && partition && isolation === "read_committed" ? partition.producers.abortedWithin(from, read.nextOffset) : NO_ABORTED,
+    aborted:
+      read && partition && isolation === "read_committed"
+        ? (read.aborted ?? partition.producers.abortedWithin(from, read.nextOffset))
+        : NO_ABORTED,
     records: read?.parts ?? NO_RECORDS,
     bytes: read?.bytes ?? 0,
   };

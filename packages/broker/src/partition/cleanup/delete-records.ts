@@ -32,10 +32,10 @@ export async function deleteRecords(leader: Leader, before: number, timeoutMs: n
   if (offset < 0 || offset > highWatermark) {
     throw new ProtocolError(
       "OFFSET_OUT_OF_RANGE",
-      `Cannot delete the records of ${name} below ${before}: the offset must be from ${log.startOffset} to ${highWatermark}, its high watermark, or -1, which stands for the high watermark`,
+      `Cannot delete the records of ${name} below ${before}: the offset must be from ${replica.startOffset} to ${highWatermark}, its high watermark, or -1, which stands for the high watermark`,
     );
   }
-  if (offset > log.startOffset) {
+  if (offset > Math.min(replica.startOffset, log.startOffset)) {
     // The producers' state does not match the log while the log is being truncated, or after it has failed.
     if (!producers.matchesLog) throw logNotWritable(`delete records of ${name}`, log.failure);
     // The producers' state must be saved before their batches are deleted.
@@ -45,6 +45,10 @@ export async function deleteRecords(leader: Leader, before: number, timeoutMs: n
       await environment.backup.release(leader, offset, timeoutMs);
     }
     requireLeading();
+    if (leader.mayBeTiered && offset > replica.startOffset) {
+      await environment.tiering.of(leader).commitStart(offset, Math.max(1, deadlineMs - environment.clock.monotonicMs()));
+      requireLeading();
+    }
     await deletions.deleteAtFollowers(offset);
     requireLeading();
     await deleteUpTo(log, offset);
@@ -55,5 +59,5 @@ export async function deleteRecords(leader: Leader, before: number, timeoutMs: n
   // The timeout limits only the wait for other replicas. The leader has deleted its records by now, however long that took.
   const refusal = await deletions.whenDeletedEverywhere(offset, deadlineMs - environment.clock.monotonicMs());
   if (refusal !== null) throw refusal;
-  return log.startOffset;
+  return replica.startOffset;
 }

@@ -1,5 +1,6 @@
 import type { Clock, Logger, Timer } from "@ottla/host";
 import { Limiter } from "@ottla/host";
+import type { Tiering } from "../../tiered/tiering.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
@@ -16,6 +17,7 @@ type OnDeleted = (partitions: readonly Partition[]) => Promise<void>;
 export class Retention {
   readonly #clock: Clock;
   readonly #partitions: Partitions;
+  readonly #tiering: Tiering;
   readonly #intervalMs: number;
   readonly #logger: Logger;
   readonly #onDeleted: OnDeleted;
@@ -28,10 +30,11 @@ export class Retention {
   #stopped = false;
 
   /** @param onDeleted called after each check of all partitions with those that have lost records, if any have. It must not reject. */
-  constructor(clock: Clock, partitions: Partitions, intervalMs: number, logger: Logger, onDeleted: OnDeleted) {
+  constructor(clock: Clock, partitions: Partitions, tiering: Tiering, intervalMs: number, logger: Logger, onDeleted: OnDeleted) {
     this.#onDeleted = onDeleted;
     this.#clock = clock;
     this.#partitions = partitions;
+    this.#tiering = tiering;
     this.#intervalMs = intervalMs;
     this.#logger = logger;
     this.#scheduleSweep();
@@ -69,6 +72,12 @@ export class Retention {
 
   async #applyRetention(partition: Partition): Promise<void> {
     if (this.#stopped) return;
+    // The sweep does not wait for the object store.
+    if (partition.leader?.mayBeTiered === true)
+      this.#tiering.startRetention(partition, () => {
+        this.#shortened.add(partition);
+        if (!this.#stopped) this.#reportDeletions();
+      });
     try {
       const deleted = await partition.applyRetention(this.#clock.wallMs());
       if (deleted === 0) return;
@@ -98,6 +107,7 @@ export async function deleteExpiredSegments(leader: Leader, nowMs: number, isLea
   const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));
   if (start <= log.startOffset) return 0;
   if (environment.backup !== null) await environment.backup.release(leader, start);
+  if (leader.mayBeTiered) return 0;
   // The followers delete first. Otherwise, after a failover, the new leader could return records that consumers already know to be deleted.
   await deletions.deleteAtFollowers(start);
   if (!isLeading()) return 0;

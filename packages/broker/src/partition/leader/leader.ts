@@ -64,6 +64,8 @@ export class Leader {
   /** The transactions that were open in the log when this leadership began. The controllers are asked which of them have ended. */
   readonly inheritedTransactions: InheritedTransactions;
   readonly replica: Replica;
+  /** Whether this leader has asked the controllers to tier the partition. They may do so even if the request has timed out. */
+  hasProposedTiering = false;
   /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
   readonly #streams = new Set<FollowerStream>();
@@ -98,6 +100,11 @@ export class Leader {
 
   get record(): pb.PartitionRecord {
     return this.#record;
+  }
+
+  /** Whether a higher log start offset must be committed in the controllers before records are deleted. */
+  get mayBeTiered(): boolean {
+    return this.hasProposedTiering || this.replica.isTiered;
   }
 
   get minInSync(): number {
@@ -331,12 +338,12 @@ export class Leader {
   }
 
   #requireSpace(): void {
-    const { directory } = this.replica.environment;
+    const { directory, tiering } = this.replica.environment;
     const { freeBytes, limitBytes, low } = directory.freeSpace;
     if (!low) return;
     // Review the ISR now, so that another replica can take over as the leader.
     this.inSync.proposeIfNeeded();
-    throw lowSpaceError(`append to ${this.replica.name}`, directory.path, freeBytes, limitBytes);
+    throw lowSpaceError(`append to ${this.replica.name}`, directory.path, freeBytes, limitBytes, tiering.whyDiskFills);
   }
 
   #warnIfExpired(latest: number, nowMs: number): void {

@@ -1,17 +1,26 @@
 import type { ReadResult } from "@ottla/log";
-import { batches } from "@ottla/protocol";
+import { type BatchHeader, batches } from "@ottla/protocol";
+import { DownloadPendingError } from "../../tiered/errors.ts";
+import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 import type { Partition } from "../partition.ts";
 
 /**
  * Reads records for a client, skipping the batches that compaction has emptied. If only empty batches are left, the client gets the last of
  * them: some clients wait until they have reached the end of the partition, and without that batch they never would.
  */
-export async function readRecords(partition: Partition, from: number, until: number, maxBytes: number): Promise<ReadResult> {
+export async function readRecords(partition: Partition, from: number, until: number, maxBytes: number): Promise<PartitionRead> {
   let lastEmptyBatch: ReadResult | null = null;
   for (let at = from; ;) {
-    const read = await partition.read(at, until, maxBytes);
-    // Compaction has emptied no batch at or above `sparseTo`, so nothing needs filtering there.
-    if (at >= partition.log.sparseTo && lastEmptyBatch === null) return read;
+    let read: PartitionRead;
+    try {
+      read = await partition.read(at, until, maxBytes);
+    } catch (error) {
+      // With the empty batch the client moves on, so what was read need not stay cached until the next download has arrived.
+      if (error instanceof DownloadPendingError && lastEmptyBatch !== null) return lastEmptyBatch;
+      throw error;
+    }
+    // Compaction has emptied no local batch at or above `sparseTo`, so nothing needs filtering there.
+    if (read.aborted === undefined && at >= partition.log.sparseTo && lastEmptyBatch === null) return read;
     const found = withoutEmpty(read);
     if (found.bytes > 0) return found;
     lastEmptyBatch = lastBatch(read) ?? lastEmptyBatch;
@@ -20,8 +29,16 @@ export async function readRecords(partition: Partition, from: number, until: num
   }
 }
 
+/** Whether the transaction of a batch was aborted. Call this in the turn of the read: the local start offset may pass the batch later. */
+export function isAborted(partition: Partition, { aborted }: PartitionRead, header: BatchHeader): boolean {
+  if (!header.isTransactional) return false;
+  if (aborted === undefined) return partition.producers.isAborted(header);
+  const { producerId, baseOffset } = header;
+  return aborted.some((each) => each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset <= each.endOffset);
+}
+
 /** Removes the batches without records from the result of a read. */
-function withoutEmpty(read: ReadResult): ReadResult {
+function withoutEmpty(read: PartitionRead): PartitionRead {
   const parts: Uint8Array[] = [];
   for (const part of read.parts) {
     let start = 0;

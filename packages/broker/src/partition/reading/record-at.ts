@@ -1,8 +1,9 @@
 import { readBatchHeader } from "@ottla/protocol";
+import { afterDownloads } from "../../tiered/waiting.ts";
 import { findRecord } from "./find-record.ts";
 import type { FoundOffset } from "./list-offsets.ts";
 import type { Partition } from "../partition.ts";
-import { readRecords } from "./read-records.ts";
+import { isAborted, readRecords } from "./read-records.ts";
 import type { Isolation } from "./readable.ts";
 import type { BatchHost } from "./walk-batch.ts";
 
@@ -11,6 +12,7 @@ import type { BatchHost } from "./walk-batch.ts";
  * @param clientEpoch the leader epoch that the client has sent
  * @param isolation with read_committed, aborted records are skipped. Records of open transactions are not skipped: if their transaction
  * commits, the group has yet to read them
+ * @param waitUntilMs the monotonic time up to which tiered records are waited for
  * @returns an offset of -1 when there is none yet
  * @throws ProtocolError what {@link Partition.requireReadable} throws
  */
@@ -20,19 +22,19 @@ export async function recordAt(
   clientEpoch: number,
   isolation: Isolation,
   host: BatchHost,
+  waitUntilMs = 0,
 ): Promise<FoundOffset> {
-  const { log } = partition;
-  let from = Math.max(offset, log.startOffset);
+  let from = Math.max(offset, partition.startOffset);
   const end = partition.requireReadable(clientEpoch, from).highWatermark;
   while (from < end) {
     // A read returns at least one batch, so a limit of 1 byte reads a single batch.
-    const [batch] = (await readRecords(partition, from, end, 1)).parts;
+    const read = await afterDownloads(host.clock, waitUntilMs, () => readRecords(partition, from, end, 1));
+    const [batch] = read.parts;
     if (batch === undefined) break;
     const header = readBatchHeader(batch);
     const { baseOffset, lastOffset, baseTimestamp, maxTimestamp, timestampType, leaderEpoch, recordCount } = header;
-    const isAborted = isolation === "read_committed" && header.isTransactional && partition.producers.isAborted(header);
     // End markers and aborted records are never given to readers.
-    if (header.isControl || isAborted) {
+    if (header.isControl || (isolation === "read_committed" && isAborted(partition, read, header))) {
       from = lastOffset + 1;
       continue;
     }

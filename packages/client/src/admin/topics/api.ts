@@ -59,8 +59,11 @@ export interface PartitionDescription {
 }
 
 export interface OffsetQuery extends TopicPartition {
-  /** `max`: the record with the highest timestamp; a number: the first record at or after that time (ms). */
-  readonly at: "earliest" | "latest" | "max" | number;
+  /**
+   * `max`: the record with the highest timestamp; a number: the first record at or after that time (ms). For tiered topics,
+   * `earliest-local`: the first offset on the leader's disk; `latest-tiered`: the last one in the object store.
+   */
+  readonly at: "earliest" | "latest" | "max" | "earliest-local" | "latest-tiered" | number;
 }
 
 export interface ListedOffset extends TopicPartition {

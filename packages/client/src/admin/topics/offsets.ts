@@ -1,12 +1,26 @@
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
-import { EARLIEST_TIMESTAMP, type Isolation, LATEST_TIMESTAMP, listOffsets, MAX_TIMESTAMP } from "../../connection/list-offsets.ts";
+import {
+  EARLIEST_LOCAL_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  type Isolation,
+  LATEST_TIERED_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  listOffsets,
+  MAX_TIMESTAMP,
+} from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import { requireResponses } from "../results.ts";
 import type { DeletedRecords, DeleteRecordsBefore, ListedOffset, OffsetQuery } from "./api.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";
 
-const specialTimestamps = { earliest: EARLIEST_TIMESTAMP, latest: LATEST_TIMESTAMP, max: MAX_TIMESTAMP };
+const specialTimestamps = {
+  earliest: EARLIEST_TIMESTAMP,
+  latest: LATEST_TIMESTAMP,
+  max: MAX_TIMESTAMP,
+  "earliest-local": EARLIEST_LOCAL_TIMESTAMP,
+  "latest-tiered": LATEST_TIERED_TIMESTAMP,
+};
 
 /** Implements `Admin.listOffsets`: resolves the topic names, and asks the partition leaders for the offsets.
  * @throws AdminError naming each topic or partition that failed */

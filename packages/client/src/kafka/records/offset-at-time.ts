@@ -1,9 +1,15 @@
 import { kafka, pb } from "@ottla/protocol";
-import { MAX_TIMESTAMP } from "../../connection/list-offsets.ts";
+import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP, MAX_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { errorText, type KafkaAttempt } from "../attempt.ts";
 import { byTopic, UNKNOWN_TOPIC } from "../by-topic.ts";
 
 const CONSUMER_REPLICA_ID = -1;
+/** The first version of ListOffsets that knows each of the newer special timestamps. */
+const firstVersions: ReadonlyMap<number, number> = new Map([
+  [MAX_TIMESTAMP, 7],
+  [EARLIEST_LOCAL_TIMESTAMP, 8],
+  [LATEST_TIERED_TIMESTAMP, 9],
+]);
 
 /** Sends ListOffsets to the broker of the attempt. */
 export async function findTimes(
@@ -27,8 +33,8 @@ export async function findTimes(
       })),
     })),
   };
-  // Version 2 brought the isolation level, and 7 the highest timestamp.
-  const minVersion = wanted.some(({ timestamp }) => timestamp === MAX_TIMESTAMP) ? 7 : 2;
+  // Version 2 brought the isolation level.
+  const minVersion = wanted.reduce((version, { timestamp }) => Math.max(version, firstVersions.get(timestamp) ?? 0), 2);
   const response = await attempt.request(kafka.apis.listOffsets, request, { minVersion });
   for (const { name, partitions } of response.topics) {
     const topicId = topics.get(name)?.topicId;

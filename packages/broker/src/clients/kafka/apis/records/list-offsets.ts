@@ -6,13 +6,14 @@ import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
 import { duplicatePartitionError, errorByTopicName, topicIdOf } from "../topic-names.ts";
 
-/** The first version that knows each of the special timestamps: latest, earliest, highest timestamp, earliest local, latest tiered. */
+/** The first version that knows each of the special timestamps: latest, earliest, highest timestamp, earliest local, latest tiered, earliest pending upload. */
 const firstVersionByTimestamp: ReadonlyMap<number, number> = new Map([
   [-1, 1],
   [-2, 1],
   [-3, 7],
   [-4, 8],
   [-5, 9],
+  [-6, 11],
 ]);
 
 type PartitionResult = kafka.ListOffsetsResponse["topics"][number]["partitions"][number];
@@ -20,7 +21,7 @@ type PartitionResult = kafka.ListOffsetsResponse["topics"][number]["partitions"]
 export const listOffsets = defineApi<kafka.ListOffsetsRequest, kafka.ListOffsetsResponse>({
   api: kafka.apis.listOffsets,
   // Version 0 asks for several offsets of a partition at once; no current client uses it.
-  versions: [1, 10],
+  versions: [1, 11],
   readsDisk: true,
   handle,
 });

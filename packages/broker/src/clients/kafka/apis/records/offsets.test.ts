@@ -76,7 +76,8 @@ describe("offsets by time", () => {
     [-3, 6, 7],
     [-4, 7, 8],
     [-5, 8, 9],
-    [-6, 10, Infinity],
+    [-6, 10, 11],
+    [-7, 11, Infinity],
   ])("%i is not known to version %i", async (timestamp, before, from) => {
     const rig = await kafkaRig({ batches: 1 });
     expect(await list(rig, [timestamp], before)).toEqual([[errors.UNSUPPORTED_VERSION.code, -1, -1]]);

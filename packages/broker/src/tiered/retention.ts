@@ -1,0 +1,72 @@
+// What the retention settings of a tiered topic delete.
+
+import type { SegmentSummary } from "@ottla/log";
+import type { pb } from "@ottla/protocol";
+import { type BlobReader, readPage, sizeFrom } from "@ottla/remote";
+import type { TopicSettings } from "@ottla/settings";
+
+/** The value of local.retention.ms and local.retention.bytes that stands for the topic's retention. */
+const AS_RETENTION = -2;
+/** The disk is freed segment by segment, so the local retention should span several. */
+const SEGMENTS_PER_RETENTION = 4;
+const SEGMENT_BYTES_MIN = 1024 * 1024;
+const SEGMENT_MS_MIN = 10_000;
+
+/** A negative value means no limit. */
+interface Limits {
+  readonly ms: number;
+  readonly bytes: number;
+}
+
+export function localLimits({ localRetentionMs, localRetentionBytes, retentionMs, retentionBytes }: TopicSettings): Limits {
+  return {
+    ms: localRetentionMs === AS_RETENTION ? retentionMs : localRetentionMs,
+    bytes: localRetentionBytes === AS_RETENTION ? retentionBytes : localRetentionBytes,
+  };
+}
+
+/** When the segments of a tiered topic roll at the latest. */
+export function rollLimits(settings: TopicSettings): Limits {
+  const { ms, bytes } = localLimits(settings);
+  const partOf = (limit: number, min: number): number => (limit < 0 ? Infinity : Math.max(min, Math.floor(limit / SEGMENTS_PER_RETENTION)));
+  return { ms: partOf(ms, SEGMENT_MS_MIN), bytes: partOf(bytes, SEGMENT_BYTES_MIN) };
+}
+
+/** The local start offset after deleting the oldest segments that exceed the limits and end at or below `upTo`; 0 if there are none. */
+export function localStartAfterRetention(segments: readonly SegmentSummary[], { ms, bytes }: Limits, nowMs: number, upTo: number): number {
+  let leftBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  let start = 0;
+  for (const { endOffset, sizeBytes, newestMs } of segments) {
+    const isDue = (ms >= 0 && nowMs - newestMs > ms) || (bytes >= 0 && leftBytes > bytes);
+    if (!isDue || endOffset > upTo || sizeBytes === 0) break;
+    leftBytes -= sizeBytes;
+    start = endOffset;
+  }
+  return start;
+}
+
+/** The log start offset after deleting the oldest extents that have expired, or without which the rest still has `limits.bytes`. */
+export async function startAfterRetention(
+  read: BlobReader,
+  extents: readonly pb.Extent[],
+  start: number,
+  limits: Limits,
+  nowMs: number,
+): Promise<number> {
+  let excessBytes = limits.bytes < 0 ? -1 : (await sizeFrom(read, extents, start)) - limits.bytes;
+  let offset = start;
+  /** @returns whether all of them are deleted */
+  const deleteFrom = async (some: readonly pb.Extent[]): Promise<boolean> => {
+    for (const extent of some) {
+      if (extent.endOffset <= offset) continue;
+      const sizeBytes = await sizeFrom(read, [extent], offset);
+      if ((limits.ms >= 0 && nowMs - extent.newestMs > limits.ms) || excessBytes >= sizeBytes) {
+        excessBytes -= sizeBytes;
+        offset = extent.endOffset;
+      } else if (extent.level === 0 || !(await deleteFrom(await readPage(read, extent)))) return false;
+    }
+    return true;
+  };
+  await deleteFrom(extents);
+  return offset;
+}

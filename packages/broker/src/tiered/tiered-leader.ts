@@ -1,0 +1,140 @@
+import { abortable } from "@ottla/host";
+import type { FoundBatch } from "@ottla/log";
+import { errorName, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { readManifest } from "@ottla/remote";
+import type { ControllerLink } from "../membership/link.ts";
+import { isCompacted } from "../partition/cleanup/compaction.ts";
+import { deleteUpTo } from "../partition/cleanup/delete-records.ts";
+import type { Leader } from "../partition/leader/leader.ts";
+import { continuesLog } from "../remote/divergence.ts";
+import { RemoteReadError } from "./errors.ts";
+import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";
+import { localLimits, localStartAfterRetention, startAfterRetention } from "./retention.ts";
+import { type ReaderComponents, TieredReader } from "./tiered-reader.ts";
+import { waitUntil } from "./waiting.ts";
+
+const COMMAND_TIMEOUT_MS = 10_000;
+
+export interface TieredLeaderComponents extends ReaderComponents {
+  controllerLink(): Pick<ControllerLink, "command">;
+  readonly signal: AbortSignal;
+}
+
+type Change = Partial<Pick<pb.RemoteLogChange, "startOffset" | "tiered">>;
+
+/** What the leader of a partition does for tiered storage, in one leader epoch. */
+export class TieredLeader {
+  readonly reader: TieredReader;
+  readonly #leader: Leader;
+  readonly #components: TieredLeaderComponents;
+
+  constructor(leader: Leader, components: TieredLeaderComponents) {
+    this.reader = new TieredReader(leader.replica, components);
+    this.#leader = leader;
+    this.#components = components;
+  }
+
+  /** Whether the topic's settings ask for tiering. Compaction can come from a node's file, which the controllers do not check. */
+  get #isWanted(): boolean {
+    const { settings } = this.#leader.replica;
+    return settings.remoteStorageEnable && !isCompacted(settings);
+  }
+
+  /** Turns tiering on or off, as the topic's settings say.
+   * @throws ProtocolError of the controllers */
+  async applySetting(): Promise<void> {
+    const leader = this.#leader;
+    const { replica, deletions } = leader;
+    // Deletions that are under way are part of the start. Later ones see `hasProposedTiering`, and commit their own.
+    const startOffset = deletions.followerLogStartOffset;
+    if (this.#isWanted && !replica.isTiered) {
+      leader.hasProposedTiering = true;
+      await this.#commit({ tiered: true, startOffset }, COMMAND_TIMEOUT_MS);
+    } else if (!replica.settings.remoteStorageEnable && leader.mayBeTiered) {
+      // Deleted records that are still on the disk would come back.
+      if (replica.log.startOffset < replica.startOffset) return;
+      await this.#commit({ tiered: false, startOffset }, COMMAND_TIMEOUT_MS);
+      leader.hasProposedTiering = false;
+    }
+  }
+
+  /** The offset below which the disk need not keep records: they are deleted, or uploaded and past the local retention. */
+  localStartDue(nowMs: number): number {
+    const { log, remoteLog, highWatermark, settings, startOffset } = this.#leader.replica;
+    const deletedTo = Math.min(startOffset, highWatermark);
+    const upload = remoteLog?.tiered === true && this.#isWanted ? remoteLog.upload : undefined;
+    if (upload === undefined || !continuesLog(upload, log)) return deletedTo;
+    const upTo = Math.min(upload.stableOffset, highWatermark, log.writtenOffset);
+    return Math.max(deletedTo, localStartAfterRetention(log.segmentSummaries(), localLimits(settings), nowMs, upTo));
+  }
+
+  /** Raises the local start offset of all replicas, the followers first (invariant P18).
+   * @param isLeading whether the replica still leads, and its log works */
+  async applyLocalRetention(nowMs: number, isLeading: () => boolean): Promise<void> {
+    const { replica, deletions } = this.#leader;
+    const { log, producers } = replica;
+    // A restart could not rebuild the producers' state from deleted batches.
+    if (this.localStartDue(nowMs) > Math.max(log.startOffset, producers.snapshotOffset)) await producers.save();
+    const start = this.localStartDue(nowMs);
+    if (start <= log.startOffset || start > producers.snapshotOffset) return;
+    await replica.environment.backup?.release(this.#leader, start);
+    if (!isLeading()) return;
+    await deletions.deleteAtFollowers(start);
+    if (!isLeading()) return;
+    await deleteUpTo(log, start);
+    deletions.resolveCompleted();
+  }
+
+  /** Applies retention.ms and retention.bytes. It deletes only what is uploaded, in whole extents.
+   * @returns whether the log start offset has risen
+   * @throws ProtocolError of the controllers, ObjectStoreError, DamagedObjectError */
+  async applyRetention(nowMs: number): Promise<boolean> {
+    const { log, remoteLog, settings, startOffset } = this.#leader.replica;
+    const upload = remoteLog?.upload;
+    if (upload === undefined || upload.endOffset <= startOffset || !settings.cleanupPolicy.includes("delete")) return false;
+    const limits = { ms: settings.retentionMs, bytes: upload.sizeBytes > settings.retentionBytes ? settings.retentionBytes : -1 };
+    if ((limits.ms < 0 && limits.bytes < 0) || !continuesLog(upload, log)) return false;
+    const { read } = this.#components.cache;
+    const start = await startAfterRetention(read, (await readManifest(read, upload)).log.extents, startOffset, limits, nowMs);
+    if (start <= startOffset) return false;
+    await this.commitStart(start, COMMAND_TIMEOUT_MS);
+    return true;
+  }
+
+  /** Raises the log start offset that clients see. The object store is not involved.
+   * @throws ProtocolError of the controllers */
+  commitStart(startOffset: number, timeoutMs: number): Promise<void> {
+    return this.#commit({ startOffset }, timeoutMs);
+  }
+
+  /** Searches the records below the local start offset and below `end`.
+   * @param wanted a timestamp, or the largest timestamp if it is at least `largestFrom`
+   * @param waitUntilMs monotonic time
+   * @throws RemoteReadError, ProtocolError OFFSET_NOT_AVAILABLE */
+  findBatch(wanted: number | { readonly largestFrom: number }, end: number, waitUntilMs: number): Promise<FoundBatch | null> {
+    const { name, log, remoteLog, startOffset, environment } = this.#leader.replica;
+    const { read } = this.#components.cache;
+    const until = Math.min(end, log.startOffset);
+    const search = async (): Promise<FoundBatch | null> => {
+      try {
+        const range = { read, extents: (await readManifest(read, remoteLog?.upload)).log.extents, from: startOffset, until };
+        return await firstAtOrAfter(range, typeof wanted === "number" ? wanted : await largestTimestamp(range, wanted.largestFrom));
+      } catch (cause) {
+        throw new RemoteReadError(`look up a time in ${name}`, cause);
+      }
+    };
+    const timedOut = (): Error =>
+      new ProtocolError("OFFSET_NOT_AVAILABLE", `The lookup of a time in ${name} still waits for the object store: try again`);
+    return waitUntil(environment.clock, waitUntilMs, search(), timedOut);
+  }
+
+  async #commit({ startOffset = 0, tiered }: Change, timeoutMs: number): Promise<void> {
+    const { controllerLink, signal } = this.#components;
+    const { replica, epoch: leaderEpoch } = this.#leader;
+    const ids = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
+    const changes = [{ ...ids, leaderEpoch, upload: undefined, startOffset, resetsStart: false, tiered }];
+    const command = { storeId: "", generation: 0, uploadedBytes: 0, changes };
+    const { outcomes } = await abortable(controllerLink().command("changeRemoteLogs", command, timeoutMs), signal);
+    for (const { errorCode, errorMessage } of outcomes) if (errorCode !== 0) throw new ProtocolError(errorName(errorCode), errorMessage);
+  }
+}
