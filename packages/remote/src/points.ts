@@ -8,10 +8,23 @@ const VERSION = 1;
 /** The magic, the version, and the checksum of the rest. */
 const HEADER_BYTES = 16;
 const MAX_POINT_BYTES = 1 << 30;
+const ITEMS_PER_PART = 2000;
 
-/** @returns the size of the object */
-export async function writePoint(store: ObjectStore, codecs: Codecs, point: pb.RestorePoint, signal: AbortSignal): Promise<number> {
-  const body = await codecs.compress("gzip", pb.RestorePoint.encode(point));
+/** @param pause lets other work run while a large point is encoded
+ * @returns the size of the object */
+export async function writePoint(
+  store: ObjectStore,
+  codecs: Codecs,
+  point: pb.RestorePoint,
+  signal: AbortSignal,
+  pause?: () => Promise<void>,
+): Promise<number> {
+  const parts: Uint8Array[] = [];
+  for (const part of partsOf(point)) {
+    parts.push(pb.RestorePoint.encode(part));
+    await pause?.();
+  }
+  const body = await codecs.compress("gzip", Buffer.concat(parts));
   const header = new Uint8Array(HEADER_BYTES);
   header.set(MAGIC);
   const fields = new DataView(header.buffer);
@@ -19,6 +32,15 @@ export async function writePoint(store: ObjectStore, codecs: Codecs, point: pb.R
   fields.setUint32(12, crc32c(body));
   await store.put(pointKey(point), [header, body], signal);
   return header.length + body.length;
+}
+
+/** Protobuf messages that are concatenated decode as one, whose lists have the items of all. */
+function* partsOf(point: pb.RestorePoint): Iterable<pb.RestorePoint> {
+  const { facts, partitions } = point;
+  const empty = { clusterId: "", barrier: 0, timeMs: 0, previous: 0, facts: [], partitions: [] };
+  yield { ...point, facts: [], partitions: [] };
+  for (let at = 0; at < facts.length; at += ITEMS_PER_PART) yield { ...empty, facts: facts.slice(at, at + ITEMS_PER_PART) };
+  for (let at = 0; at < partitions.length; at += ITEMS_PER_PART) yield { ...empty, partitions: partitions.slice(at, at + ITEMS_PER_PART) };
 }
 
 /** @throws ObjectStoreError, DamagedObjectError */
