@@ -28,7 +28,10 @@ export function restoreCommand(context: CommandContext): Command {
     .optionsGroup("One topic, into a running cluster:")
     .option("--topic <name>", "the topic's name in the backup")
     .option("--as <name>", "the name of the new topic");
-  return withClusterOptions(command)
+  withClusterOptions(command)
+    .options.find(({ long }) => long === "--json")
+    ?.helpGroup("Options:");
+  return command
     .addHelpText(
       "after",
       `\nA whole cluster is restored onto one node; the other nodes start empty and copy from it.\n  ottla restore --from s3://backups/shop --data-dir ./restored\n${restoreTopicHelp}`,
