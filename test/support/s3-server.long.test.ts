@@ -35,7 +35,7 @@ describe.skipIf(whyNot !== null)(`a real S3 server${whyNot === null ? "" : ` (sk
     await expect(open("s3://other/shop").get("a", null, signal)).rejects.toMatchObject(refused('create the bucket "other"'));
     await expect(listed(open(server.url("a"), { AWS_ACCESS_KEY_ID: "wrong" }))).rejects.toMatchObject(refused("check AWS_ACCESS_KEY_ID"));
     const wrongSecret = open(server.url("a"), { AWS_SECRET_ACCESS_KEY: "wrong" });
-    await expect(wrongSecret.put("a", [randomBytes(100)], signal)).rejects.toMatchObject(refused("check AWS_SECRET_ACCESS_KEY"));
+    await expect(wrongSecret.put("a", [randomBytes(8e6)], signal)).rejects.toMatchObject(refused("check AWS_SECRET_ACCESS_KEY"));
   });
 
   test("acknowledged objects are there after the server was killed", async () => {

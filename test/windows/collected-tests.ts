@@ -12,10 +12,17 @@ export function test(name: string, run: () => Promise<void>): void {
   tests.push({ name, run });
 }
 
+const cleanups: (() => void)[] = [];
+
+export function onTestFinished(run: () => void): void {
+  cleanups.push(run);
+}
+
 /** Runs all tests, and prints the name of each that passes. The first failure is thrown. */
 export async function runCollected(): Promise<void> {
   for (const { name, run } of tests) {
     await run();
+    for (const cleanup of cleanups.splice(0)) cleanup();
     console.log(name);
   }
 }
