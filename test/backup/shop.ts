@@ -12,7 +12,7 @@ const SCHEMA_PATH = "/registry/subjects/prices-value/versions";
 
 /** The record at an offset of the compacted topic "prices". */
 export function priceAt(offset: number): { key: string; value: string | null } {
-  return { key: `item-${offset % PRICE_KEYS}`, value: offset % 7 === 0 ? null : String(offset).padEnd(200) };
+  return { key: `item-${offset % PRICE_KEYS}`, value: offset % 7 === 0 ? null : String(offset).padEnd(1000) };
 }
 
 /** The value at an offset of the topic "archive". */
