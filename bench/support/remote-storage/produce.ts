@@ -74,11 +74,14 @@ async function measure(cluster: ClusterProcesses, store: Store | null, topic: st
   };
 }
 
-/** @returns how long it took */
+/** Waits for a restore point with all that was written so far.
+ * @returns how long it took */
 export async function backedUp({ bootstrap }: { readonly bootstrap: readonly string[] }, store: Store | null): Promise<number> {
   if (store === null) return 0;
-  const startedMs = performance.now();
+  const startedMs = Date.now();
   await using ottla = new Ottla({ bootstrap });
-  await untilTrue(async () => (await ottla.admin().describeBackup()).lagMs === 0, 120_000, "the backup");
-  return performance.now() - startedMs;
+  // Without a change there would be no new point.
+  await ottla.admin().alterQuotas([{ clientId: "nobody", limits: { producer_byte_rate: startedMs } }]);
+  await untilTrue(async () => ((await ottla.admin().describeBackup()).newestPointMs ?? 0) >= startedMs, 120_000, "a restore point");
+  return Date.now() - startedMs;
 }
