@@ -1,6 +1,6 @@
 import type { Address, Logger, Runtime } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
-import { isSecurityError } from "./connect-errors.ts";
+import { isWholeClusterError } from "./connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "./security.ts";
 
@@ -118,12 +118,12 @@ export class BrokerConnections {
 
   /**
    * Whether any address may still work. False once every bootstrap address has failed with an error that retrying cannot fix, and every
-   * broker of the metadata has failed with an authentication or TLS error.
+   * broker of the metadata has failed with an authentication or TLS error, or belongs to another cluster.
    */
   get anyUsable(): boolean {
     if (this.#bootstrap.some(({ failure }) => failure === null || failure.retriable)) return true;
     const failures = [...this.#options.brokers().keys()].map((nodeId) => this.#known.get(nodeId)?.failure ?? null);
-    return failures.some((failure) => failure === null || !isSecurityError(failure.error));
+    return failures.some((failure) => failure === null || !isWholeClusterError(failure.error));
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */

@@ -10,12 +10,12 @@ interface Unusable {
 const PORT_HINT = "use the port of grpc.listeners, 9093 by default";
 const NO_TLS_ADVICE = "it does not speak TLS; leave out the option tls, or use the port of a listener that does";
 
-/** Authentication and TLS errors. Once all brokers return one of them, even a client that is already running fails with it. */
-const securityErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED"]);
+/** Once all brokers return one of these, even a client that is already running fails with it. */
+const wholeClusterErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED", "INCONSISTENT_CLUSTER_ID"]);
 
-/** Whether the error is an authentication or TLS failure. */
-export function isSecurityError(error: ErrorName): boolean {
-  return securityErrors.has(error);
+/** Whether the error keeps the client from every broker: its login or TLS fails, or another cluster has taken the place of its own. */
+export function isWholeClusterError(error: ErrorName): boolean {
+  return wholeClusterErrors.has(error);
 }
 
 /** Explains why a client can never use this address, or returns null if a retry may help.

@@ -2,7 +2,7 @@ import { type Address, type Clock, delay, type Logger, messageOf, type Timer } f
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
-import { isSecurityError } from "./connect-errors.ts";
+import { isWholeClusterError } from "./connect-errors.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import { abortable, createChildSignal } from "./abortable.ts";
 import { Topics, type PartitionInfo, type TopicInfo } from "./topics.ts";
@@ -164,8 +164,8 @@ export class Metadata {
     if (this.#topics.hasProblem(name)) return this.#topics.error(name, this.#options.clock.monotonicMs());
     const clusterError = this.#unusableClusterError();
     const isCached = this.#topics.byName(name) !== undefined;
-    // A topic with cached metadata stays usable when refreshes fail, unless the brokers refuse the client's credentials or TLS.
-    return !isCached || (clusterError !== null && isSecurityError(clusterError.error)) ? clusterError : null;
+    // A topic with cached metadata stays usable when refreshes fail, unless no broker will ever serve this client.
+    return !isCached || (clusterError !== null && isWholeClusterError(clusterError.error)) ? clusterError : null;
   }
 
   /**
