@@ -138,3 +138,51 @@ test("a restored cluster backs itself up to a new store, and can be restored fro
   await at.start([1]);
   expect(await at.read("orders")).toEqual(["0=old 0", "1=old 1", "2=new 0"]);
 });
+
+describe("a tiered topic", () => {
+  const VALUES = Array.from({ length: 100 }, (_, n) => `${n}=${n}`);
+  const small = { ...backedUp, "remote.storage.object.bytes": 1 << 16, "log.retention.check.interval.ms": 1000 };
+
+  async function lostWithTiered(): Promise<Machines> {
+    const at = new Machines();
+    await at.start([1], [1], small);
+    const configs = { "remote.storage.enable": "true", "local.retention.bytes": "100000", "segment.bytes": "1048576" };
+    await at.clock.run(at.client().admin().createTopic({ name: "clicks", partitions: 1, configs }));
+    const producer = at.client().producer({ compression: "none" });
+    for (const n of VALUES.keys()) await at.clock.run(producer.send("clicks", { value: String(n).padEnd(1 << 15) }));
+    await backUp(at);
+    at.loseAll();
+    return at;
+  }
+
+  test("comes back to the disk, and stays there without a store", async () => {
+    await using at = await lostWithTiered();
+    await at.restore();
+    await at.start([1], [1], { "log.retention.check.interval.ms": 1000 });
+    await at.clock.advance(5_000);
+    expect(await at.read("clicks")).toEqual(VALUES);
+  });
+
+  test("stays tiered in a new store, whose collection keeps the copied objects", async () => {
+    await using at = await lostWithTiered();
+    const remoteStorageUrl = "memory://new";
+    const stop = new AbortController();
+    const onProgress = ({ doneBytes }: { doneBytes: number }): void => void (doneBytes > 2 << 20 && stop.abort(new Error("stopped")));
+    await expect(at.restore({ remoteStorageUrl, signal: stop.signal, onProgress })).rejects.toThrow("stopped");
+    at.stores.bytes.get = 0;
+    const { bytes, tieredBytes } = await at.restore({ remoteStorageUrl });
+    expect([bytes < 1 << 18, tieredBytes > 3 << 20, at.stores.bytes.get < 2 << 20]).toEqual([true, true, true]);
+    at.stores.fault = ({ url }) => (url === SOURCE ? "refuse" : null);
+    await at.start([1], [1], { ...small, "remote.storage.url": remoteStorageUrl, "remote.backup.retention.ms": 1000 });
+    for (const value of ["100", "101"]) {
+      await at.clock.run(at.client().producer().send("clicks", { value }));
+      await at.clock.advance(30_000);
+    }
+    const all = [...VALUES, "100=100", "101=101"];
+    expect(await at.read("clicks")).toEqual(all);
+    at.loseAll();
+    await at.restore({ from: remoteStorageUrl });
+    await at.start([1]);
+    expect(await at.read("clicks")).toEqual(all);
+  });
+});

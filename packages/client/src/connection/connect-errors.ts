@@ -11,7 +11,11 @@ const PORT_HINT = "use the port of grpc.listeners, 9093 by default";
 const NO_TLS_ADVICE = "it does not speak TLS; leave out the option tls, or use the port of a listener that does";
 
 /** Once all brokers return one of these, even a client that is already running fails with it. */
-const wholeClusterErrors: ReadonlySet<ErrorName> = new Set(["SASL_AUTHENTICATION_FAILED", "SSL_HANDSHAKE_FAILED", "INCONSISTENT_CLUSTER_ID"]);
+const wholeClusterErrors: ReadonlySet<ErrorName> = new Set([
+  "SASL_AUTHENTICATION_FAILED",
+  "SSL_HANDSHAKE_FAILED",
+  "INCONSISTENT_CLUSTER_ID",
+]);
 
 /** Whether the error keeps the client from every broker: its login or TLS fails, or another cluster has taken the place of its own. */
 export function isWholeClusterError(error: ErrorName): boolean {
