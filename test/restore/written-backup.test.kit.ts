@@ -77,6 +77,7 @@ export async function writeBackup(
         ...times,
         lastEpoch: SOURCE_EPOCH,
         aborted: undefined,
+        abortedFrom: undefined,
         open: [],
       };
     });
