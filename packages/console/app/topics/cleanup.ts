@@ -34,7 +34,7 @@ export function tieringText(settings: readonly Setting[]): string {
   return limits === "" ? "tiered" : `tiered, local retention ${limits}`;
 }
 
-function isTiered(settings: readonly Setting[]): boolean {
+export function isTiered(settings: readonly Setting[]): boolean {
   return valueOf(settings, "remote.storage.enable") === "true";
 }
 

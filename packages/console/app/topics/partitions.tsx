@@ -7,11 +7,11 @@ import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
 import { type Column, numberColumn, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
-import { loadOffsets, partitionCount, pauseMsFor, type Topic, useReplicaSizes } from "./partition-facts.ts";
+import { loadLocalStarts, loadOffsets, partitionCount, pauseMsFor, type Topic, useReplicaSizes } from "./partition-facts.ts";
 
 type Partition = Topic["partitions"][number];
 
-export function Partitions({ topic, changed }: { topic: string; changed(): void }): JSX.Element {
+export function Partitions({ topic, isTiered, changed }: { topic: string; isTiered: boolean; changed(): void }): JSX.Element {
   const described = usePolled(
     () => callAdmin("describeTopics", [topic]),
     (latest = []) => pauseMsFor(partitionCount(latest)),
@@ -24,6 +24,11 @@ export function Partitions({ topic, changed }: { topic: string; changed(): void 
     () => pauseMsFor(partitions?.length ?? 0),
     `${topic}/${partitions?.length}`,
   );
+  const localStarts = usePolled(
+    async () => (isTiered && described.value?.[0] ? await loadLocalStarts(described.value[0]) : null),
+    () => pauseMsFor(partitions?.length ?? 0),
+    `${topic}/${partitions?.length}/${isTiered}`,
+  ).value;
   const replicas = useReplicaSizes()?.get(topic) ?? [];
   const [isAdding, setAdding] = useState(false);
   if (partitions === undefined) return described.error === null ? <Loading when /> : <ErrorMessage text={described.error} />;
@@ -55,9 +60,10 @@ export function Partitions({ topic, changed }: { topic: string; changed(): void 
       ),
     },
     { ...numberColumn<Partition>("Start offset", ({ partition }) => ranges?.get(partition)?.start, count), hidesOnPhone: true },
+    ...(isTiered ? [{ ...numberColumn<Partition>("Local start", ({ partition }) => localStarts?.get(partition), count), hidesOnPhone: true }] : []),
     { ...numberColumn<Partition>("End offset", ({ partition }) => ranges?.get(partition)?.end, count), hidesOnPhone: true },
     numberColumn("Records (approx.)", recordsOf, count),
-    numberColumn("Size", sizeOf, bytes),
+    numberColumn(isTiered ? "Local size" : "Size", sizeOf, bytes),
   ];
   const added = (): void => {
     described.reload();

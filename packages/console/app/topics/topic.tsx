@@ -6,7 +6,7 @@ import { linkTo } from "../route.ts";
 import { subjectsOfTopic } from "../schemas/registry.ts";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
-import { CLEANUP_SETTINGS, hasPolicy, retentionText, tieringText } from "./cleanup.ts";
+import { CLEANUP_SETTINGS, hasPolicy, isTiered, retentionText, tieringText } from "./cleanup.ts";
 import { Partitions } from "./partitions.tsx";
 import { Settings } from "./settings.tsx";
 import { TopicGroups } from "./topic-groups.tsx";
@@ -32,7 +32,7 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
         <div>
           <h1>{topic}</h1>
           <p class="quiet">
-            {summary.value}
+            {summary.value?.text}
             {subjects.map((subject) => (
               <span key={subject}>
                 {" · "}
@@ -50,21 +50,21 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
         </nav>
       </div>
       {view === "records" ? <RecordsView topic={topic} /> : null}
-      {view === "partitions" ? <Partitions topic={topic} changed={summary.reload} /> : null}
+      {view === "partitions" ? <Partitions topic={topic} isTiered={summary.value?.isTiered === true} changed={summary.reload} /> : null}
       {view === "groups" ? <TopicGroups topic={topic} /> : null}
       {view === "settings" ? <Settings topic={topic} changed={summary.reload} /> : null}
     </>
   );
 }
 
-async function loadSummary(topic: string): Promise<string> {
+async function loadSummary(topic: string): Promise<{ text: string; isTiered: boolean }> {
   const [[described], [configured]] = await Promise.all([
     callAdmin("describeTopics", [topic]),
     callAdmin("describeConfigs", [{ topic }], { names: CLEANUP_SETTINGS }).catch(() => []),
   ]);
   const partitions = described?.partitions ?? [];
   const settings = configured?.configs ?? [];
-  return [
+  const text = [
     plural(partitions.length, "partition"),
     plural(partitions[0]?.replicas.length ?? 0, "replica"),
     hasPolicy(settings, "compact") ? "compacted" : "",
@@ -73,4 +73,5 @@ async function loadSummary(topic: string): Promise<string> {
   ]
     .filter((part) => part !== "")
     .join(" · ");
+  return { text, isTiered: isTiered(settings) };
 }
