@@ -1,7 +1,9 @@
 import { type BackupDescription, type ClusterView, summarizeCluster } from "@ottla/client";
+import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { backupStatusText } from "./backup-status.ts";
 import { statusText } from "./cluster-status-text.ts";
+import { command } from "./command.test.kit.ts";
 
 const nowMs = Date.parse("2026-03-01T02:00:00Z");
 const working: BackupDescription = {
@@ -71,6 +73,14 @@ test("a backup that was turned off tells its last point, and how to turn it on",
   expect(backupStatusText({ ...working, enabled: false }, nowMs)).toMatch(
     /^The backup is off\nIts last restore point is from 2026-03-01T01:59:40.000Z .*--remote-storage-url/s,
   );
+});
+
+test("a backup that is off fails the command only with --exit-code", async () => {
+  await using node = await TestNode.start();
+  const shown = command(node, "backup", "status", "--json");
+  expect(await shown.code).toBe(0);
+  expect(JSON.parse(shown.printed.output)).toMatchObject({ enabled: false, behind: false, newestPointMs: null });
+  expect(await command(node, "backup", "status", "--exit-code").code).toBe(1);
 });
 
 test("a cluster whose backup is behind needs attention, but stays healthy so that it can be restarted", () => {

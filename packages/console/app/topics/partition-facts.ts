@@ -45,7 +45,9 @@ export async function loadOffsets(topics: readonly Topic[]): Promise<Map<string,
 
 /** The first offset on each leader's disk, by partition. */
 export async function loadLocalStarts({ name: topic, partitions }: Topic): Promise<Map<number, number>> {
-  const wanted = partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition, at: "earliest-local" as const }));
+  const wanted = partitions
+    .filter(({ leader }) => leader >= 0)
+    .map(({ partition }) => ({ topic, partition, at: "earliest-local" as const }));
   const listed = wanted.length === 0 ? [] : await callAdmin("listOffsets", wanted, { timeoutMs: OFFSETS_TIMEOUT_MS });
   return new Map(listed.map(({ partition, offset }) => [partition, offset]));
 }

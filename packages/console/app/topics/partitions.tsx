@@ -60,7 +60,9 @@ export function Partitions({ topic, isTiered, changed }: { topic: string; isTier
       ),
     },
     { ...numberColumn<Partition>("Start offset", ({ partition }) => ranges?.get(partition)?.start, count), hidesOnPhone: true },
-    ...(isTiered ? [{ ...numberColumn<Partition>("Local start", ({ partition }) => localStarts?.get(partition), count), hidesOnPhone: true }] : []),
+    ...(isTiered
+      ? [{ ...numberColumn<Partition>("Local start", ({ partition }) => localStarts?.get(partition), count), hidesOnPhone: true }]
+      : []),
     { ...numberColumn<Partition>("End offset", ({ partition }) => ranges?.get(partition)?.end, count), hidesOnPhone: true },
     numberColumn("Records (approx.)", recordsOf, count),
     numberColumn(isTiered ? "Local size" : "Size", sizeOf, bytes),
