@@ -1,11 +1,13 @@
+import { existsSync } from "node:fs";
 import { cp, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { Ottla } from "@ottla/client";
-import { silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
+import { nodeHost, silentLogger } from "@ottla/host";
+import { Node, restoreCluster } from "@ottla/node";
 import { type BatchHeader, batches, encodeBatchSync, errors, kafka, setBaseOffset } from "@ottla/protocol";
+import { listPoints, verify } from "@ottla/remote";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { askRegistry } from "./registry.ts";
@@ -21,7 +23,7 @@ describe.each(formats)("a data directory of format %s", (format) => {
 
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
-    await cp(join(folder, format, "data"), directory, { recursive: true });
+    await cp(join(folder, format), directory, { recursive: true });
     const told: Served = JSON.parse(await readFile(join(folder, format, "served.json"), "utf8"));
     // The builds that wrote the directories told -1, which stands for a majority, where Kafka's tools expect the number that it means.
     const common = told.settings["broker default"];
@@ -90,7 +92,7 @@ describe.each(formats)("a data directory of format %s", (format) => {
 test("a registry of format 11 gives neither the id nor the version of a deleted schema again, and its topic still validates", async () => {
   const directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  await cp(join(folder, "11", "data"), directory, { recursive: true });
+  await cp(join(folder, "11"), directory, { recursive: true });
   await using node = await startNode(directory);
   const path = "/subjects/readings-value/versions";
   await askRegistry(httpOf(node), "PUT", "/config", { compatibility: "NONE" });
@@ -100,10 +102,39 @@ test("a registry of format 11 gives neither the id nor the version of a deleted 
   await expect(ottla.producer().send("readings", { value: "plain" })).rejects.toThrow("has no schema id");
 });
 
+describe.each(formats.filter((format) => existsSync(join(folder, format, "store"))))("an object store of format %s", (format) => {
+  const url = pathToFileURL(join(folder, format, "store")).href;
+
+  test("is intact", async () => {
+    const { objectStores, codecs } = nodeHost();
+    const store = objectStores!.open(url);
+    onTestFinished(() => store.close());
+    const { signal } = new AbortController();
+    const points = await listPoints(store, signal);
+    expect(await verify({ store, codecs, points }, signal)).toMatchObject({ newestIntactMs: points.at(-1)!.timeMs, problems: [] });
+  });
+
+  test("restores what the cluster served, without its open transaction", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const before: Served = JSON.parse(await readFile(join(folder, format, "served.json"), "utf8"));
+    const address = { host: "127.0.0.1", port: 9095 };
+    await restoreCluster({ from: url, dataDir: join(directory, "data"), nodeId: 1, address, voters: [1] });
+    await using node = await startNode(directory);
+    const { topicIds, committed, access, shared, registry, records, offsets } = before;
+    const [start, end] = offsets["payments-0"]!;
+    const withAbortMarker = { ...offsets, "payments-0": [start, end + 1] };
+    expect(await servedBy(node)).toMatchObject({ topicIds, committed, access, shared, registry, records, offsets: withAbortMarker });
+  });
+});
+
+/** @param directory has the data directory, and perhaps an object store */
 function startNode(directory: string): Promise<Node> {
+  const store = join(directory, "store");
   return Node.start({
     config: {
-      "data.dir": directory,
+      "data.dir": join(directory, "data"),
+      "remote.storage.url": existsSync(store) ? pathToFileURL(store).href : "",
       listeners: "127.0.0.1:0",
       "grpc.listeners": "127.0.0.1:0",
       "node.listeners": "127.0.0.1:0",

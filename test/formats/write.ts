@@ -1,8 +1,12 @@
-import { mkdir, readdir, rm, stat, truncate, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, rm, stat, truncate, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { Ottla } from "@ottla/client";
 import {
   METADATA_VERSION_WITH_ACLS,
+  METADATA_VERSION_WITH_REMOTE_STORAGE,
   METADATA_VERSION_WITH_SCHEMAS,
   METADATA_VERSION_WITH_SHARE_GROUPS,
   METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS,
@@ -47,12 +51,54 @@ if (await hasLevel(node, METADATA_VERSION_WITH_ACLS)) await admit(node);
 if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_GROUPS)) await share(node);
 if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS)) await addSharedPartition(node);
 if (await hasLevel(node, METADATA_VERSION_WITH_SCHEMAS)) await registerSchemas(node);
-await writeFile(join(folder, "served.json"), `${JSON.stringify(await served(node), null, 2)}\n`);
-const { code } = await node.stop();
-if (code !== 0) throw new Error(`The node ended with ${code}: ${node.errors}`);
+const hasBackup = await hasLevel(node, METADATA_VERSION_WITH_REMOTE_STORAGE);
+await finish(node, folder);
+if (hasBackup) await backUp(folder);
 if (ending === "--crash") await crash(folder);
 // 4 MiB of zeros each, which a node makes anew.
 for (const place of ["log", "controller/raft"]) await rm(join(dataDir, place, "reserve.space"), { force: true });
+
+async function finish(running: NodeProcess, formatFolder: string): Promise<void> {
+  await writeFile(join(formatFolder, "served.json"), `${JSON.stringify(await served(running), null, 2)}\n`);
+  const { code } = await running.stop();
+  if (code !== 0) throw new Error(`The node ended with ${code}: ${running.errors}`);
+}
+
+/**
+ * Starts the node again with an object store, and leaves restore points of everything. The small partitions share packs. The tiered topic
+ * has enough extents for a page, and its oldest records are only in the store.
+ */
+async function backUp(formatFolder: string): Promise<void> {
+  // The cluster's events keep the URL, which should not name the checkout.
+  const store = await mkdtemp(join(tmpdir(), "ottla-store-"));
+  const settings = {
+    ...options.settings,
+    "remote.storage.url": pathToFileURL(store).href,
+    "remote.storage.object.bytes": "2048",
+    "remote.backup.interval.ms": "2000",
+    "log.retention.check.interval.ms": "200",
+  };
+  await using again = await NodeProcess.start({ ...options, settings });
+  await using ottla = new Ottla({ bootstrap: again.bootstrap });
+  const admin = ottla.admin();
+  const configs = { "retention.ms": "-1", "segment.bytes": "2048", "remote.storage.enable": "true", "local.retention.bytes": "2048" };
+  await admin.createTopics([{ name: "archive", partitions: 1, configs }]);
+  await using producer = ottla.producer();
+  for (let at = 0; at < 12; at++)
+    await producer.send("archive", { key: null, value: `${at}`.padEnd(900, "."), timestamp: Date.UTC(2020, 5, 1) });
+  const sentMs = Date.now();
+  const [archive] = await admin.describeTopics(["archive"]);
+  while (
+    (await readdir(join(dataDir, "log", `${Buffer.from(archive?.id ?? "", "base64url").toString("hex")}-0`))).some((name) =>
+      /^0+\.log$/.test(name),
+    )
+  )
+    await pause(100);
+  while (Date.now() < sentMs + 5000 || (await admin.describeBackup()).lagMs > 0) await pause(100);
+  await finish(again, formatFolder);
+  await cp(store, join(formatFolder, "store"), { recursive: true });
+  await rm(store, { recursive: true });
+}
 
 /**
  * Starts the node again, has records acknowledged, and leaves what a power failure can leave: the segments and the directories of logs are
