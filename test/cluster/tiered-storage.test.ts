@@ -183,7 +183,7 @@ test("a store that hangs does not delay the other partitions of a fetch", async 
   await t.clock.run(Promise.all([consumer.close(), running]));
 });
 
-test.each([8192])("many partitions are read at once through a cache of %i bytes", async (cacheBytes) => {
+test.each([1024, 8192])("many partitions are read at once through a cache of %i bytes", async (cacheBytes) => {
   await using t = await tiered(FREES_ALL, { "remote.storage.cache.bytes": cacheBytes }, 12);
   for (const partition of range(0, 12)) await t.send(partition * 40, (partition + 1) * 40, { partition });
   await t.settle();
@@ -191,6 +191,18 @@ test.each([8192])("many partitions are read at once through a cache of %i bytes"
   expect((await t.read()).sort((a, b) => a - b)).toEqual(range(0, 480));
   const readBytes = t.metric("ottla_tiered_read_bytes_total") ?? 0;
   expect(readBytes).toBeGreaterThan(48_000);
+  // The rest are manifests, which such a cache cannot keep.
+  expect(t.metric("ottla_tiered_downloaded_bytes_total")).toBeLessThan(1.8 * readBytes);
+});
+
+test("one consumer reads ahead, so that the store's latency is not paid for each object", async () => {
+  await using t = await tiered();
+  await t.send(0, 1000);
+  await t.settle();
+  t.stores.latencyMs = 30;
+  const startedMs = t.clock.monotonicMs();
+  expect(await t.read()).toEqual(range(0, 1000));
+  expect(t.clock.monotonicMs() - startedMs).toBeLessThan(((t.metric("ottla_tiered_downloads_total") ?? 0) * 30) / 2);
 });
 
 test("retention.bytes and retention.ms apply to the whole log", async () => {

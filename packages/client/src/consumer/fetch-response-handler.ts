@@ -47,6 +47,7 @@ export class FetchResponseHandler {
       return leftOut;
     }
     const sentByKey = new Map(sent.map((each) => [`${each.partition.topic.id}-${each.partition.partition}`, each]));
+    const isEmpty = response.partitions.every(({ records }) => records.length === 0);
     for (const answer of response.partitions) {
       const { partition, token } = sentByKey.get(`${uuidFromBytes(answer.topicId)}-${answer.partition}`) ?? {};
       if (partition === undefined || partition.fetchState.token !== token) continue;
@@ -54,7 +55,10 @@ export class FetchResponseHandler {
       const { fetchOffset } = partition;
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);
-      if (partition.fetchOffset === fetchOffset && partition.highWatermark > fetchOffset) leftOut.add(partition);
+      // Stable records that an empty response lacks are still being downloaded from tiered storage. If such partitions went first again,
+      // they would take every fetch from those whose records have arrived.
+      const isDownloading = isEmpty && answer.errorCode === 0 && answer.lastStableOffset > fetchOffset;
+      if (partition.fetchOffset === fetchOffset && partition.highWatermark > fetchOffset && !isDownloading) leftOut.add(partition);
     }
     // Partitions that are missing from the response are marked as not in flight too, so that they are fetched again.
     for (const { partition, token } of sent) if (partition.fetchState.token === token) partition.fetchState.node = null;
