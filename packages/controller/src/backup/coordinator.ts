@@ -13,7 +13,7 @@ import type { ActiveBackup, BackupStatus } from "./active-backup.ts";
 import { Barrier } from "./barrier.ts";
 import { Collector } from "./collector.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
-import { factsForPoint, fingerprintOf } from "./point-content.ts";
+import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
 import { BackupDelayedError, problem, StoreConflictError, summaryOf } from "./problems.ts";
 import { StoreClaim } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
@@ -192,7 +192,7 @@ export class Coordinator implements ActiveBackup {
     const previous = backupOf(replica.state).point;
     const point = { clusterId, barrier: number, timeMs, previous, facts: await factsForPoint(host.clock, facts), partitions };
     this.#claim.beforeWritingPoint(number);
-    return await writePoint(store, host.codecs, point, this.#leadership.signal);
+    return await writePoint(store, host.codecs, point, this.#leadership.signal, () => nextTurn(host.clock));
   }
 
   async #checkClaim(): Promise<boolean> {

@@ -8,7 +8,7 @@ import { belongsInPoint, essenceOf } from "./point-facts.ts";
 /** How many facts are handled in one turn of the event loop: a few milliseconds of work. */
 const FACTS_PER_TURN = 2000;
 
-function nextTurn(clock: Clock): Promise<void> {
+export function nextTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => void clock.soon(resolve));
 }
 
