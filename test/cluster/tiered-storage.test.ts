@@ -23,11 +23,13 @@ async function tiered(configs: Record<string, string> = FREES_ALL, settings: Rec
   const producer = ottla.producer({ compression: "none" });
   await clock.run(admin.createTopic({ name: "t", assignments: range(0, partitions).map(() => IDS), configs }));
   const startMs = clock.wallMs();
-  const metric = (name: string, nodeId = 1): number | undefined =>
-    nodes
+  const metric = (name: string, nodeId = 1): number | undefined => {
+    const found = nodes
       .node(nodeId)
       .samples()
-      .find((each) => each.name === name)?.values[0]?.value;
+      .find((each) => each.name === name);
+    return found?.type === "histogram" ? undefined : found?.values[0]?.value;
+  };
   return {
     ...nodes,
     admin,
