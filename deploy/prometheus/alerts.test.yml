@@ -23,6 +23,7 @@ tests:
       - { series: 'ottla_broker_writes_refused{instance="a:9094"}', values: 0x400 }
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 2x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 31536000x400 }
+      - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 65x400 }
       - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
@@ -50,13 +51,14 @@ tests:
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 91800x400 }
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
+      - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 2x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
       - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 16 }]
+        exp_samples: [{ labels: "{}", value: 17 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m

@@ -114,6 +114,13 @@ groups:
             {{- else if .Labels.node }}, blocked by node {{ .Labels.node }}{{ end }}
             {{- end }}{{ end }}; `ottla backup status` says why
 
+      - alert: OttlaTieringBehind
+        expr: ottla_tiered_overdue_partitions > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} fills: {{ $value }} tiered partitions keep records that are not uploaded yet"
+
       - alert: OttlaCertificateEnds
         expr: min by (instance) (ottla_certificate_end_timestamp_seconds) - time() < 14 * 86400
         labels: { severity: warning }
