@@ -3,6 +3,7 @@
 import type { ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
 import { blobReader, blobsFrom, DamagedObjectError, forEachConcurrently, listClaims, readManifest } from "@ottla/remote";
+import { overlapOf } from "./overlap.ts";
 
 const PARTITIONS_AT_ONCE = 32;
 const OBJECTS_AT_ONCE = 12;
@@ -13,10 +14,10 @@ export async function checkNewStore(store: ObjectStore, source: ObjectStore, clu
   const reject = (why: string): never => {
     throw new Error(`Cannot use ${store.url} as the store of the restored cluster: ${why}; give a new, empty prefix`);
   };
-  const [own, other] = [store.url.replace(/\/*$/, "/"), source.url.replace(/\/*$/, "/")];
-  if (own === other) reject("it is the backup that is being restored");
-  if (own.startsWith(other)) reject(`it is inside the backup ${source.url}`);
-  if (other.startsWith(own)) reject(`it contains the backup ${source.url}`);
+  const overlap = overlapOf(store.url, source.url);
+  if (overlap === "same") reject("it is the backup that is being restored");
+  if (overlap === "inside") reject(`it is inside the backup ${source.url}`);
+  if (overlap === "around") reject(`it contains the backup ${source.url}`);
   const claims = await listClaims(store, signal);
   const foreign = claims.find((claim) => claim.clusterId !== clusterId);
   if (foreign !== undefined) reject(`it belongs to cluster ${foreign.clusterId}`);

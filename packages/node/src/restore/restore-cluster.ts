@@ -8,6 +8,7 @@ import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
 import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
 import { writeMetaProperties } from "../meta-properties.ts";
 import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.ts";
+import { overlapOf } from "./overlap.ts";
 import { planLogs, type PlannedLog } from "./plan-logs.ts";
 import { markRestoreFinished, readUnfinishedRestore, type UnfinishedRestore, writeUnfinishedRestore } from "./restore-file.ts";
 
@@ -109,6 +110,8 @@ class Restore {
 
   async run(): Promise<RestoredCluster> {
     const { host, dataDir, config, signal } = this.#options;
+    if (overlapOf(dataDir, this.#source.url) === "inside")
+      throw new Error(`Cannot restore into ${dataDir}: it is inside the backup ${this.#source.url}; give a directory outside of it`);
     const earlier = await readUnfinishedRestore(host.disk, dataDir);
     if (earlier !== null) this.#checkSameOptions(earlier);
     const point = await this.#readPoint(earlier);
@@ -143,7 +146,7 @@ class Restore {
   }
 
   #checkSameOptions({ from, nodeId, remoteStorageUrl }: UnfinishedRestore): void {
-    if (from !== this.#source.url) throw this.#cannotContinue(`it is from ${from}, not from ${this.#source.url}`);
+    if (overlapOf(from, this.#source.url) !== "same") throw this.#cannotContinue(`it is from ${from}, not from ${this.#source.url}`);
     if (nodeId !== this.#options.nodeId) throw this.#cannotContinue(`it is for node ${nodeId}, not for node ${this.#options.nodeId}`);
     if (remoteStorageUrl !== (this.#store?.url ?? ""))
       throw this.#cannotContinue(
