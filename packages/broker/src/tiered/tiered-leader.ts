@@ -120,7 +120,10 @@ export class TieredLeader {
         const range = { read, extents: (await readManifest(read, remoteLog?.upload)).log.extents, from: startOffset, until };
         return await firstAtOrAfter(range, typeof wanted === "number" ? wanted : await largestTimestamp(range, wanted.largestFrom));
       } catch (cause) {
-        throw new RemoteReadError(`look up a time in ${name}`, cause);
+        const error = new RemoteReadError(`look up a time in ${name}`, cause);
+        // Kafka's protocol carries only the code.
+        this.#components.warnings.warn("read", { partition: name }, error.message);
+        throw error;
       }
     };
     const timedOut = (): Error =>
