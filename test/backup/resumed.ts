@@ -9,7 +9,7 @@ import { Programs } from "./programs.ts";
 import { checkTransactions, readAll } from "./restored.ts";
 import { PARTITIONS, WINDOW_MS } from "./shop.ts";
 
-const FINISHED_WITHIN_MS = 60_000;
+const FINISHED_WITHIN_MS = 120_000;
 const NEW_ORDERS = 90;
 
 /** Runs the programs until they have nothing left to do.

@@ -5,9 +5,11 @@ import { sendJobs } from "../fault/jobs/sender.ts";
 import { priceAt } from "./shop.ts";
 
 const PRICES_AT_ONCE = 10;
+/** So that the few workers keep up. */
+const JOBS_PAUSE_MS = 3_000;
 const [bootstrap = ""] = process.argv.slice(2);
 await using ottla = new Ottla({ bootstrap: bootstrap.split(",") });
-await Promise.all([sendJobs(ottla, new AbortController().signal, () => Promise.resolve()), sendPrices()]);
+await Promise.all([sendJobs(ottla, new AbortController().signal, () => delay(JOBS_PAUSE_MS)), sendPrices()]);
 
 /** A failed send ends the process, because the offsets of later ones would be unknown. */
 async function sendPrices(): Promise<never> {
