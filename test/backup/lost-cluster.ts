@@ -49,9 +49,14 @@ export async function loseAndRestore(directory: string, store: Store, { kills, s
 }
 
 async function runAndLose(directory: string, store: Store, kills: number, random: (bound: number) => number): Promise<Lost> {
-  const settings = { ...REGISTRY, "remote.storage.url": store.url, "remote.backup.interval.ms": "500",
+  const settings = {
+    ...REGISTRY,
+    "remote.storage.url": store.url,
+    "remote.backup.interval.ms": "500",
     // Small objects get merged, and a compacted log replaces its copy sooner.
-    "remote.storage.object.bytes": "65536", "log.cleaner.backoff.ms": "500" };
+    "remote.storage.object.bytes": "65536",
+    "log.cleaner.backoff.ms": "500",
+  };
   await using cluster = await ClusterProcesses.start({ directory: join(directory, "lost"), settings, env: store.env });
   await using load = new Load(cluster.bootstrap, "orders", PARTITIONS);
   const admin = load.ottla.admin();

@@ -24,14 +24,14 @@ export class Programs implements AsyncDisposable {
   static async start(directory: string, bootstrap: readonly string[], journalName: string): Promise<Programs> {
     const programs = new Programs(directory, bootstrap, await Journal.create(join(directory, journalName)));
     const addresses = programs.#bootstrap;
-    programs.#run("processor", "../fault/processor.ts", ["processor", addresses, String(PARTITIONS)]);
-    programs.#run("counter", "counter.ts", [addresses, join(directory, "counter-state")]);
-    programs.#run("workers", "../fault/jobs/worker.ts", [addresses, "3", "3"]);
+    programs.#run("processor", new URL("../fault/processor.ts", import.meta.url), ["processor", addresses, String(PARTITIONS)]);
+    programs.#run("counter", new URL("counter.ts", import.meta.url), [addresses, join(directory, "counter-state")]);
+    programs.#run("workers", new URL("../fault/jobs/worker.ts", import.meta.url), [addresses, "3", "3"]);
     return programs;
   }
 
   startSenders(): void {
-    this.#run("senders", "senders.ts", [this.#bootstrap]);
+    this.#run("senders", new URL("senders.ts", import.meta.url), [this.#bootstrap]);
   }
 
   /** @throws Error if a program has ended */
@@ -52,9 +52,9 @@ export class Programs implements AsyncDisposable {
     await this.journal[Symbol.asyncDispose]();
   }
 
-  #run(name: string, file: string, args: readonly string[]): void {
+  #run(name: string, file: URL, args: readonly string[]): void {
     const log = openSync(join(this.#directory, `${name}.log`), "a");
-    const script = ["--import", "tsx", "--conditions=ottla-source", fileURLToPath(new URL(file, import.meta.url))];
+    const script = ["--import", "tsx", "--conditions=ottla-source", fileURLToPath(file)];
     const output = name === "workers" ? this.journal.fd : log;
     this.#children.set(name, spawn(process.execPath, [...script, ...args], { stdio: ["ignore", output, log] }));
     closeSync(log);

@@ -111,14 +111,15 @@ async function run(cluster: ClusterProcesses, diskBytes: number): Promise<string
 async function fill(ottla: Ottla, bytes: number, hasRoom: () => Promise<void>): Promise<Written[]> {
   await using producer = ottla.producer({ transactionalId: "clicks" });
   const written: Written[] = [];
-  const firstMs = Date.now() - 24 * 3_600_000;
+  // A lookup by time also finds transaction markers, which have the broker's time.
+  const firstMs = Date.now() + 30 * 60_000;
   const abort = new Error("This transaction is aborted on purpose");
   for (let transaction = 0; written.length * RECORD_BYTES < bytes; transaction += 1) {
     await hasRoom();
     const isCommitted = transaction % 5 !== 1;
     const records = Array.from({ length: RECORDS_PER_TRANSACTION }, (_, at) => {
       const key = `click-${written.length + at}`;
-      return { key, timestamp: firstMs + 10 * (written.length + at), value: Buffer.alloc(RECORD_BYTES, key) };
+      return { key, timestamp: firstMs + 2 * (written.length + at), value: Buffer.alloc(RECORD_BYTES, key) };
     });
     await producer
       .transaction(async (tx) => {
@@ -146,9 +147,9 @@ async function checkReader(reader: Reader, written: readonly Written[]): Promise
     if (wrong >= 0) findings.push(`${reader.name}, ${isolation}: got "${found[wrong]}" in place of "${expected[wrong]}"`);
   }
   const { timestamp = 0, offset } = written[Math.floor(written.length / 3)] ?? {};
-  const found = await reader.offsetAt(timestamp - 5);
+  const found = await reader.offsetAt(timestamp - 1);
   console.log(`${reader.name}, by time: offset ${found}`);
-  if (found !== offset) findings.push(`${reader.name}: the time ${timestamp - 5} is at offset ${found} in place of ${offset}`);
+  if (found !== offset) findings.push(`${reader.name}: the time ${timestamp - 1} is at offset ${found} in place of ${offset}`);
   return findings;
 }
 
