@@ -10,8 +10,8 @@ import { machine } from "./support/report.ts";
 
 const { rounds, kafkaLibs, directory, own } = await benchOptions({
   parts: "produce,read,peer",
-  "produce-records": "300000",
-  "read-records": "800000",
+  "produce-records": "250000",
+  "read-records": "600000",
 });
 const parts = own.parts.split(",");
 const reading = { rounds, directory, records: Number(own["read-records"]) };

@@ -17,7 +17,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: String(Date.now() % 1_000_000) },
     earlier: { type: "string", default: "3" },
     tiered: { type: "boolean", default: false },
-    "disk-mib": { type: "string", default: "96" },
+    "disk-mib": { type: "string", default: "64" },
     store: { type: "string", default: "s3" },
   },
 });
