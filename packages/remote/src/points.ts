@@ -65,11 +65,13 @@ export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointN
  * @param afterBarrier only later ones */
 export async function listPoints(store: ObjectStore, signal: AbortSignal, afterBarrier = 0): Promise<PointName[]> {
   const points: PointName[] = [];
-  for await (const { key } of store.list(POINTS, pointKey({ barrier: afterBarrier, timeMs: 0 }), signal)) {
+  const after = afterBarrier === 0 ? "" : pointKey({ barrier: afterBarrier, timeMs: 0 });
+  for await (const { key } of store.list(POINTS, after, signal)) {
     const name = parsePointKey(key);
     if (name !== null && name.barrier > afterBarrier) points.push(name);
   }
-  return points;
+  // Some servers, such as Storj's, do not list in key order. The wrong point would be restored, or be kept as the oldest.
+  return points.sort((one, other) => one.barrier - other.barrier);
 }
 
 /** @throws Error if the point is malformed */

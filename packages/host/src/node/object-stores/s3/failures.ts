@@ -11,6 +11,7 @@ const FIXES: ReadonlyMap<string, string> = new Map([
   ["SignatureDoesNotMatch", "check AWS_SECRET_ACCESS_KEY, and that no proxy changes the request"],
   ["ExpiredToken", TOKEN_FIX],
   ["InvalidToken", TOKEN_FIX],
+  ["InvalidObjectState", "restore the archived object, and remove the bucket's rule that archives objects"],
   [
     "AccessDenied",
     "allow s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject, and check whether the bucket demands the option sse",

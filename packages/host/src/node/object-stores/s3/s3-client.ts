@@ -6,6 +6,7 @@ import { type BucketAddress, bucketAddress, type Environment, variable } from ".
 import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
 import { exchange, type HttpResponse } from "./exchange.ts";
 import { connectionFailure, responseFailure } from "./failures.ts";
+import { isDocument } from "./xml.ts";
 
 const TRIES = 4;
 const MAX_CONNECTIONS = 64;
@@ -122,6 +123,9 @@ export class S3Client {
     const explain = (failed: HttpResponse): ObjectStoreError =>
       responseFailure(failed, { bucket: this.#bucket, region: this.#address.region, credentials, wallMs: this.#clock.wallMs() });
     if (response.status >= 300 && request.alsoAccepted?.includes(response.status) !== true) throw explain(response);
+    // S3 may report an error after it has sent the status 200. An object, though, may have any content.
+    const isContent = method === "GET" && key !== "";
+    if (response.status === 200 && !isContent && isDocument(response.body.toString(), "Error")) throw explain(response);
     return request.read(response, explain);
   }
 

@@ -116,6 +116,17 @@ describe("failures", () => {
     expect(requests.map(({ body }) => body)).toEqual(["abc", "abc", "abc"]);
   });
 
+  test("behind the status 200 are retried", async () => {
+    const late = error(200, "InternalError");
+    const upload = await scripted([late, answer(200)]);
+    await upload.store.put("a", [Buffer.from("abc")], signal);
+    expect(upload.requests).toHaveLength(2);
+    const whole = "<ListBucketResult><Contents><Key>shop/a</Key></Contents></ListBucketResult>";
+    const listing = await scripted([late, answer(200, whole.slice(0, 40)), answer(200, whole)]);
+    expect(await listed(listing.store)).toMatchObject([{ key: "a" }]);
+    expect(await read((await scripted([late])).store)).toContain("InternalError");
+  });
+
   test("that last are given up", async () => {
     const { store, requests } = await scripted([error(500, "InternalError")]);
     await expect(read(store)).rejects.toMatchObject({
@@ -132,6 +143,7 @@ describe("failures", () => {
     ["s ahead", error(403, "RequestTimeTooSkewed", "", { date: "Wed, 01 Jan 2020 00:00:00 GMT" })],
     ["renew AWS_SESSION_TOKEN", error(400, "InvalidToken", "<Message>hunter3 is bad</Message><Token-0>hunter3</Token-0>")],
     ["allow s3:ListBucket", error(403, "AccessDenied")],
+    ["restore the archived object", error(403, "InvalidObjectState")],
     ["the endpoint is an S3 server", answer(404, "<html>Not found</html>")],
     ["larger than the limit", answer(200, "", { "content-length": 2 ** 40 })],
   ])("of the setup say: %s", async (fix, given) => {

@@ -9,7 +9,7 @@ const MAX_OBJECT_BYTES = 1024 * 1024 * 1024;
 /** The limit of DeleteObjects. */
 const MAX_BATCH_KEYS = 1000;
 const PARALLEL_DELETES = 16;
-/** The answers of servers without DeleteObjects, such as Google Cloud Storage. */
+/** The answers of servers without DeleteObjects. */
 const NO_BATCHES_STATUSES = [400, 405, 501];
 const RANGE_AFTER_END_STATUS = 416;
 
@@ -90,6 +90,9 @@ export class S3Store implements ObjectStore {
   }
 
   #readPage(xml: string, previousToken: string | undefined): Page {
+    // S3 may break off a listing after it has sent the status 200.
+    if (xml.includes("<ListBucketResult") && !isDocument(xml, "ListBucketResult"))
+      throw new ObjectStoreError("unavailable", "the listing is incomplete");
     // Any other page must not count as an empty store.
     if (!isDocument(xml, "ListBucketResult"))
       throw new ObjectStoreError(
