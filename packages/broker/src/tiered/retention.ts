@@ -36,8 +36,10 @@ export function rollLimits(settings: TopicSettings): Limits {
 export function localStartAfterRetention(segments: readonly SegmentSummary[], { ms, bytes }: Limits, nowMs: number, upTo: number): number {
   let leftBytes = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   let start = 0;
-  for (const { endOffset, sizeBytes, newestMs } of segments) {
-    const isDue = (ms >= 0 && nowMs - newestMs > ms) || (bytes >= 0 && leftBytes > bytes);
+  for (const { endOffset, sizeBytes, newestMs, modifiedMs } of segments) {
+    // One record with a timestamp in the future would keep its segment and all later ones on the disk.
+    const ageMs = nowMs - (newestMs > nowMs ? modifiedMs : newestMs);
+    const isDue = (ms >= 0 && ageMs > ms) || (bytes >= 0 && leftBytes > bytes);
     if (!isDue || endOffset > upTo || sizeBytes === 0) break;
     leftBytes -= sizeBytes;
     start = endOffset;

@@ -30,6 +30,8 @@ export interface SegmentSummary {
   readonly sizeBytes: number;
   /** The time from which retention counts. */
   readonly newestMs: number;
+  /** When it was last written to. After a restart this may be as early as its first write. */
+  readonly modifiedMs: number;
 }
 
 /** The read-only view of a log: its offsets, leader epochs, damage and compaction state. No member accesses the disk. `Log` extends it. */
@@ -95,6 +97,7 @@ export class LogStatus {
       endOffset: segment.endOffset,
       sizeBytes: segment.sizeBytes,
       newestMs: newestMs(segment),
+      modifiedMs: segment.modifiedMs,
     }));
   }
 
