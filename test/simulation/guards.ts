@@ -1,5 +1,6 @@
 import type { runSeed } from "../../packages/quorum/src/raft/simulation/index.ts";
 import { withoutGuard } from "../../scripts/raft-guards.ts";
+import { REMOTE_SABOTAGES } from "./remote-sabotages.ts";
 import {
   kafkaSabotages,
   sabotageFaults,
@@ -58,6 +59,7 @@ const CLUSTER_GUARDS = [
   "restore-without-the-last-change",
   "keep-state-before-the-transaction",
   "time-of-the-fastest",
+  ...REMOTE_SABOTAGES,
 ] as const satisfies readonly SabotageName[];
 
 export const GUARDS: readonly string[] = [...RAFT_GUARDS, ...CLUSTER_GUARDS];
@@ -137,6 +139,7 @@ function loadFor(name: SabotageName): Load & Pick<Job, "only"> {
     sharers: sabotageSharers[name] ?? 0,
     registrars: sabotageRegistrars[name] ?? 0,
     streams: sabotageStreams[name] ?? 0,
+    remote: REMOTE_SABOTAGES.some((each) => each === name),
     ...(only === undefined ? {} : { only }),
     ...(journalBytes === undefined ? {} : { journalBytes }),
   };

@@ -1,5 +1,6 @@
 import type { SimulationOptions } from "@ottla/simulator";
 import type { Edit } from "../../scripts/support/edited-source.ts";
+import { remoteSabotages } from "./remote-sabotages.ts";
 
 /** Edits that each remove one safety check from the product. The simulator must notice that it is missing. */
 export const sabotages = {
@@ -176,7 +177,7 @@ export const sabotages = {
   J5: [
     {
       file: "packages/broker/src/share-groups/record-reading.ts",
-      intact: "partition.producers.isAborted(header)",
+      intact: "isAborted(partition, read, header)",
       broken: "false",
     },
   ],
@@ -328,6 +329,7 @@ export const sabotages = {
       broken: "",
     },
   ],
+  ...remoteSabotages,
 } satisfies Record<string, readonly Edit[]>;
 
 /** The kinds of faults to inject, where a random mix of all kinds would need too many seeds. */
@@ -339,6 +341,8 @@ export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<
   // A harmless kind: the processors make the fault themselves, and the next owner of their partitions needs a cluster that works.
   "fetch-unstable-offsets": ["passing topic"],
   "commit-without-generation": ["passing topic"],
+  // The removal of a replica raises the leader epoch, and keeps the leader.
+  "accept-a-cut-of-another-epoch": ["join and drain"],
 };
 
 /** The size of the write journal, where the drawn sizes would need too many seeds. A large journal keeps old entries, a tiny one leaves gaps. */
@@ -359,8 +363,8 @@ export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>>
   "commit-without-generation": 3,
 };
 
-/** The safety checks of the Kafka transport. */
-export const kafkaSabotages: readonly SabotageName[] = ["fetch-unstable-offsets", "commit-without-generation"];
+/** The safety checks of the Kafka transport, and those that need the late markers of an imitated Kafka. */
+export const kafkaSabotages: readonly SabotageName[] = ["fetch-unstable-offsets", "commit-without-generation", "abort-owed-commits"];
 
 /** How many processes of a streams program are needed to notice. */
 export const sabotageStreams: Partial<Record<keyof typeof sabotages, number>> = {

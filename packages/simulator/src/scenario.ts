@@ -130,7 +130,8 @@ export function drawScenario({
     streams,
     windows,
     sharers,
-    paceMs: pacesMs[random.below(pacesMs.length)] ?? 100,
+    // A run with an object store has more programs.
+    paceMs: Math.max(pacesMs[random.below(pacesMs.length)] ?? 100, remote ? 400 : 0),
     faultsMs,
     faults: planFaults({
       seed: random.below(2 ** 32),

@@ -262,13 +262,17 @@ class Simulation {
       await this.#faultSchedule.loseNode(clock.monotonicMs(), clock.monotonicMs() + HEALED_WITHIN_MS);
       await this.#healing.heal();
     }
-    if (this.#remote !== null) await this.#remote.checkRecovery();
+    const remoteRecovery = this.#remote?.checkRecovery();
+    // A violation is thrown where this is awaited.
+    remoteRecovery?.catch(() => {});
+    if (damage !== null && remoteRecovery !== undefined) await remoteRecovery;
     if (damage !== null) await this.#healing.damageAllReplicas(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
     this.#streams?.endFaults();
     await this.#healing.awaitReaders(Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`));
     if (this.#workers.length > 0) await this.#awaitWorkers();
     if (this.#sharers.length > 0) await this.#awaitSharers();
     await delay(clock, 2_000);
+    if (remoteRecovery !== undefined) await remoteRecovery;
     for (const processor of this.#processors) processor.endFaults();
     await Promise.all(this.#load.map((program) => program.stop()));
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));

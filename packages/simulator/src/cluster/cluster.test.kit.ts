@@ -1,5 +1,6 @@
 import { Ottla } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost } from "@ottla/host";
+import type { Settings } from "@ottla/node";
 import { unobserved } from "../disk/replica-logs.ts";
 import { CommittedMetadata } from "../invariants/decisions.ts";
 import { Trace } from "../trace.ts";
@@ -35,8 +36,9 @@ export class TestCluster implements AsyncDisposable {
     this.ottla = new Ottla({ host: this.client, ...this.cluster.grpcAccess });
   }
 
-  static async start(nodes: number): Promise<TestCluster> {
+  static async start(nodes: number, settings: Settings = {}): Promise<TestCluster> {
     const started = new TestCluster(nodes);
+    for (const machine of started.cluster.machines) machine.ownSettings = settings;
     await started.run(async () => {
       for (const { nodeId } of started.cluster.machines) await started.cluster.start(nodeId);
       while (!started.cluster.machines.every(({ serving }) => serving)) await delay(started.driver.clock, 10);

@@ -75,7 +75,8 @@ export class Rereader extends RestartingProgram<RereaderOptions> {
       ...limits,
     });
     let next = from;
-    for await (const { offset, value } of consumer) {
+    let last: { offset: number; timestamp: number } | null = null;
+    for await (const { offset, value, timestamp } of consumer) {
       const committed = this.#committed(topic, partition);
       if (committed === undefined) break;
       const [batch] = committed.between(offset, Infinity);
@@ -86,8 +87,18 @@ export class Rereader extends RestartingProgram<RereaderOptions> {
         this.#report(committed, `a reader got another value at ${offset} than was written`);
       this.#checkNoneSkipped(committed, next, offset);
       next = offset + 1;
+      last = { offset, timestamp };
     }
+    if (last !== null) await this.#checkTimeLookup(ottla, topic, partition, last);
     return next;
+  }
+
+  async #checkTimeLookup(ottla: Ottla, topic: string, partition: number, record: { offset: number; timestamp: number }): Promise<void> {
+    const [found] = await ottla.admin().listOffsets([{ topic, partition, at: record.timestamp }]);
+    const committed = this.#committed(topic, partition);
+    if (committed === undefined || found === undefined || record.offset < committed.logStartOffset) return;
+    if (found.offset < 0 || found.offset > record.offset || found.timestamp < record.timestamp)
+      this.#report(committed, `the lookup of the time of ${record.offset} found ${found.offset}`);
   }
 
   #checkNoneSkipped(committed: CommittedLog, from: number, until: number): void {

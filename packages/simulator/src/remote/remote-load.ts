@@ -24,14 +24,14 @@ import { remoteSettings, type RemoteScenario, STORE_URL } from "./remote-scenari
 import type { Backup } from "./restored-cluster.ts";
 
 /** L14: how long a record may take from its send to a reader while the store is silent. */
-const LOCAL_WITHIN_MS = 1_000;
+const LOCAL_WITHIN_MS = 500;
 /** L15. It includes the backoff after failed barriers. */
 const POINT_WITHIN_MS = 60_000;
 /** B11, B12. Retention, compaction and the timeouts of transactions still change an idle cluster for a while. */
 const SETTLED_WITHIN_MS = 120_000;
 const IDLE_BARRIERS = 1;
 /** A run does not wait for a longer retention to pass. */
-const AWAITED_RETENTION_MS = 5_000;
+const AWAITED_RETENTION_MS = 3_000;
 
 export interface RemoteLoadOptions {
   readonly cluster: Cluster;
@@ -145,15 +145,17 @@ export class RemoteLoad {
     const { clock } = driver;
     await this.#withClient(async (ottla) => {
       await using producer = ottla.producer({ lingerMs: 0 });
-      const place = { topic: QUEUE_TOPIC, partition: 0 };
-      await this.#purger.stop();
+      const place = { topic: ARCHIVE_TOPIC, partition: 0 };
       await producer.send(place.topic, { value: "before", partition: 0 });
       trace.note("the object store is silent");
       this.#faults.condition = "silent";
-      await delay(clock, Math.min(remote.intervalMs, 2_000));
+      driver.objectStores.shared.deadlineMs = 2 * LOCAL_WITHIN_MS;
+      const { requests } = driver.objectStores.shared;
+      const putsBefore = requests.put;
+      for (let waitedMs = 0; waitedMs < remote.intervalMs && requests.put === putsBefore; waitedMs += 50) await delay(clock, 50);
       const beganMs = clock.monotonicMs();
       const { offset } = await producer.send(place.topic, { value: "local", partition: 0 });
-      await using consumer = ottla.consumer({ assign: [{ ...place, offset }], count: 1 });
+      await using consumer = ottla.consumer({ assign: [{ ...place, offset }], isolation: "read_uncommitted", count: 1 });
       for await (const _ of consumer);
       const ms = clock.monotonicMs() - beganMs;
       this.timings.push({ target: "L14 a send and its read while the object store is silent", limitMs: LOCAL_WITHIN_MS, ms });

@@ -33,8 +33,8 @@ export function drawRemote(seed: number, faultsMs: number): RemoteScenario {
     { "local.retention.ms": "2000" },
   ]);
   return {
-    intervalMs: pick(random, [500, 1_000, 2_000, 4_000]),
-    retentionMs: pick(random, [1_000, 5_000, 15_000]),
+    intervalMs: pick(random, [700, 1_000, 1_500, 3_000]),
+    retentionMs: pick(random, [1_000, 3_000, 10_000]),
     objectBytes: pick(random, [1024, 1024, 2048, 8192]),
     cacheBytes: pick(random, [1024, 16_384, 262_144]),
     latencyMs: pick(random, [2, 30, 30, 200]),

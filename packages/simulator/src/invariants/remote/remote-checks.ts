@@ -38,6 +38,8 @@ export class RemoteChecks {
   readonly #offsets = new GroupOffsets();
   /** The node that wrote each object, and its bytes. Removed objects stay. */
   readonly #written = new Map<string, { readonly nodeId: number; readonly bytes: Uint8Array }>();
+  /** By log, as of the record that is being replayed: a later one in the same entry may change it. */
+  readonly #leaders = new Map<string, number>();
   /** By producer id, the epoch and number of the transaction whose markers are being written. */
   readonly #ending = new Map<number, string>();
   /** The objects that each present manifest needs; null after a change. */
@@ -58,6 +60,7 @@ export class RemoteChecks {
       else if (record.case === "markers") this.#onMarkers(index, record.value);
       else if (record.case === "removeMarkers") this.#ending.delete(record.value.producerId);
       else if (record.case === "remoteLog") this.#onRemoteLog(record.value);
+      else if (record.case === "partition") this.#leaders.set(logOf(record.value), record.value.leader);
       else if (record.case === "removeTopic") this.#needed = null;
     }
     if (this.backup !== null && this.backup.barrier > (before?.barrier ?? 0))
@@ -119,7 +122,6 @@ export class RemoteChecks {
   }
 
   #onRemoteLog(record: pb.RemoteLogRecord): void {
-    const { metadata } = this.#ledger;
     const log = logOf(record);
     const committed = this.#ledger.committedLog(log);
     const { upload, startOffset } = record;
@@ -130,7 +132,7 @@ export class RemoteChecks {
     if (upload === undefined || !isNewUpload) return;
     const where = `the manifest ${upload.version} of ${committed.name}`;
     const uploader = this.#written.get(upload.manifest?.key ?? "")?.nodeId;
-    const leader = metadata.partitions.get(log)?.record.leader;
+    const leader = this.#leaders.get(log);
     const content = this.objects.content(where, upload, committed.logStartOffset);
     if (uploader !== undefined && uploader !== leader)
       throw new Violation("B7", `${where} was committed for node ${uploader}, but the leader is ${leader}`);

@@ -1,4 +1,5 @@
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
+import { type IsCommitted, outcomesAt } from "@ottla/remote";
 import { type CommittedLog, isVisibleAt } from "../committed-log.ts";
 import { LatestRecords } from "../latest-records.ts";
 import type { Ledger } from "../ledger.ts";
@@ -37,6 +38,7 @@ export interface PointContext {
  */
 export function checkPoint(point: pb.RestorePoint, context: PointContext): ReadonlySet<string> {
   const { ledger, objects, barrier } = context;
+  const isCommitted = outcomesAt(point);
   const keys = new Set<string>();
   const cuts = new Map<string, pb.PartitionCut>();
   for (const { cut, upload } of point.partitions) {
@@ -59,7 +61,7 @@ export function checkPoint(point: pb.RestorePoint, context: PointContext): Reado
     const difference = remoteDifference(committed, content, cut.startOffset, cut.endOffset);
     if (difference !== null) throw new Violation("B1", `${where}: ${difference}`);
     if (committed.lastLossEpoch >= 0) continue;
-    checkTransactions(where, point, cut, committed, barrier);
+    checkTransactions(where, isCommitted, cut, committed, barrier);
     if (committed.compactedTo > cut.startOffset) checkCompacted(where, cut, committed, content, barrier);
   }
   for (const log of barrier.partitions.keys())
@@ -68,33 +70,21 @@ export function checkPoint(point: pb.RestorePoint, context: PointContext): Reado
   return keys;
 }
 
-/** A restore keeps the markers below the cut, writes those that the point owes, and aborts the other open transactions. */
-function checkTransactions(where: string, point: pb.RestorePoint, cut: pb.PartitionCut, committed: CommittedLog, barrier: Barrier): void {
+/** A restore keeps the markers below the cut, and ends the open transactions as `isCommitted` says. */
+function checkTransactions(where: string, isCommitted: IsCommitted, cut: pb.PartitionCut, committed: CommittedLog, barrier: Barrier): void {
   const open = openTransactions(committed, cut.endOffset);
   for (const batch of committed.between(cut.startOffset, cut.endOffset)) {
     const { transaction, producerId, baseOffset, decision } = batch;
     if (transaction !== "part") continue;
     const what = `${where} has the offset ${baseOffset} of a transaction of producer ${producerId}`;
+    const listed = cut.transactions.find((each) => each.producerId === producerId);
     if (baseOffset < (open.get(producerId)?.baseOffset ?? Infinity)) {
       if (decision?.committed === true && decision.index > barrier.index)
         throw new Violation("B3", `${what} with its commit marker, which was decided after the barrier`);
-    } else if (!cut.transactions.some((listed) => listed.producerId === producerId))
-      throw new Violation("B3", `${what}, which is open at the cut and not listed there`);
-    else if (isVisibleAt(batch, barrier.index) && !owesCommit(point, cut, producerId))
-      throw new Violation("B3", `${what}, which was committed before the barrier, but neither has nor owes its marker`);
+    } else if (listed === undefined) throw new Violation("B3", `${what}, which is open at the cut and not listed there`);
+    else if (isVisibleAt(batch, barrier.index) !== isCommitted(cut, listed))
+      throw new Violation("B3", `${what}, which a restore would ${isCommitted(cut, listed) ? "commit" : "abort"}, unlike the controllers`);
   }
-}
-
-function owesCommit({ facts }: pb.RestorePoint, cut: pb.PartitionCut, producerId: number): boolean {
-  return facts.some(
-    ({ record }) =>
-      record.case === "markers" &&
-      record.value.producerId === producerId &&
-      record.value.committed &&
-      record.value.partitions.some(
-        ({ topicId, partitions }) => uuidFromBytes(topicId) === uuidFromBytes(cut.topicId) && partitions.includes(cut.partition),
-      ),
-  );
 }
 
 function checkCompacted(where: string, cut: pb.PartitionCut, committed: CommittedLog, content: RemoteContent, barrier: Barrier): void {
