@@ -145,6 +145,14 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - \`compression.lz4.level\` has no effect, because the lz4 package has only one level. \`compression.zstd.level\` works from Node.js 22.15.
 - Telegraf defaults to the protocol of Kafka 0.10.2, which Kafka 4 rejects too. Set \`version = "2.6.0"\` in its Kafka plugins.
 
+### Tiered storage
+
+- \`remote.storage.url\` names the [object store](../operations/object-stores.md). There are no storage plugins, and no topic \`__remote_log_metadata\`.
+- Records are uploaded without waiting for their segment to roll, so \`latest-tiered\` can be in the active segment.
+- The backup uploads every topic, so \`remote.log.copy.disable\`, \`remote.copy.lag.ms\` and \`remote.copy.lag.bytes\` have no effect. See the [other settings](../operations/tiered-storage.md#settings).
+- ListOffsets gives -1 as the leader epoch of an earliest offset that is only in the object store.
+- With an object store, compaction of any topic waits for the upload. DeleteRecords needs the controllers, and can wait up to 10 seconds for a restore point.
+
 ### Groups
 
 - The topics \`__consumer_offsets\`, \`__transaction_state\` and \`__share_group_state\` do not exist and are never created, because the controllers store that data. Tools that read offsets from the topic wait forever. In KMinion, set \`minion.consumerGroups.scrapeMode\` to \`adminApi\`. Instead of Burrow, use \`/metrics\`, \`ottla group list --behind\` or kafka_exporter.

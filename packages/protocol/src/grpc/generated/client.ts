@@ -2633,7 +2633,8 @@ export const ListOffsetsCall: MessageType<ListOffsetsCall> = messageType<ListOff
 export interface ListOffsetsPartition {
   topicId: Uint8Array;
   partition: number;
-  /** A time, or -1 latest, -2 earliest, -3 the record with the highest timestamp. */
+  /** A time, or -1 latest, -2 earliest, -3 the record with the highest timestamp. For tiered topics: -4 the first offset on the broker's disk, -5 the last uploaded
+   * one, -6 the first that is not uploaded. For other topics, -4 is the same as -2, and -5 and -6 find no offset. */
   timestamp: number;
   leaderEpoch: number;
   /** Instead of `timestamp`: asks for the first record at or after this offset, to learn its time. With isolation 1, aborted records are skipped, but not those of
