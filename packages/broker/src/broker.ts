@@ -1,5 +1,5 @@
 import type { Metric, Network, ObjectStore, Service } from "@ottla/host";
-import { LogDirectory } from "@ottla/log";
+import type { LogDirectory } from "@ottla/log";
 import { type Acls, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
@@ -18,6 +18,7 @@ import { GroupLag } from "./metrics/group-lag.ts";
 import { LagSampler } from "./metrics/lag-sampler.ts";
 import { shareSamples } from "./metrics/share-samples.ts";
 import { brokerSamples } from "./metrics/samples.ts";
+import { openLogDirectory } from "./open-log-directory.ts";
 import type { BrokerComponents } from "./operations/components.ts";
 import { MemberConnections } from "./operations/groups/member-connections.ts";
 import { MemberHeartbeats } from "./operations/groups/member-heartbeats.ts";
@@ -222,22 +223,11 @@ export class Broker implements AsyncDisposable {
   /** Opens the logs on the disk, then joins the cluster in the background: {@link ready} resolves when it has.
    * @throws DiskError, and errors of the log about files that it cannot use */
   static async start(options: BrokerOptions): Promise<Broker> {
-    const { host, config, logger } = options;
+    const { host, config } = options;
     const store = openObjectStore(host, config.remoteStorageUrl);
     // The directory is opened before the broker exists. Until then its fatal errors go straight to `onFatal`.
     let fail: (error: Error) => void = options.onFatal;
-    const directory = await LogDirectory.open({
-      disk: host.disk,
-      clock: host.clock,
-      random: host.random,
-      directory: options.directory,
-      cacheBytes: config.logCacheBytes,
-      maxOpenFiles: config.logOpenFilesMax,
-      processFilesLimit: host.openFilesLimit,
-      minFreeBytes: config.logMinFreeBytes,
-      logger,
-      onFatal: (error) => fail(error),
-    });
+    const directory = await openLogDirectory(options, (error) => fail(error));
     const broker = new Broker(options, directory, store);
     fail = (error) => broker.fail(error);
     try {

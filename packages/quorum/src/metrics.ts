@@ -1,4 +1,4 @@
-import { gauge, type Metric } from "@ottla/host";
+import { counter, gauge, type Metric } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { Link } from "./link.ts";
 import type { QuorumStatus } from "./options.ts";
@@ -95,8 +95,4 @@ export function raftMetrics(samples: RaftSamples): Metric[] {
     },
   );
   return metrics;
-}
-
-function counter(name: string, help: string, value: number): Metric {
-  return { type: "counter", name, help, values: [{ labels: {}, value }] };
 }

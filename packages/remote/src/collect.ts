@@ -1,4 +1,4 @@
-// Deletes expired restore points, and the objects that no remaining point needs (docs/internals/formats/remote-storage.md).
+// Deletes expired restore points, and the objects that no remaining point needs (ADR 0026).
 //
 // Only the oldest point that is kept, the floor, is read. That is enough because a reference that was dropped never returns, and whatever
 // is committed after the floor has a generation of at least its barrier. So what is garbage for one floor is garbage for all later ones,
@@ -8,7 +8,7 @@ import type { Codecs, ObjectStore } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { type BlobReader, blobReader } from "./blobs.ts";
 import { forEachConcurrently } from "./concurrently.ts";
-import { blobsFrom, readManifest } from "./extents.ts";
+import { blobsOfUpload } from "./extents.ts";
 import { logPrefix, LOGS, PACKS, parseDataKey, parsePointKey, type PointName, POINTS } from "./keys.ts";
 import { cutOf, listPoints, readPoint } from "./points.ts";
 
@@ -110,12 +110,7 @@ async function neededBy(
 }
 
 async function* keysOf(partition: pb.PointPartition, read: BlobReader): AsyncGenerator<string, void, undefined> {
-  const { upload } = partition;
-  if (upload?.manifest === undefined) return;
-  yield upload.manifest.key;
-  const { log, replacement } = await readManifest(read, upload);
-  const extents = [...log.extents, ...(replacement?.extents ?? [])];
-  for await (const { key } of blobsFrom(read, extents, cutOf(partition).startOffset)) yield key;
+  for await (const { key } of blobsOfUpload(read, partition.upload, cutOf(partition).startOffset)) yield key;
 }
 
 interface Swept {

@@ -62,12 +62,20 @@ export async function abortedWithin(
   return found;
 }
 
-/** Every blob that the extents need from the offset `from` on: batches, lists of aborted transactions, and pages. */
-export async function* blobsFrom(
+/** Every blob that a remote log needs from the offset `from` on, with its manifest and its replacement. */
+export async function* blobsOfUpload(
   read: BlobReader,
-  extents: readonly pb.Extent[],
+  upload: pb.RemoteUpload | undefined,
   from: number,
 ): AsyncGenerator<pb.BlobRef, void, undefined> {
+  if (upload?.manifest === undefined) return;
+  yield upload.manifest;
+  const { log, replacement } = await readManifest(read, upload);
+  yield* blobsFrom(read, [...log.extents, ...(replacement?.extents ?? [])], from);
+}
+
+/** Every blob that the extents need from the offset `from` on: batches, lists of aborted transactions, and pages. */
+async function* blobsFrom(read: BlobReader, extents: readonly pb.Extent[], from: number): AsyncGenerator<pb.BlobRef, void, undefined> {
   for (const extent of extents) {
     if (extent.endOffset <= from) continue;
     if (extent.blob !== undefined) yield extent.blob;

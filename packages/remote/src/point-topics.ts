@@ -1,6 +1,4 @@
-import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
-
-const TOPIC_RESOURCE = 2;
+import { pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 
 /** A topic as a restore point has it. */
 export interface PointTopic {
@@ -30,7 +28,7 @@ export function topicsOf({ facts, partitions }: pb.RestorePoint): PointTopic[] {
   for (const { record } of facts) {
     if (record.case === "config") {
       const { resourceType, resource, name, value } = record.value;
-      if (resourceType === TOPIC_RESOURCE && value !== undefined) topics.get(resource)?.configs.set(name, value);
+      if (resourceType === pb.ResourceType.RESOURCE_TOPIC && value !== undefined) topics.get(resource)?.configs.set(name, value);
     } else if (record.case === "partition") {
       const { topicId, partition, replicas, adding } = record.value;
       const id = uuidFromBytes(topicId);

@@ -27,7 +27,7 @@ interface Finding {
   readonly reason: string;
 }
 
-export interface BackupProblem extends Finding {
+export interface VerificationProblem extends Finding {
   /** The restore points that it affects. */
   readonly points: { count: number; readonly firstMs: number; lastMs: number };
 }
@@ -42,7 +42,7 @@ export interface Verification {
   newestIntactMs: number | null;
   /** The size of the record batches that were read. */
   bytes: number;
-  problems: BackupProblem[];
+  problems: VerificationProblem[];
   /** Whether there are more problems than are listed. */
   hasMoreProblems: boolean;
 }
@@ -67,7 +67,7 @@ export async function verify({ store, codecs, points, onRead }: VerifyOptions, s
       onRead?.(records, bytes);
     },
   });
-  const problems = new Map<string, BackupProblem>();
+  const problems = new Map<string, VerificationProblem>();
   for (const name of points) {
     const findings = await readPoint(store, codecs, name, signal).then(
       (point) => verifier.verify(point),

@@ -41,7 +41,7 @@ export { isEndpoint, isRegion, type ObjectStoreLocation, parseObjectStoreUrl, ty
 export { abortable, onAbort } from "./on-abort.ts";
 export { isThenable } from "./is-thenable.ts";
 export { messageOf } from "./message-of.ts";
-export { gauge, type Labels, type Metric } from "./metrics.ts";
+export { counter, gauge, type Labels, type Metric } from "./metrics.ts";
 export type { Random } from "./random.ts";
 export { Debounced } from "./debounced.ts";
 export type { Store, StoreFactory, StoreOperation } from "./store.ts";

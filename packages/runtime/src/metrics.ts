@@ -28,3 +28,8 @@ export type Metric =
 export function gauge(name: string, help: string, value: number): Metric {
   return { type: "gauge", name, help, values: [{ labels: {}, value }] };
 }
+
+/** A counter with one value, without labels. */
+export function counter(name: string, help: string, value: number): Metric {
+  return { type: "counter", name, help, values: [{ labels: {}, value }] };
+}

@@ -66,8 +66,6 @@ export function double(options: { default: number; min: number; max: number; doc
   };
 }
 
-/** A boolean.
- * @param options.refused if set, true is rejected, and this text is given as the reason */
 export function bool(options: { default: boolean; doc: string }): Setting<boolean> {
   return {
     type: "boolean",

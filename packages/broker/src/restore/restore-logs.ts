@@ -1,8 +1,9 @@
 import { type Host, Limiter, type Logger, messageOf, onAbort } from "@ottla/host";
-import { LogDirectory } from "@ottla/log";
+import type { LogDirectory } from "@ottla/log";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { type BlobReader, type IsCommitted, sizeFrom } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
+import { openLogDirectory } from "../open-log-directory.ts";
 import { logName } from "../partition/environment.ts";
 import { writeHighWatermarks } from "../partition/high-watermarks.ts";
 import { PRODUCERS_MAX, ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
@@ -36,22 +37,11 @@ export interface LogsRestoreOptions {
 /** Writes the log directory of a broker from a restore point, as if that broker had shut down cleanly.
  * @throws Error that names the partition, or the signal's reason */
 export async function restoreLogs(options: LogsRestoreOptions): Promise<{ directoryId: Uuid; incarnation: Uuid }> {
-  const { host, config, logger, brokerEpoch } = options;
+  const { host, brokerEpoch } = options;
   options.signal.throwIfAborted();
   // The first error stops all logs.
   const stop = new AbortController();
-  const directory = await LogDirectory.open({
-    disk: host.disk,
-    clock: host.clock,
-    random: host.random,
-    directory: options.directory,
-    cacheBytes: config.logCacheBytes,
-    maxOpenFiles: config.logOpenFilesMax,
-    processFilesLimit: host.openFilesLimit,
-    minFreeBytes: config.logMinFreeBytes,
-    logger,
-    onFatal: (error) => stop.abort(error),
-  });
+  const directory = await openLogDirectory(options, (error) => stop.abort(error));
   const stopListening = onAbort(options.signal, () => stop.abort(options.signal.reason));
   try {
     options.signal.throwIfAborted();

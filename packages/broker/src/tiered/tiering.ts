@@ -1,4 +1,15 @@
-import { type Clock, coalescedTimer, gauge, Limiter, type Logger, messageOf, type Metric, type ObjectStore, type Timer } from "@ottla/host";
+import {
+  type Clock,
+  coalescedTimer,
+  counter,
+  gauge,
+  Limiter,
+  type Logger,
+  messageOf,
+  type Metric,
+  type ObjectStore,
+  type Timer,
+} from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import type { pb, Uuid } from "@ottla/protocol";
 import { type BlobReader, blobReader } from "@ottla/remote";
@@ -100,12 +111,6 @@ export class Tiering implements PartitionTiering {
   samples(): Metric[] {
     if (this.#components.store === null) return [];
     const { cache, counts } = this.#shared;
-    const counter = (name: string, help: string, value: number): Metric => ({
-      type: "counter",
-      name,
-      help,
-      values: [{ labels: {}, value }],
-    });
     return [
       counter("ottla_tiered_read_bytes_total", "Bytes of records that were read from tiered storage for clients", counts.readBytes),
       counter("ottla_tiered_downloaded_bytes_total", "Bytes that were downloaded for tiered topics", cache.counts.downloadedBytes),

@@ -15,10 +15,11 @@ import {
 } from "@ottla/remote";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
+import { counted, isoTime } from "../output/size.ts";
 import { type Checkpoint, Checkpoints, type Origin } from "./checkpoints.ts";
 import { copyPartition, ForeignRecordsError } from "./copy-partition.ts";
 import { type Chunk, recordChunks } from "./record-chunks.ts";
-import { type BackupSource, counted, isoTime } from "./source.ts";
+import type { BackupSource } from "./source.ts";
 import { type ChangedConfig, isOn, topicConfigs } from "./topic-configs.ts";
 
 /** Each may hold a decompressed batch of 64 MiB. */

@@ -47,12 +47,3 @@ export function openSource({ from, until }: SourceFlags, { env, terminal, signal
     [Symbol.dispose]: () => store.close(),
   };
 }
-
-export function isoTime(ms: number): string {
-  return new Date(ms).toISOString();
-}
-
-/** Formats 2 and "point" as "2 points". */
-export function counted(count: number, noun: string): string {
-  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
-}

@@ -1,11 +1,11 @@
 import { uuidToText } from "@ottla/protocol";
 import { type PointName, readPoint, topicsOf } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { type BackupSource, counted, isoTime, openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { type BackupSource, openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import type { CommandContext } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
-import { formatAge, formatBytes, formatCount } from "../output/size.ts";
+import { counted, formatAge, formatBytes, formatCount, isoTime } from "../output/size.ts";
 
 interface ListFlags extends SourceFlags {
   readonly limit: string;

@@ -3,7 +3,7 @@ import { escapeControlCharacters } from "@ottla/protocol";
 import { Command } from "commander";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
-import { formatAge, formatBytes, formatCount } from "../output/size.ts";
+import { counted, formatAge, formatBytes, formatCount, isoTime } from "../output/size.ts";
 import { alignColumns, table } from "../output/table.ts";
 
 export function backupStatusCommand(context: CommandContext): Command {
@@ -23,8 +23,7 @@ export function backupStatusCommand(context: CommandContext): Command {
 
 export function backupStatusText(backup: BackupDescription, nowMs: number): string {
   const { url, intervalMs, retentionMs, lagMs, newestPointMs, oldestPointMs, storedBytes, remoteLogBytes, tieredPartitions } = backup;
-  const time = (ms: number | null): string =>
-    ms === null ? "none" : `${new Date(ms).toISOString()} (${formatAge(Math.max(0, nowMs - ms))} ago)`;
+  const time = (ms: number | null): string => (ms === null ? "none" : `${isoTime(ms)} (${formatAge(Math.max(0, nowMs - ms))} ago)`);
   if (!backup.enabled)
     return [
       headlineOf(backup),
@@ -41,14 +40,7 @@ export function backupStatusText(backup: BackupDescription, nowMs: number): stri
     ["oldest point", time(oldestPointMs)],
     ["schedule", `every ${formatAge(intervalMs)} if something has changed, kept for ${formatAge(retentionMs)}`],
     ["size", `${formatBytes(storedBytes)} in the store, for ${formatBytes(remoteLogBytes)} of current records`],
-    ...(tieredPartitions === 0
-      ? []
-      : [
-          [
-            "tiered",
-            `${formatBytes(backup.tieredBytes)} in ${formatCount(tieredPartitions)} partition${tieredPartitions === 1 ? "" : "s"}`,
-          ],
-        ]),
+    ...(tieredPartitions === 0 ? [] : [["tiered", `${formatBytes(backup.tieredBytes)} in ${counted(tieredPartitions, "partition")}`]]),
   ]);
   return `${[headlineOf(backup), ...facts.map((line) => `  ${line}`)].join("\n")}\n${problemTable(backup)}`;
 }

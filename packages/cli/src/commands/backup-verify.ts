@@ -1,11 +1,11 @@
-import { type BackupProblem, type PointName, type Verification, verify } from "@ottla/remote";
+import { type VerificationProblem, type PointName, type Verification, verify } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { counted, isoTime, openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
-import { formatBytes, formatCount } from "../output/size.ts";
+import { counted, formatBytes, formatCount, isoTime } from "../output/size.ts";
 import { alignColumns } from "../output/table.ts";
 
 /** How often the command starts, if the points expire while it reads them. */
@@ -62,7 +62,7 @@ function report(result: Verification, newest: PointName): string {
   ].join("\n");
 }
 
-function problemLines({ object, topic, partition, offsets, reason, points: { count, firstMs, lastMs } }: BackupProblem): string[] {
+function problemLines({ object, topic, partition, offsets, reason, points: { count, firstMs, lastMs } }: VerificationProblem): string[] {
   const place =
     topic === null ? "Restore point" : `${topic}-${partition}${offsets === null ? "" : `, offsets ${offsets.first} to ${offsets.last}`}`;
   const affected = count === 1 ? isoTime(firstMs) : `${formatCount(count)}, from ${isoTime(firstMs)} to ${isoTime(lastMs)}`;

@@ -1,10 +1,11 @@
 import { shellQuote } from "@ottla/protocol";
 import { checkTopicName } from "@ottla/settings";
 import type { RestoredTopic } from "../backup/restore-topic.ts";
-import { counted, isoTime, openSource, type SourceFlags } from "../backup/source.ts";
+import { openSource, type SourceFlags } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
+import { counted, isoTime } from "../output/size.ts";
 import { alignColumns } from "../output/table.ts";
 
 export interface RestoreTopicFlags extends ClusterFlags, SourceFlags {

@@ -30,3 +30,12 @@ export function formatAge(ms: number): string {
   const hours = Math.floor(minutes / 60);
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+/** Formats 2 and "point" as "2 points". */
+export function counted(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -8,7 +8,7 @@ import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
-import { formatBytes, formatCount } from "../output/size.ts";
+import { counted, formatBytes, isoTime } from "../output/size.ts";
 import { parseSettingFlags } from "../setting-flags.ts";
 import { RestoreProgressLine } from "./progress.ts";
 
@@ -74,9 +74,8 @@ export async function restoreIntoDirectory(
 
 function summary(restored: RestoredCluster, { nodeId, dataDir }: NodeConfig, { remoteStorageUrl }: ClusterRestoreOptions): string[] {
   const { topics, partitions, bytes, tieredBytes, point, clusterId, sourceClusterId } = restored;
-  const count = (number: number, noun: string): string => `${formatCount(number)} ${noun}${number === 1 ? "" : "s"}`;
   return [
-    `Restored ${count(topics, "topic")} with ${count(partitions, "partition")} as of ${new Date(point.timeMs).toISOString()}`,
+    `Restored ${counted(topics, "topic")} with ${counted(partitions, "partition")} as of ${isoTime(point.timeMs)}`,
     `  data       ${formatBytes(bytes)} in ${resolve(dataDir)}, for node ${nodeId}`,
     ...(tieredBytes === 0 ? [] : [`  tiered     ${formatBytes(tieredBytes)} in ${remoteStorageUrl}`]),
     `  cluster    ${clusterId} (the source was ${sourceClusterId})`,

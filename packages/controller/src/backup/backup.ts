@@ -1,4 +1,4 @@
-import { gauge, type Host, type Logger, type Metric, type ObjectStore } from "@ottla/host";
+import { counter, gauge, type Host, type Logger, type Metric, type ObjectStore } from "@ottla/host";
 import type { NodeConfig } from "@ottla/settings";
 import type { Replica } from "../replica.ts";
 import type { ActiveBackup } from "./active-backup.ts";
@@ -47,12 +47,6 @@ export class Backup {
     const status = this.#active?.status();
     if (!status) return [];
     const { pointMs = 0, storedBytes = 0 } = this.#replica.state.backup ?? {};
-    const counter = (name: string, help: string, value: number): Metric => ({
-      type: "counter",
-      name,
-      help,
-      values: [{ labels: {}, value }],
-    });
     const label = (id: number): string => (id === -1 ? "" : String(id));
     return [
       gauge("ottla_backup_lag_seconds", "Age of the oldest change that is not backed up, 0 if there is none", status.lagMs / 1000),

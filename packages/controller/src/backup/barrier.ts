@@ -5,7 +5,7 @@ import type { FactSnapshot } from "../state/in-flight.ts";
 import type { State } from "../state/state.ts";
 import { BackupDelayedError, problem } from "./problems.ts";
 
-/** Brokers that work on their cuts say so every 10 seconds or sooner. */
+/** Brokers that work on their cuts say so every few seconds. */
 export const MAX_SILENCE_MS = 25_000;
 
 type PartitionId = Pick<pb.PartitionRecord, "topicId" | "partition">;
@@ -13,7 +13,7 @@ type PartitionId = Pick<pb.PartitionRecord, "topicId" | "partition">;
 const keyOf = ({ topicId, partition }: PartitionId): string => `${uuidFromBytes(topicId)}-${partition}`;
 
 /** A broker whose cuts are missing. */
-interface Leader {
+interface AwaitedBroker {
   readonly partitions: Map<string, pb.PartitionRecord>;
   heardMs: number;
   waitsFor: pb.BackupProblem | null;
@@ -30,7 +30,7 @@ export class Barrier {
   readonly #clock: Clock;
   /** The present state. */
   readonly #state: State;
-  readonly #leaders = new Map<number, Leader>();
+  readonly #leaders = new Map<number, AwaitedBroker>();
   readonly #cuts = new Map<string, pb.PointPartition>();
   #resolve: (cuts: pb.PointPartition[]) => void = () => {};
   #reject: (error: unknown) => void = () => {};
@@ -108,7 +108,7 @@ export class Barrier {
     leader.partitions.set(keyOf(partition), partition);
   }
 
-  #takeCuts(nodeId: number, { partitions }: Leader, reported: readonly pb.PartitionCut[]): void {
+  #takeCuts(nodeId: number, { partitions }: AwaitedBroker, reported: readonly pb.PartitionCut[]): void {
     const cuts = new Map(reported.map((cut) => [keyOf(cut), cut]));
     for (const [key, partition] of partitions) {
       const cut = cuts.get(key);

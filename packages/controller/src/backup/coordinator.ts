@@ -33,7 +33,7 @@ export interface CoordinatorOptions {
   readonly counts: { points: number; failedAttempts: number };
 }
 
-/** Makes a restore point in every interval in which the cluster has changed (docs/internals/formats/remote-storage.md). */
+/** Makes a restore point in every interval in which the cluster has changed (ADR 0026). */
 export class Coordinator implements ActiveBackup {
   readonly #options: CoordinatorOptions;
   readonly #leadership = new AbortController();

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Address, Host } from "@ottla/host";
-import { metadataVersions, replicationFactor, type Topic } from "@ottla/metadata";
+import { type Fact, metadataVersions, replicationFactor, type Topic } from "@ottla/metadata";
 import { assert, pb, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
 import { cutOf } from "@ottla/remote";
 import { mergeTopicSettings } from "@ottla/settings";
@@ -17,22 +17,44 @@ import { ReplicaMapping } from "./replicas.ts";
 /** The restored state stands for the entry that founds a cluster. Its index is also the epoch of its brokers. */
 const FIRST_ENTRY = { index: 1, term: 1 };
 
-/** Facts that are restored as they are. */
-const UNCHANGED: ReadonlySet<pb.MetadataRecord["record"]["case"]> = new Set([
-  "feature",
-  "topic",
-  "acl",
-  "credential",
-  "quota",
-  "shareBlock",
-  "shareSubscription",
-  "schema",
-  "deletedSchema",
-  "schemaIds",
-  "subject",
-  "subjectVersion",
-  "producerIds",
-] as const);
+/** Every kind of fact has a row, so that a new one cannot be left out of restores unnoticed. */
+const TREATMENTS: Readonly<Record<Fact["case"], "unchanged" | "adapted" | "dropped">> = {
+  feature: "unchanged",
+  topic: "unchanged",
+  acl: "unchanged",
+  credential: "unchanged",
+  quota: "unchanged",
+  shareBlock: "unchanged",
+  shareSubscription: "unchanged",
+  schema: "unchanged",
+  deletedSchema: "unchanged",
+  schemaIds: "unchanged",
+  subject: "unchanged",
+  subjectVersion: "unchanged",
+  producerIds: "unchanged",
+  config: "adapted",
+  group: "adapted",
+  offset: "adapted",
+  groupOffsets: "adapted",
+  shareProgress: "adapted",
+  partition: "adapted",
+  broker: "adapted",
+  remoteLog: "adapted",
+  cluster: "dropped",
+  voters: "dropped",
+  backup: "dropped",
+  deletedTopic: "dropped",
+  reply: "dropped",
+  event: "dropped",
+  groupMember: "dropped",
+  groupEvent: "dropped",
+  transaction: "dropped",
+  pendingOffset: "dropped",
+  markers: "dropped",
+};
+const UNCHANGED: ReadonlySet<string | undefined> = new Set(
+  Object.entries(TREATMENTS).flatMap(([kind, treatment]) => (treatment === "unchanged" ? kind : [])),
+);
 
 export interface RestoredNodes {
   /** The node that gets the data. It is among `voters` and `brokers`. */

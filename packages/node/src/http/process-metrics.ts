@@ -1,6 +1,6 @@
 import { readdir, readFile } from "node:fs/promises";
 import { performance } from "node:perf_hooks";
-import { gauge, type Metric } from "@ottla/host";
+import { counter, gauge, type Metric } from "@ottla/host";
 
 /** The event loop utilization at the previous scrape. */
 let previousUtilization = performance.eventLoopUtilization();
@@ -51,8 +51,4 @@ async function linuxMetrics(): Promise<Metric[]> {
     return found === undefined ? [] : [gauge(`kafka_server_kafkaserver_linux_disk_${name}_bytes`, help, Number(found))];
   };
   return [gauge("process_open_fds", "Number of open file descriptors.", files.length), ...bytes("read"), ...bytes("write")];
-}
-
-function counter(name: string, help: string, value: number): Metric {
-  return { type: "counter", name, help, values: [{ labels: {}, value }] };
 }

@@ -2,7 +2,7 @@
 
 import type { ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
-import { blobReader, blobsFrom, DamagedObjectError, forEachConcurrently, listClaims, readManifest } from "@ottla/remote";
+import { blobReader, blobsOfUpload, DamagedObjectError, forEachConcurrently, listClaims } from "@ottla/remote";
 import { overlapOf } from "./overlap.ts";
 
 const PARTITIONS_AT_ONCE = 32;
@@ -32,16 +32,14 @@ export async function objectsOf(
 ): Promise<Map<string, pb.BlobRef[]>> {
   const read = blobReader(source, signal);
   const objects = new Map<string, pb.BlobRef[]>();
-  const add = (blob: pb.BlobRef | undefined): void => {
-    if (blob === undefined || blob.length === 0) return;
+  const add = (blob: pb.BlobRef): void => {
+    if (blob.length === 0) return;
     const blobs = objects.get(blob.key);
     if (blobs === undefined) objects.set(blob.key, [blob]);
     else blobs.push(blob);
   };
   await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ cut, upload }) => {
-    add(upload?.manifest);
-    const { log, replacement } = await readManifest(read, upload);
-    for await (const blob of blobsFrom(read, [...log.extents, ...(replacement?.extents ?? [])], cut.startOffset)) add(blob);
+    for await (const blob of blobsOfUpload(read, upload, cut.startOffset)) add(blob);
   });
   return objects;
 }

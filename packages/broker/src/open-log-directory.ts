@@ -1,0 +1,26 @@
+import type { Host, Logger } from "@ottla/host";
+import { LogDirectory } from "@ottla/log";
+import type { NodeConfig } from "@ottla/settings";
+
+interface Options {
+  readonly host: Host;
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  readonly directory: string;
+}
+
+/** Opens a broker's log directory with the node's settings. */
+export function openLogDirectory({ host, config, logger, directory }: Options, onFatal: (error: Error) => void): Promise<LogDirectory> {
+  return LogDirectory.open({
+    disk: host.disk,
+    clock: host.clock,
+    random: host.random,
+    directory,
+    cacheBytes: config.logCacheBytes,
+    maxOpenFiles: config.logOpenFilesMax,
+    processFilesLimit: host.openFilesLimit,
+    minFreeBytes: config.logMinFreeBytes,
+    logger,
+    onFatal,
+  });
+}
