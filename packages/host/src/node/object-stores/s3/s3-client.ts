@@ -1,6 +1,8 @@
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
+import { setImmediate } from "node:timers/promises";
 import { type ByteRange, type Clock, deadline, delay, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
 import { type BucketAddress, bucketAddress, type Environment, variable } from "./address.ts";
 import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
@@ -13,6 +15,7 @@ const MAX_CONNECTIONS = 64;
 /** S3 closes a connection that has been unused for 20 seconds. */
 const KEEP_ALIVE_MS = 10_000;
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
+const HASHED_PER_TURN_BYTES = 512 * 1024;
 const DEFAULT_TIMES = {
   /** How long a connection may be silent. */
   idleMs: 15_000,
@@ -118,7 +121,7 @@ export class S3Client {
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
     const credentials = await this.#credentials(signal);
-    const headers = await this.#sign(method, url, request.headers ?? {}, credentials);
+    const headers = await this.#sign(method, url, { ...request.headers, "x-amz-content-sha256": await bodyHash(url, body) }, credentials);
     const response = await exchange({ method, url, headers, body, range, maxBytes }, this.#agent, this.#times.idleMs, signal);
     const explain = (failed: HttpResponse): ObjectStoreError =>
       responseFailure(failed, { bucket: this.#bucket, region: this.#address.region, credentials, wallMs: this.#clock.wallMs() });
@@ -129,7 +132,6 @@ export class S3Client {
     return request.read(response, explain);
   }
 
-  /** The body is not signed, which would take more CPU than the rest of an upload. The objects have checksums of their own. */
   async #sign(method: string, url: URL, headers: Record<string, string>, credentials: Credentials): Promise<Record<string, string>> {
     const { AwsV4Signer } = await (signerModule ??= import("aws4fetch"));
     if (this.#signingKeys.size > 4) this.#signingKeys.clear();
@@ -137,7 +139,7 @@ export class S3Client {
     const signer = new AwsV4Signer({
       method,
       url: url.href,
-      headers: { ...headers, "x-amz-content-sha256": "UNSIGNED-PAYLOAD" },
+      headers,
       accessKeyId,
       secretAccessKey,
       sessionToken,
@@ -148,6 +150,21 @@ export class S3Client {
     });
     return Object.fromEntries((await signer.sign()).headers);
   }
+}
+
+/**
+ * A body that is damaged on its way must be rejected, because tiering then deletes the local copy. TLS ensures that. Without it the server
+ * checks a hash, which takes as much CPU as the rest of an upload.
+ */
+async function bodyHash(url: URL, body: readonly Uint8Array[] | null): Promise<string> {
+  if (body === null || url.protocol === "https:") return "UNSIGNED-PAYLOAD";
+  const hash = createHash("sha256");
+  for (const part of body)
+    for (let at = 0; at < part.length; at += HASHED_PER_TURN_BYTES) {
+      if (at > 0) await setImmediate();
+      hash.update(part.subarray(at, at + HASHED_PER_TURN_BYTES));
+    }
+  return hash.digest("hex");
 }
 
 function caBundle(environment: Environment): Buffer | undefined {

@@ -265,3 +265,10 @@ describe("the credentials of a role", () => {
     expect(() => open("s3://backups?credentials=chain", { loadChain })).toThrow("npm install @aws-sdk/credential-provider-node");
   });
 });
+
+test("without TLS an upload is signed with its content, so that the server rejects a damaged one", async () => {
+  const { store, requests } = await scripted([answer(200)]);
+  const parts = [Buffer.alloc(1_200_000, "a"), Buffer.from("end")];
+  await store.put("a", parts, signal);
+  expect(requests[0]!.headers["x-amz-content-sha256"]).toBe(createHash("sha256").update(Buffer.concat(parts)).digest("hex"));
+});
