@@ -156,6 +156,26 @@ describe("the cluster", () => {
   });
 });
 
+describe.each([undefined, "memory://new"])("records past their retention, with the new store %s,", (remoteStorageUrl) => {
+  test("get a warning, whose advice keeps them", async () => {
+    await using at = new Machines();
+    const configs = { "retention.ms": "60000" };
+    await writeBackup(at.stores, [
+      orders,
+      { ...orders, name: "compacted", configs: { ...configs, "cleanup.policy": "compact" } },
+      { name: "empty", extents: [], configs },
+      { ...orders, name: "plain", configs },
+      { ...orders, name: "tiered", configs: { ...configs, "remote.storage.enable": "true" }, tiered: true },
+    ]);
+    await at.clock.advance(120_000);
+    const { warnings } = await at.restore({ remoteStorageUrl });
+    expect(warnings).toEqual([expect.stringContaining("Some records of plain, tiered are past their retention")]);
+    await at.start([1], [1], { "remote.storage.url": remoteStorageUrl ?? "", "log.retention.check.interval.ms": 86_400_000 });
+    await at.clock.advance(400_000);
+    expect([await at.read("plain"), await at.read("tiered")]).toEqual([ORDERS, ORDERS]);
+  });
+});
+
 describe("an interrupted restore", () => {
   test("keeps the node from starting, and continues on its own point without downloading again", async () => {
     await using at = new Machines();

@@ -4,9 +4,11 @@ import { batches, encodeEndMarker, type pb } from "@ottla/protocol";
 import { type BlobReader, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
+import { startAfterRetention } from "../tiered/retention.ts";
 import type { DownloadedExtent, Downloads } from "./downloads.ts";
 
 export interface LogToRestore {
+  readonly topic: string;
   /** For messages, such as "orders-3". */
   readonly name: string;
   readonly cut: pb.PartitionCut;
@@ -72,6 +74,17 @@ export class LogRestore {
     await this.#producers.saveBeforeStop();
     this.#endTransactions();
     await log.flush();
+  }
+
+  /** Whether the first check of retention will delete some of the restored records. */
+  async hasExpiredRecords(): Promise<boolean> {
+    const log = this.#log;
+    const { cut, chain, startOffset, settings } = this.#wanted;
+    const nowMs = this.#source.clock.wallMs();
+    if (startOffset <= cut.startOffset) return log.startAfterRetention(nowMs, log.endOffset) > log.startOffset;
+    // The oldest records stay in the object store.
+    const limits = { ms: settings.retentionMs, bytes: settings.retentionBytes };
+    return (await startAfterRetention(this.#source.read, chain.extents, cut.startOffset, limits, nowMs)) > cut.startOffset;
   }
 
   async #write({ extent, bytes }: DownloadedExtent): Promise<void> {

@@ -31,7 +31,7 @@ export interface LogsRestoreOptions {
   /** Called before the first download, with the size of the extents that an earlier attempt has not written. May throw. */
   onPlanned(missingBytes: number): Promise<void>;
   onWritten(bytes: number): void;
-  onLogRestored(): void;
+  onLogRestored(log: LogToRestore, hasExpiredRecords: boolean): void;
 }
 
 /** Writes the log directory of a broker from a restore point, as if that broker had shut down cleanly.
@@ -95,13 +95,16 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
     await restore.prepare();
     const from = Math.max(startOffset, log.endOffset);
     const missingBytes = from < cut.endOffset ? await sizeFrom(read, chain.extents, from) : 0;
-    return { name, topicId, index: cut.partition, log, restore, missingBytes };
+    return { name, topicId, index: cut.partition, log, wanted, restore, missingBytes };
   });
   await options.onPlanned(opened.reduce((sum, { missingBytes }) => sum + missingBytes, 0));
   // The largest logs begin first, so that none of them is left to download alone.
   await forEach(
     opened.toSorted((one, other) => other.missingBytes - one.missingBytes),
-    ({ restore }) => restore.run().then(() => options.onLogRestored()),
+    async ({ wanted, restore }) => {
+      await restore.run();
+      options.onLogRestored(wanted, await restore.hasExpiredRecords());
+    },
   );
   // Without these, consumers could read nothing until min.insync.replicas brokers have copied a partition.
   const watermarks = opened.map(({ topicId, index, log }) => ({ topicId, index, log, highWatermark: log.endOffset }));

@@ -24,7 +24,7 @@ export async function planLogs(
   const plan = async (partition: RestoredPartition): Promise<PlannedLog> => {
     const { topic, cut, upload, configs, leaderEpoch } = partition;
     const name = `${topic}-${cut.partition}`;
-    const common = { name, cut, leaderEpoch, settings: topicSettings(config, configs) };
+    const common = { topic, name, cut, leaderEpoch, settings: topicSettings(config, configs) };
     if (upload === undefined || cut.startOffset >= cut.endOffset)
       return { ...common, chain: emptyChain, startOffset: cut.endOffset, sizeBytes: 0 };
     try {

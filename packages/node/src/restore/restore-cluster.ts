@@ -61,7 +61,7 @@ export interface RestoredCluster {
   readonly bytes: number;
   /** The size of the objects that were copied to `remoteStorageUrl`. */
   readonly tieredBytes: number;
-  /** What differs from the source. */
+  /** What differs from the source, or will once the node runs. */
   readonly warnings: readonly string[];
 }
 
@@ -125,7 +125,7 @@ class Restore {
       if ((await readUnfinishedRestore(host.disk, dataDir))?.clusterId !== earlier?.clusterId)
         throw new Error(`Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
       const { clusterId, storeId } = earlier ?? (await this.#begin(point));
-      const tieredBytes = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
+      const { tieredBytes, expiring } = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
       return {
         clusterId,
         sourceClusterId: point.clusterId,
@@ -134,7 +134,7 @@ class Restore {
         partitions: logs.length,
         bytes,
         tieredBytes,
-        warnings: state.warnings,
+        warnings: [...state.warnings, ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])])],
       };
     } finally {
       await lock.release();
@@ -195,8 +195,8 @@ class Restore {
     return restore;
   }
 
-  /** @returns the size of the objects in the new store */
-  async #write({ point, state, logs, clusterId, storeId, isResumed }: Plan): Promise<number> {
+  /** @returns the size of the objects in the new store, and the topics that retention is about to shorten */
+  async #write({ point, state, logs, clusterId, storeId, isResumed }: Plan): Promise<{ tieredBytes: number; expiring: Set<string> }> {
     const { host, config, logger, dataDir, nodeId, signal } = this.#options;
     const [source, store] = [this.#source, this.#store];
     const tiered = state.partitions.filter((each) => this.#staysTiered(each));
@@ -217,6 +217,7 @@ class Restore {
     };
     // A store that cannot be written should fail before hours of downloads.
     if (store !== null) await writeClaim(store, { clusterId, storeId }, signal);
+    const expiring = new Set<string>();
     const identity = await restoreLogs({
       host,
       config,
@@ -232,14 +233,17 @@ class Restore {
         advance("totalBytes", missingBytes + lengthOf([...objects.values()].flat()));
       },
       onWritten: (bytes) => advance("doneBytes", bytes),
-      onLogRestored: () => advance("donePartitions", 1),
+      onLogRestored: ({ topic }, hasExpiredRecords) => {
+        if (hasExpiredRecords) expiring.add(topic);
+        advance("donePartitions", 1);
+      },
     });
     if (store !== null) storedBytes += await copyObjects(source, store, objects, signal, (blobs) => advance("doneBytes", lengthOf(blobs)));
     const directory = join(dataDir, CONTROLLER);
     await state.install({ directory, clusterId, from: source.url, logs: identity, store: store && { storeId, storedBytes } });
     await writeMetaProperties(host.disk, dataDir, { nodeId, clusterId });
     await markRestoreFinished(host.disk, dataDir);
-    return storedBytes;
+    return { tieredBytes: storedBytes, expiring };
   }
 }
 
@@ -248,6 +252,11 @@ interface Plan extends Pick<UnfinishedRestore, "clusterId" | "storeId"> {
   readonly state: RestoredState;
   readonly logs: readonly PlannedLog[];
   readonly isResumed: boolean;
+}
+
+function retentionWarning(topics: readonly string[]): string {
+  const named = `${topics.toSorted().slice(0, 5).join(", ")}${topics.length > 5 ? ` and ${topics.length - 5} more topics` : ""}`;
+  return `Some records of ${named} are past their retention, and will be deleted soon after the start. To keep them, start every node with --log-retention-check-interval-ms 86400000, and within that day run: ottla topic alter TOPIC --set retention.ms=-1 --set retention.bytes=-1`;
 }
 
 function lengthOf(blobs: readonly pb.BlobRef[]): number {
