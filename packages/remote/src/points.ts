@@ -1,5 +1,5 @@
 import type { Codecs, ObjectStore } from "@ottla/host";
-import { crc32c, pb } from "@ottla/protocol";
+import { crc32c, limits, pb } from "@ottla/protocol";
 import { DamagedObjectError } from "./errors.ts";
 import { parsePointKey, type PointName, pointKey, POINTS } from "./keys.ts";
 
@@ -55,7 +55,8 @@ export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointN
   const body = bytes.subarray(HEADER_BYTES);
   if (crc32c(body) !== fields.getUint32(12)) throw damaged("its checksum is wrong");
   try {
-    return pb.RestorePoint.decode(await codecs.decompress("gzip", body, MAX_POINT_BYTES));
+    // No two facts are the same, so each takes more than a byte even when compressed.
+    return pb.RestorePoint.decodeLarge(await codecs.decompress("gzip", body, MAX_POINT_BYTES), limits.listItems + body.length);
   } catch (error) {
     throw damaged(`it cannot be decoded, or has more than ${MAX_POINT_BYTES} bytes`, error);
   }

@@ -1,4 +1,4 @@
-import { Reader } from "./reader.ts";
+import { LargeMessageReader, Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
 /** The code that reads and writes one type of message. It is generated from the .proto files. */
@@ -20,6 +20,8 @@ export interface MessageType<T> extends MessageCodec<T> {
    * @throws ProtocolError INVALID_REQUEST, which names the message and the field, when the bytes are invalid
    */
   decode(bytes: Uint8Array): T;
+  /** Like {@link decode}, for a stored message: its own lists may have `maxItems` items, and each nested message as many as a request. */
+  decodeLarge(bytes: Uint8Array, maxItems: number): T;
   /** Creates a message from the given fields. Others have their defaults: 0, "", false, no bytes, no items, undefined. */
   create(partial?: Partial<T>): T;
 }
@@ -44,6 +46,11 @@ export function messageType<T extends object>(codec: MessageCodec<T>): MessageTy
     decode(bytes) {
       const message = codec.empty();
       codec.read(new Reader(bytes), message);
+      return message;
+    },
+    decodeLarge(bytes, maxItems) {
+      const message = codec.empty();
+      codec.read(new LargeMessageReader(bytes, maxItems), message);
       return message;
     },
     create: (partial) => Object.assign(codec.empty(), partial),

@@ -184,6 +184,29 @@ export class Reader {
   }
 }
 
+/** Reads a message that may be far larger than a request. The limit on list items applies to each of its nested messages separately. */
+export class LargeMessageReader extends Reader {
+  readonly #maxItems: number;
+  #items = 0;
+
+  /** @param maxItems the limit for the message's own lists */
+  constructor(bytes: Uint8Array, maxItems: number) {
+    super(bytes);
+    this.#maxItems = maxItems;
+  }
+
+  override message<T>(codec: MessageCodec<T>, field: string): T {
+    const value = codec.empty();
+    codec.read(new Reader(this.bytes(field)), value);
+    return value;
+  }
+
+  override push<T>(list: T[], value: T, field: string): void {
+    if (++this.#items > this.#maxItems) throw malformed(field, `more than ${this.#maxItems} list items in one message`);
+    list.push(value);
+  }
+}
+
 function malformed(field: string, what: string): ProtocolError {
   return new ProtocolError("INVALID_REQUEST", `Cannot read the message: ${field}: ${what}`);
 }
