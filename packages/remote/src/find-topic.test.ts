@@ -39,3 +39,16 @@ test.each([
   expect([found?.point.barrier, found?.namesake?.barrier]).toEqual([point, namesake]);
   expect(model.stores.requests.get - before).toBeLessThanOrEqual(maxReads);
 });
+
+test("a damaged point fails the search only if it may be the last one with the topic", async () => {
+  const small = new ModelBackup();
+  small.create("orders");
+  const all: PointName[] = [];
+  for (let at = 0; at < 5; at++) all.push(await small.point());
+  const find = () => findTopic({ ...small.source, points: all, name: "orders" }, signal);
+  const keys = small.bucket.keys("points/");
+  small.bucket.damage(keys[2] ?? "");
+  expect(await find()).toEqual({ point: all[4], namesake: undefined });
+  small.bucket.damage(keys[4] ?? "");
+  await expect(find()).rejects.toThrow(`Cannot read the object ${keys[4]}`);
+});

@@ -4,6 +4,7 @@
 import { type Codecs, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { forEachConcurrently } from "./concurrently.ts";
+import { DamagedObjectError } from "./errors.ts";
 import type { PointName } from "./keys.ts";
 import { readPoint } from "./points.ts";
 
@@ -30,15 +31,23 @@ export interface FoundTopic {
 
 /** Among several topics of one name, a short-lived one that is not in the newest points may be passed over for an older one.
  * @returns undefined if no point has the name
- * @throws ObjectStoreError, DamagedObjectError */
+ * @throws ObjectStoreError; DamagedObjectError if a damaged point may be the last one with the topic */
 export async function findTopic(options: FindTopicOptions, signal: AbortSignal): Promise<FoundTopic | undefined> {
   const { store, codecs, name, onLongSearch } = options;
   // An age is an index in this list.
   const points = options.points.toReversed();
   const ids = new Map<number, Uuid | null>();
+  const damaged = new Map<number, DamagedObjectError>();
   const idAt = async (age: number): Promise<Uuid | null> => {
     const point = points[age];
-    if (point !== undefined && !ids.has(age)) ids.set(age, await topicIdIn(store, codecs, point, name, signal));
+    if (point !== undefined && !ids.has(age)) {
+      const id = await topicIdIn(store, codecs, point, name, signal).catch((error: unknown) => {
+        if (!(error instanceof DamagedObjectError)) throw error;
+        damaged.set(age, error);
+        return null;
+      });
+      ids.set(age, id);
+    }
     return ids.get(age) ?? null;
   };
   const hasName = async (age: number): Promise<boolean> => (await idAt(age)) !== null;
@@ -61,13 +70,15 @@ export async function findTopic(options: FindTopicOptions, signal: AbortSignal):
     onLongSearch?.();
     age = (await search(doubling(0, points.length), 0)) ?? (await search(everCloser(points.length), 0));
   }
+  const doubt = age === undefined ? damaged.values().next().value : damaged.get(age - 1);
+  if (doubt !== undefined) throw doubt;
   const point = age === undefined ? undefined : points[age];
   if (age === undefined || point === undefined) return undefined;
 
   const id = await idAt(age);
   const before = await bisect(age, points.length, async (each) => (await idAt(each)) !== id);
   const namesake = await search(doubling(before, points.length), before);
-  return { point, namesake: namesake === undefined ? undefined : points[namesake] };
+  return { point, namesake: namesake === undefined || ids.get(namesake) === id ? undefined : points[namesake] };
 }
 
 async function topicIdIn(store: ObjectStore, codecs: Codecs, point: PointName, name: string, signal: AbortSignal): Promise<Uuid | null> {

@@ -62,6 +62,15 @@ test("a directory that disappears, as when it is unmounted, is neither created a
   expect(fs.existsSync(directory)).toBe(false);
 });
 
+// On Windows the file would not be sparse.
+test.skipIf(process.platform === "win32")("a file that is too large for an object is refused", async () => {
+  const directory = newDirectory();
+  const store = stores.open(directory);
+  await store.put("a", [], signal);
+  fs.truncateSync(path.join(directory, "a"), 3 * 2 ** 30);
+  await expect(store.get("a", null, signal)).rejects.toMatchObject({ kind: "refused", message: expect.stringContaining("the limit is") });
+});
+
 test("a file in the place of the directory is refused", async () => {
   const file = path.join(root, "file");
   fs.writeFileSync(file, "");

@@ -28,6 +28,8 @@ const FOLDER_MODE = 0o770;
 /** How many files are measured or removed under one deadline. */
 const BATCH_FILES = 200;
 const RENAME_TRIES = 5;
+/** Node.js aborts the process at a read of 2 GiB. */
+const MAX_READ_BYTES = 1024 * 1024 * 1024;
 const REFUSED_CODES = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST"];
 
 /** Calls to a dead NFS server hold their threads. The logs need the other threads of the process. */
@@ -98,7 +100,7 @@ export class DirectoryStore implements ObjectStore {
 
   /** @param folder "" or a key with a "/" at its end */
   async *#listFolder(folder: string, prefix: string, after: string, signal: AbortSignal): AsyncIterable<ListedObject> {
-    const what = `list "${folder}"`;
+    const what = folder === "" ? "list the files" : `list "${folder}"`;
     const entries = await this.#request(what, signal, () =>
       this.#unlessAbsent(fs.readdir(path.join(this.#root, folder), { withFileTypes: true })),
     );
@@ -183,6 +185,7 @@ export class DirectoryStore implements ObjectStore {
       return await threads.run(limit.signal, run);
     } catch (error) {
       signal.throwIfAborted();
+      if (error instanceof ObjectStoreError) throw new ObjectStoreError(error.kind, `Cannot ${what} in ${this.url}: ${error.message}`);
       const isRefused = REFUSED_CODES.some((code) => hasCode(error, code));
       const fix = isRefused ? "it must be a directory to which this user has access" : "check that the directory is mounted and has room";
       throw new ObjectStoreError(isRefused ? "refused" : "unavailable", `Cannot ${what} in ${this.url}: ${messageOf(error)}; ${fix}`, {
@@ -211,7 +214,9 @@ async function read(file: string, range: ByteRange | null): Promise<Uint8Array> 
   const handle = await fs.open(file, "r");
   try {
     const { position, length } = range ?? { position: 0, length: Infinity };
-    const bytes = Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, (await handle.stat()).size - position)));
+    const size = Math.max(0, Math.min(length, (await handle.stat()).size - position));
+    if (size > MAX_READ_BYTES) throw new ObjectStoreError("refused", `it has ${size} bytes, and the limit is ${MAX_READ_BYTES}`);
+    const bytes = Buffer.allocUnsafeSlow(size);
     let filled = 0;
     while (filled < bytes.length) {
       const { bytesRead } = await handle.read(bytes, filled, bytes.length - filled, position + filled);
