@@ -1,4 +1,4 @@
-import { type Admin, type Ottla, type Producer, ProtocolError } from "@ottla/client";
+import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import {
@@ -88,7 +88,11 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
       await checkpoints.remove();
       throw refuse(`something else has written to ${error.message}`);
     }
-    context.terminal.error(`The topic ${as} is incomplete; run the same command again to continue\n`);
+    const isTooLarge = error instanceof Error && error.cause instanceof ProduceError && error.cause.error === "MESSAGE_TOO_LARGE";
+    const advice = isTooLarge
+      ? "--topic cannot copy a record that large, so restore the whole cluster with --data-dir"
+      : "run the same command again to continue";
+    context.terminal.error(`The topic ${as} is incomplete; ${advice}\n`);
     throw error;
   }
   await admin.alterConfigs([{ resource: { topic: as }, set: configs.afterwards }]);

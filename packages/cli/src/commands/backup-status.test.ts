@@ -75,6 +75,11 @@ test("a backup that was turned off tells its last point, and how to turn it on",
   );
 });
 
+test("a backup that was turned off tells that tiered records cannot be read", () => {
+  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read" }];
+  expect(backupStatusText({ ...working, enabled: false, problems, problemCount: 1 }, nowMs)).toContain("The older records cannot be read");
+});
+
 test("a backup that is off fails the command only with --exit-code", async () => {
   await using node = await TestNode.start();
   const shown = command(node, "backup", "status", "--json");

@@ -28,6 +28,7 @@ export function backupStatusText(backup: BackupDescription, nowMs: number): stri
     return [
       headlineOf(backup),
       ...(newestPointMs === null ? [] : [`Its last restore point is from ${time(newestPointMs)}`]),
+      ...backup.problems.map(({ reason }) => reason),
       "To turn it on, start every node with the same remote.storage.url, for example:",
       "  ottla start --remote-storage-url s3://backups/shop",
       "  ottla start --remote-storage-url file:///mnt/backups",

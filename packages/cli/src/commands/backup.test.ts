@@ -183,7 +183,7 @@ describe("a damaged object", () => {
     const args = ["restore", "--from", url, "--as", "clicks-back", "--topic"];
     expect(await run(...args, "clicks")).toMatchObject({
       code: 1,
-      errors: expect.stringMatching(/incomplete[^]*Cannot restore clicks-0 from offset \d+ on.*checksum/),
+      errors: expect.stringMatching(/incomplete[^]*verify --all[^]*Cannot restore clicks-0 from offset \d+ on.*checksum/),
     });
     expect((await values("clicks-back")).length).toBeGreaterThan(8);
     await repair();

@@ -1,3 +1,5 @@
+import { ObjectStoreError } from "@ottla/host";
+import { DamagedObjectError } from "@ottla/remote";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { parseTime } from "../groups/times.ts";
@@ -42,9 +44,22 @@ export function restoreCommand(context: CommandContext): Command {
       rejectOptionsOfOtherUse(command, topic !== undefined, settings);
       const until = options.until === undefined ? undefined : parseTime("--until", options.until);
       if (until !== undefined) context.terminal.error(`Looking for the newest restore point at or before ${until.interpretation}\n`);
-      if (topic !== undefined) await runRestoreTopic({ ...options, topic }, context);
-      else await restoreIntoDirectory(settings, { ...options, untilMs: until?.timestamp }, context);
+      try {
+        if (topic !== undefined) await runRestoreTopic({ ...options, topic }, context);
+        else await restoreIntoDirectory(settings, { ...options, untilMs: until?.timestamp }, context);
+      } catch (error) {
+        if (isDamage(error))
+          context.terminal.error(
+            "The backup is damaged. Find an intact restore point with ottla backup verify --all, and choose it with --until.\n",
+          );
+        throw error;
+      }
     });
+}
+
+function isDamage(error: unknown): boolean {
+  if (error instanceof DamagedObjectError || (error instanceof ObjectStoreError && error.kind === "missing")) return true;
+  return error instanceof Error && isDamage(error.cause);
 }
 
 function rejectOptionsOfOtherUse(command: Command, hasTopic: boolean, settings: readonly string[]): void {
