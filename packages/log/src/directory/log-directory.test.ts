@@ -83,6 +83,21 @@ test("a removed log is deleted, and a new one of the same name starts empty", as
   expect([log.endOffset, log.damagedRanges, log.epochAt(0)]).toEqual([1, [], 1]);
 });
 
+test("a late read of a removed log fails, and leaves a new one of the same name intact", async () => {
+  const rig = new Rig();
+  let directory = await rig.open();
+  const removed = await rig.openLog(directory);
+  for (let at = 0; at < 4; at++) removed.append(batchOf("old"), 5);
+  await rig.run(removed.whenDurable(4));
+  await rig.run(directory.removeLog("t-0"));
+  const failure = await rig.run(removed.read({ from: 0, until: 4, maxBytes: 1000 }).catch((error: unknown) => error));
+  await rig.run(directory.close());
+  directory = await rig.open();
+  const log = await rig.openLog(directory);
+  expect([log.endOffset, log.damagedRanges]).toEqual([0, []]);
+  expect(failure).toMatchObject({ reason: "CLOSED" });
+});
+
 test("after a power failure during a removal the log is either removed or unchanged", async () => {
   for (let n = 1; n < 25; n++) {
     const rig = new Rig(n);

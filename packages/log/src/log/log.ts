@@ -94,7 +94,7 @@ export class Log extends LogStatus {
 
   /** Reads whole batches, beginning with the one that contains the offset `from`.
    * @throws ProtocolError OFFSET_OUT_OF_RANGE
-   * @throws LogDamagedError */
+   * @throws LogDamagedError; LogFailedError if the log is closed */
   read(options: ReadOptions): Promise<ReadResult> {
     return this.#reader.read(options);
   }

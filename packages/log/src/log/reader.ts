@@ -1,6 +1,6 @@
 import { isMissing } from "@ottla/host";
 import { BATCH_HEADER_BYTES, batchCrcMatches, type BatchHeader, ProtocolError, readBatchHeader } from "@ottla/protocol";
-import { LogDamagedError } from "../errors.ts";
+import { LogDamagedError, LogFailedError } from "../errors.ts";
 import { type Segment, segmentName } from "../segment/segment.ts";
 import { claimedSize } from "../segment/verify.ts";
 import type { LogCore } from "./core.ts";
@@ -65,6 +65,8 @@ export class Reader {
       // A batch that is neither cached nor written yet can be read once it is written.
       const written = Math.min(until, core.writtenOffset);
       if (from >= written) return { parts: [], bytes: 0, nextOffset: from };
+      // The files of a closed log may have been removed, or belong to a new log of the same name.
+      if (core.closed) throw new LogFailedError(`Cannot read offset ${from} of log ${core.name}: it is closed`, "CLOSED");
       // `version` increases with every change of the log other than an append. If it changes during the read, the read is retried.
       const { version } = core;
       const segment = core.segmentAt(from);
@@ -79,6 +81,7 @@ export class Reader {
         continue;
       }
       if (stored !== "damaged") return stored;
+      if (core.closed) continue;
       // Scan the segment to add the damaged range to `core.damage`, then retry. If the read fails in the same way after the scan, give up.
       if (rescanned === segment) throw unexplainedDamageError(core, segment, from);
       this.#recentPositions = [];

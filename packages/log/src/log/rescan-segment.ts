@@ -25,9 +25,9 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
     if (isMissing(error)) return null;
     throw error;
   });
-  // The file is missing. Unless the log has changed meanwhile, the whole segment counts as damaged.
+  // The file is missing. Unless the log has changed or was removed meanwhile, the whole segment counts as damaged.
   if (open === null) {
-    if (core.version !== version) return false;
+    if (core.version !== version || core.closed) return false;
     if (isRolled) segment.onDisk = false;
     return recordDamage(core, segment, [{ from: segment.base, until: mark.offset, startPosition: 0, endPosition: mark.position }]);
   }
