@@ -6,10 +6,10 @@ import { priceAt } from "./shop.ts";
 
 const PRICES_AT_ONCE = 10;
 /** So that the few workers keep up. */
-const JOBS_PAUSE_MS = 3_000;
+const JOBS_PER_SECOND = 60;
 const [bootstrap = ""] = process.argv.slice(2);
 await using ottla = new Ottla({ bootstrap: bootstrap.split(",") });
-await Promise.all([sendJobs(ottla, new AbortController().signal, () => delay(JOBS_PAUSE_MS)), sendPrices()]);
+await Promise.all([sendJobs(ottla, new AbortController().signal, () => Promise.resolve(), JOBS_PER_SECOND), sendPrices()]);
 
 /** A failed send ends the process, because the offsets of later ones would be unknown. */
 async function sendPrices(): Promise<never> {

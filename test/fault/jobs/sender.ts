@@ -2,7 +2,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { kindOf, topics } from "./job.ts";
 
-const PER_SECOND = 150;
 const MAX_IN_FLIGHT = 500;
 /** No multiple of what decides on the kind of a job, so that each key has all kinds. */
 const KEYS = 41;
@@ -19,15 +18,20 @@ export interface SentJob {
 /** Sends numbered jobs without pause until the signal aborts.
  * @param caughtUp resolves once the workers are not far behind: on a busy machine the run would never end otherwise
  * @returns those that were acknowledged */
-export async function sendJobs(ottla: Ottla, signal: AbortSignal, caughtUp: (sent: number) => Promise<void>): Promise<SentJob[]> {
+export async function sendJobs(
+  ottla: Ottla,
+  signal: AbortSignal,
+  caughtUp: (sent: number) => Promise<void>,
+  perSecond = 150,
+): Promise<SentJob[]> {
   const sent: SentJob[] = [];
   const open = new Set<Promise<void>>();
   await using producer = ottla.producer({ lingerMs: 1, deliveryTimeoutMs: 120_000 });
   const startedMs = performance.now();
   for (let job = 0; !signal.aborted; job++) {
-    const aheadMs = (job / PER_SECOND) * 1000 - (performance.now() - startedMs);
+    const aheadMs = (job / perSecond) * 1000 - (performance.now() - startedMs);
     if (aheadMs > 20) await delay(aheadMs);
-    if (job % PER_SECOND === 0) await caughtUp(job);
+    if (job % perSecond === 0) await caughtUp(job);
     while (open.size >= MAX_IN_FLIGHT) await Promise.race(open);
     const key = `k${job % KEYS}`;
     const later = kindOf(job) === "later" ? { deliverAt: Date.now() + LATER_MS } : {};
