@@ -97,6 +97,13 @@ test("a cluster whose backup is behind needs attention, but stays healthy so tha
   });
 });
 
+test("a cluster with tiered records and no object store needs attention", () => {
+  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read" }];
+  expect(clusterStatus({ ...working, enabled: false, behind: true, problems, problemCount: 1 }).text).toContain(
+    "Needs attention\nThe backup is off (The older records cannot be read)",
+  );
+});
+
 test("a backup that works or is off does not change the cluster's status", () => {
   expect(clusterStatus(working)).toEqual(clusterStatus(null));
   expect(clusterStatus({ ...working, enabled: false })).toEqual(clusterStatus(null));

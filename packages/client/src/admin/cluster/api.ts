@@ -169,7 +169,7 @@ export interface ClusterEvent {
 export interface BackupDescription {
   /** Whether remote.storage.url is set. If not, the times and sizes are those of an earlier backup. */
   readonly enabled: boolean;
-  /** Whether the backup is on, and has `problems` or a lag of more than two intervals (at least one interval and 30 seconds). */
+  /** Whether the backup has `problems`, or is on and has a lag of more than two intervals (at least one interval and 30 seconds). */
   readonly behind: boolean;
   /** The object store; empty if the active controller has no remote.storage.url. */
   readonly url: string;
@@ -234,7 +234,7 @@ export interface ClusterSummary {
    * them.
    */
   readonly longTransactions: readonly TransactionListing[];
-  /** Left out if the backup is off, or could not be described. */
+  /** Left out if the backup is off and has no problems, or could not be described. */
   readonly backup?: BackupDescription;
   /** Percentage of partitions that are not led by their preferred replica although it is in sync. */
   readonly imbalancePercent: number;

@@ -16,6 +16,7 @@ test.each([
   [{ intervalMs: 1000, lagMs: 31_001 }, true],
   [{ intervalMs: 60_000, problemCount: 1 }, true],
   [{ intervalMs: 60_000, lagMs: 900_000, enabled: false }, false],
+  [{ intervalMs: 60_000, problemCount: 1, enabled: false }, true],
 ])("a backup with %j is behind: %s", async (answer, behind) => {
   expect(await described(answer)).toMatchObject({ behind });
 });

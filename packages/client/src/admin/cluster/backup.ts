@@ -23,7 +23,7 @@ function toBackupDescription(answer: pb.DescribeBackupAnswer): BackupDescription
   const { enabled, intervalMs, lagMs, newestPointMs, oldestPointMs, problems, problemCount } = answer;
   return {
     ...answer,
-    behind: enabled && (problemCount > 0 || lagMs > intervalMs + Math.max(intervalMs, MIN_UPLOAD_MS)),
+    behind: problemCount > 0 || (enabled && lagMs > intervalMs + Math.max(intervalMs, MIN_UPLOAD_MS)),
     newestPointMs: newestPointMs === 0 ? null : newestPointMs,
     oldestPointMs: oldestPointMs === 0 ? null : oldestPointMs,
     problems: problems.map(({ topic, partition, nodeId, reason }) => ({

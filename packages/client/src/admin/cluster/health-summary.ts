@@ -67,7 +67,7 @@ export function summarizeCluster(
     ),
     silentVoters,
     longTransactions,
-    ...(backup?.enabled && { backup }),
+    ...(backup && (backup.enabled || backup.behind) && { backup }),
     imbalancePercent,
     troubles,
     underWay: [
