@@ -1,0 +1,78 @@
+import { memoryHost, silentLogger } from "@ottla/host";
+import { ClusterImage } from "@ottla/metadata";
+import { type pb, uuidToBytes } from "@ottla/protocol";
+import { writeClaim } from "@ottla/remote";
+import { testConfig } from "@ottla/settings";
+import { expect, onTestFinished, test } from "vitest";
+import type { ControllerLink } from "../membership/link.ts";
+import { batchOf, openRig, recordOf } from "../partition/partition.test.kit.ts";
+import { RemoteStorage } from "./remote-storage.ts";
+
+const storeId = "0".repeat(32);
+
+/** A leader with ten records, and controllers that have committed a barrier which it learns of only when it asks them. */
+async function behindTheBarrier() {
+  const host = memoryHost();
+  const { clock, random } = host;
+  const { partition, environment, run } = await openRig(host);
+  const store = host.objectStores.open("memory://backups");
+  await run(writeClaim(store, { clusterId: "c", storeId }, new AbortController().signal));
+  const image = new ClusterImage();
+  const apply = (...records: pb.MetadataRecord["record"][]): void => {
+    const delta = { snapshot: image.index === 0, complete: true, part: 0, index: image.index + 1, term: 1, controllerId: 1 };
+    image.apply({ ...delta, records: records.map((record) => ({ record })) });
+    storage.onImageChanged();
+  };
+  const backup = (barrier: number) => ({ case: "backup", value: { storeId, barrier, pending: barrier > 0 } as pb.BackupRecord }) as const;
+  const reports: pb.ReportBackupCommand["report"][] = [];
+  const controllers = {
+    isReachable: true,
+    async waitUntilCaughtUp() {
+      if (this.isReachable) apply(backup(1));
+      return this.isReachable;
+    },
+    async command(_: string, command: pb.ChangeRemoteLogsCommand | pb.ReportBackupCommand) {
+      if ("report" in command) return reports.push(command.report);
+      for (const change of command.changes) apply({ case: "remoteLog", value: { ...change, tiered: false } });
+      return { outcomes: [] };
+    },
+  };
+  const storage = new RemoteStorage({
+    nodeId: environment.nodeId,
+    store,
+    config: testConfig(),
+    clock,
+    random,
+    logger: silentLogger,
+    image,
+    partitions: { get: () => partition, all: () => [partition] },
+    controllerLink: () => controllers as unknown as ControllerLink,
+  });
+  onTestFinished(() => run(storage.close()));
+  Object.assign(environment, { backup: storage });
+  const topicId = uuidToBytes(partition.topicId);
+  apply({ case: "topic", value: { topicId, name: "orders" } }, { case: "partition", value: recordOf({ topicId }) }, backup(0));
+  await run(partition.produce(batchOf(host, { count: 10 }), { acks: -1, timeoutMs: 1_000, nowMs: clock.wallMs() }).acknowledged);
+  return { partition, run, reports, controllers, stores: host.objectStores.shared };
+}
+
+test("records that are deleted after a barrier are in its restore point, even if the broker had not seen the barrier yet", async () => {
+  const { partition, run, reports, stores } = await behindTheBarrier();
+  stores.latencyMs = 100;
+  expect(await run(partition.deleteRecords(10, 30_000))).toBe(10);
+  expect(reports).toMatchObject([{ case: "cuts", value: { partitions: [{ startOffset: 0, endOffset: 10 }] } }]);
+});
+
+test("a store that hangs delays a deletion, and then costs the restore point", async () => {
+  const { partition, run, reports, stores } = await behindTheBarrier();
+  stores.fault = () => "hang";
+  expect(await run(partition.deleteRecords(10, 4_000))).toBe(10);
+  expect(reports).toMatchObject([{ case: "gaveUp", value: { reason: "its records had to be deleted before they were uploaded" } }]);
+});
+
+test("nothing is deleted while the controllers cannot say whether there is a barrier", async () => {
+  const { partition, run, controllers } = await behindTheBarrier();
+  controllers.isReachable = false;
+  await expect(run(partition.deleteRecords(10, 30_000))).rejects.toMatchObject({ error: "REQUEST_TIMED_OUT" });
+  expect(partition.startOffset).toBe(0);
+});
