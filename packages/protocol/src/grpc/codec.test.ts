@@ -84,10 +84,13 @@ function toReflected(type: protobuf.Type, message: object): protobuf.Message {
     }
     const field = type.get(name) as protobuf.Field;
     if (field.repeated) properties[name] = value.map((item: unknown) => reflectedItem(field, item));
-    else if (field.hasPresence ? value !== undefined : value !== 0 && value !== "" && value !== false && value.length !== 0)
-      properties[name] = reflectedItem(field, value);
+    else if (field.hasPresence ? value !== undefined : !isDefault(value)) properties[name] = reflectedItem(field, value);
   }
   return type.create(properties);
+}
+
+function isDefault(value: unknown): boolean {
+  return value instanceof Uint8Array ? value.length === 0 : value === 0 || value === "" || value === false;
 }
 
 function reflectedItem(field: protobuf.Field, value: unknown): unknown {
