@@ -125,6 +125,8 @@ export class S3Client {
     const response = await exchange({ method, url, headers, body, range, maxBytes }, this.#agent, this.#times.idleMs, signal);
     const explain = (failed: HttpResponse): ObjectStoreError =>
       responseFailure(failed, { bucket: this.#bucket, region: this.#address.region, credentials, wallMs: this.#clock.wallMs() });
+    if (method === "GET" && key === "" && response.status === 404 && explain(response).kind === "missing")
+      throw new ObjectStoreError("refused", "the server takes the bucket for an object; remove the bucket's name from the endpoint");
     if (response.status >= 300 && request.alsoAccepted?.includes(response.status) !== true) throw explain(response);
     // S3 may report an error after it has sent the status 200. An object, though, may have any content.
     const isContent = method === "GET" && key !== "";

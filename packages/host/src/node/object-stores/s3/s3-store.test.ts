@@ -207,6 +207,7 @@ describe("a listing", () => {
 
   test.each<[string, Answer]>([
     ["is not a listing", answer(200, "<html>Welcome</html>")],
+    ["remove the bucket's name from the endpoint", error(404, "NoSuchKey")],
     ["does not continue a listing", page(["a"], "same")],
     ["larger than the limit", (response) => void response.writeHead(200).write(Buffer.alloc(9 * 1024 * 1024))],
   ])("is never taken for complete: %s", async (message, given) => {
