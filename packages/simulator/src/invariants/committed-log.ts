@@ -169,6 +169,8 @@ export class CommittedLog {
    */
   agreesUpTo(log: ReplicaLog | undefined): number {
     if (log === undefined) return 0;
+    // All its records are deleted or tiered.
+    if (log.batches.length === 0 && this.highWatermark <= this.startOffset) return this.highWatermark;
     const from = Math.max(this.compactedTo, this.startOffset, log.firstOffset);
     const missing = this.batches.find((batch) => {
       if (batch.baseOffset < from || batch.damaged === true) return false;
