@@ -32,7 +32,7 @@ export const remoteSabotages = {
     { file: DELETE_RECORDS, intact: "await environment.backup.release(leader, offset, timeoutMs);", broken: "" },
     {
       file: "packages/broker/src/remote/partition-upload.ts",
-      intact: "from < log.startOffset && remote?.tiered !== true",
+      intact: "from < Math.min(log.startOffset, leader.replica.startOffset)",
       broken: "false",
     },
   ],

@@ -107,9 +107,10 @@ export class ChainWriter {
     return true;
   }
 
-  /** Forgets open transactions that have ended without a marker, because the marker was lost. */
-  keepOpen(isOpen: (producerId: number) => boolean): void {
-    this.#open = this.#open.filter(({ producerId }) => isOpen(producerId));
+  /** Forgets all other open transactions. Their markers were lost, and they would hold back the stable offset for ever. */
+  keepOpen(transactions: readonly pb.OpenTransaction[]): void {
+    const producerIds = new Set(transactions.map(({ producerId }) => producerId));
+    this.#open = this.#open.filter(({ producerId }) => producerIds.has(producerId));
   }
 
   /**

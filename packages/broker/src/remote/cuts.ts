@@ -73,7 +73,7 @@ export class Cuts {
     const cut = this.#cuts.get(leader);
     if (cut === undefined) return undefined;
     const remote = this.#options.image.remoteLog(leader.replica.topicId, cut.partition);
-    return { leader, remote, startOffset: cut.startOffset, endOffset: cut.endOffset, isExact: true };
+    return { leader, remote, startOffset: cut.startOffset, endOffset: cut.endOffset, isExact: true, open: cut.transactions };
   }
 
   /** Call this when uploads were committed, and regularly. Reports the cuts once all are uploaded. */

@@ -18,6 +18,8 @@ export interface UploadGoal {
   readonly endOffset: number;
   /** If false, what does not fill an object is left for later. */
   readonly isExact: boolean;
+  /** The transactions that are open at `endOffset`, if the leader knows them. */
+  readonly open?: readonly pb.OpenTransaction[];
 }
 
 /** The start offset that a remote log should have now. */
@@ -56,7 +58,7 @@ export async function uploadPartition(
   round: Omit<ChainContext, "log" | "startOffset" | "prefix">,
 ): Promise<PartitionUpload> {
   const { leader, remote, startOffset } = goal;
-  const { log, producers, topicId, index, environment, name } = leader.replica;
+  const { log, topicId, index, environment, name } = leader.replica;
   const isDiverged = hasDiverged(goal);
   const change: pb.RemoteLogChange = {
     topicId: uuidToBytes(topicId),
@@ -84,11 +86,11 @@ export async function uploadPartition(
   for (let count = 0; count < EXTENTS_PER_ROUND && wantsMore(); count++) {
     const from = chain.endOffset;
     const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
-    if (from < log.startOffset && remote?.tiered !== true) throw new Error("its records were deleted before they were uploaded");
+    if (from < Math.min(log.startOffset, leader.replica.startOffset)) throw new Error("its records were deleted before they were uploaded");
     if (!isAppended) startAgain(chain, goal);
   }
   if (chain.hasMissedTombstones) startAgain(chain, goal);
-  if (chain.endOffset === log.endOffset && producers.matchesLog) chain.keepOpen((producerId) => producers.openSince(producerId) >= 0);
+  if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
 
   let sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
   let replacement: ChainWriter | undefined;

@@ -157,17 +157,25 @@ export class RemoteStorage implements BackupHolds {
   /** @returns what has failed, if anything */
   async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord): Promise<pb.BackupObstacle | null> {
     const { nodeId, logger } = this.#options;
-    const [failure] = await this.#uploader.runRound(goals, backup).catch((error: unknown) => [{ leader: null, error }]);
+    const failures = await this.#uploader.runRound(goals, backup).catch((error: unknown) => [{ goal: null, error }]);
+    const failure = failures.find(({ goal }) => goal === null || !this.#isOutdated(goal));
     if (failure === undefined) {
       if (this.problem !== null) logger.info({}, `Uploads to ${this.store.url} work again`);
       this.problem = null;
       return null;
     }
-    const replica = failure.leader?.replica ?? null;
+    const replica = failure.goal?.leader.replica ?? null;
     const problem = `broker ${nodeId} cannot upload ${replica?.name ?? "records"}: ${messageOf(failure.error)}`;
     if (this.problem === null && !this.#stop.signal.aborted) logger.warn({ err: failure.error }, `The backup is behind; ${problem}`);
     this.problem = problem;
     return obstacle(replica, problem);
+  }
+
+  /** Whether the leadership has ended during an upload, or records were deleted that no cut needs. */
+  #isOutdated({ leader, startOffset, isExact }: UploadGoal): boolean {
+    const { replica } = leader;
+    if (this.#options.partitions.get(replica.topicId, replica.index)?.leader !== leader) return true;
+    return !isExact && startOffset < replica.startOffset;
   }
 
   #report(command: pb.ReportBackupCommand): Promise<boolean> {

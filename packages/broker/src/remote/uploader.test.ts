@@ -15,10 +15,11 @@ const storeId = "0".repeat(32);
 async function uploading(objectBytes: number, overrides: Record<string, string> = {}) {
   const host = memoryHost();
   const { clock, random, codecs } = host;
-  const { partition, run } = await openRig(host, { overrides: { "segment.bytes": "1024", ...overrides } });
+  const { partition, environment, run } = await openRig(host, { overrides: { "segment.bytes": "1024", ...overrides } });
   const store = host.objectStores.open(URL);
   await run(writeClaim(store, { clusterId: "c", storeId }, signal));
   const state: { remote: pb.RemoteLogRecord | undefined; tiered: boolean } = { remote: undefined, tiered: false };
+  Object.assign(environment, { tiering: { ...environment.tiering, remoteLog: () => state.remote } });
   const commit = async ({ changes }: pb.ChangeRemoteLogsCommand) => {
     for (const change of changes) state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered };
     return { outcomes: changes.map(() => ({ errorCode: 0, errorMessage: "" })) };
@@ -30,7 +31,8 @@ async function uploading(objectBytes: number, overrides: Record<string, string> 
     const { remote } = state;
     return { leader, remote, startOffset: remoteStartOffset(leader, remote), endOffset: partition.highWatermark, isExact };
   };
-  const round = async (isExact: boolean) => run(uploader.runRound([goal(isExact)], { storeId, barrier: 1 } as pb.BackupRecord));
+  const round = async (isExact: boolean, wanted = goal(isExact)) =>
+    run(uploader.runRound([wanted], { storeId, barrier: 1 } as pb.BackupRecord));
   const manifest = () => run(readManifest(read, state.remote?.upload));
   return {
     host,
@@ -38,6 +40,7 @@ async function uploading(objectBytes: number, overrides: Record<string, string> 
     run,
     state,
     read,
+    goal,
     round,
     manifest,
     async upload() {
@@ -184,4 +187,16 @@ test.each([
   expect(await rig.stored()).toEqual(
     Array.from({ length: 120 }, (_, offset) => ({ offset, key: null, value: offset < keptOffsets ? "old0" : "new0" })),
   );
+});
+
+test("a cut of a tiered partition fails if its records were deleted before their upload", async () => {
+  const rig = await uploading(1024);
+  rig.state.tiered = true;
+  await rig.produce(batchOf(rig.host));
+  await rig.upload();
+  await rig.produce(batchOf(rig.host));
+  const cut = rig.goal(true);
+  rig.state.remote = { ...rig.state.remote!, startOffset: 2 };
+  await rig.run(rig.partition.log.deleteRecordsTo(2));
+  expect(await rig.round(true, cut)).toMatchObject([{ error: { message: "its records were deleted before they were uploaded" } }]);
 });

@@ -22,7 +22,7 @@ export interface UploaderOptions {
 }
 
 export interface UploadFailure {
-  readonly leader: Leader;
+  readonly goal: UploadGoal;
   readonly error: unknown;
 }
 
@@ -56,7 +56,7 @@ export class Uploader {
     const goals = wanted.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, PARTITIONS_PER_ROUND);
     const objects = new ObjectWriter({ store, random, generation, objectBytes, signal });
     const [manifestSlots, uploadSlots] = [new Limiter(MANIFESTS_AT_ONCE), new Limiter(PARTITIONS_AT_ONCE)];
-    const uploads: (PartitionUpload & { readonly leader: Leader })[] = [];
+    const uploads: (PartitionUpload & { readonly goal: UploadGoal })[] = [];
     const failures: UploadFailure[] = [];
     // Once the store is down, the remaining partitions would each wait for their own timeout.
     let outage: unknown = null;
@@ -68,11 +68,11 @@ export class Uploader {
         await uploadSlots.run(async () => {
           if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes) return;
           this.#turns.set(leader, this.#round);
-          uploads.push({ leader, ...(await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read })) });
+          uploads.push({ goal, ...(await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read })) });
         });
       } catch (error) {
         if (signal.aborted || (error instanceof ObjectStoreError && error.kind !== "missing")) outage ??= error;
-        else failures.push({ leader, error });
+        else failures.push({ goal, error });
       }
     };
     await Promise.all(goals.map(upload));
@@ -86,10 +86,10 @@ export class Uploader {
       uploadedBytes: objects.sizeBytes,
       changes: uploads.map(({ change }) => change),
     });
-    for (const [at, { leader, change, manifest }] of uploads.entries()) {
+    for (const [at, { goal, change, manifest }] of uploads.entries()) {
       const { errorCode = 0, errorMessage } = outcomes[at] ?? {};
-      if (errorCode !== 0) failures.push({ leader, error: new Error(errorMessage) });
-      else if (change.upload !== undefined) this.#remember(leader, change.upload, manifest);
+      if (errorCode !== 0) failures.push({ goal, error: new Error(errorMessage) });
+      else if (change.upload !== undefined) this.#remember(goal.leader, change.upload, manifest);
     }
     return failures;
   }
