@@ -24,6 +24,11 @@ export async function writePoint(
     parts.push(pb.RestorePoint.encode(part));
     await pause?.();
   }
+  const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0);
+  if (sizeBytes > MAX_POINT_BYTES)
+    throw new Error(
+      `Cannot write a restore point of ${sizeBytes} bytes: at most ${MAX_POINT_BYTES} can be restored; delete unused groups or schemas`,
+    );
   const body = await codecs.compress("gzip", Buffer.concat(parts));
   const header = new Uint8Array(HEADER_BYTES);
   header.set(MAGIC);
