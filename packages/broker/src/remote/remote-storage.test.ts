@@ -11,7 +11,7 @@ import { RemoteStorage } from "./remote-storage.ts";
 const storeId = "0".repeat(32);
 
 /** A leader with ten records, and controllers that have committed a barrier which it learns of only when it asks them. */
-async function behindTheBarrier() {
+async function behindTheBarrier(config = testConfig()) {
   const host = memoryHost();
   const { clock, random } = host;
   const { partition, environment, run } = await openRig(host);
@@ -32,6 +32,7 @@ async function behindTheBarrier() {
       return this.isReachable;
     },
     async command(_: string, command: pb.ChangeRemoteLogsCommand | pb.ReportBackupCommand) {
+      if (!this.isReachable) throw new Error("timed out");
       if ("report" in command) return reports.push(command.report);
       for (const change of command.changes) apply({ case: "remoteLog", value: { ...change, tiered: false } });
       return { outcomes: [] };
@@ -40,7 +41,7 @@ async function behindTheBarrier() {
   const storage = new RemoteStorage({
     nodeId: environment.nodeId,
     store,
-    config: testConfig(),
+    config,
     clock,
     random,
     logger: silentLogger,
@@ -53,7 +54,7 @@ async function behindTheBarrier() {
   const topicId = uuidToBytes(partition.topicId);
   apply({ case: "topic", value: { topicId, name: "orders" } }, { case: "partition", value: recordOf({ topicId }) }, backup(0));
   await run(partition.produce(batchOf(host, { count: 10 }), { acks: -1, timeoutMs: 1_000, nowMs: clock.wallMs() }).acknowledged);
-  return { partition, run, reports, controllers, stores: host.objectStores.shared };
+  return { partition, run, clock, reports, controllers, stores: host.objectStores.shared };
 }
 
 test("records that are deleted after a barrier are in its restore point, even if the broker had not seen the barrier yet", async () => {
@@ -75,4 +76,15 @@ test("nothing is deleted while the controllers cannot say whether there is a bar
   controllers.isReachable = false;
   await expect(run(partition.deleteRecords(10, 30_000))).rejects.toMatchObject({ error: "REQUEST_TIMED_OUT" });
   expect(partition.startOffset).toBe(0);
+});
+
+test("a broker that is cut off from the controllers does not repeat its upload until it reaches them", async () => {
+  const { clock, reports, controllers, stores } = await behindTheBarrier(testConfig({ remoteStorageObjectBytes: 100 }));
+  const putsBefore = stores.requests.put;
+  controllers.isReachable = false;
+  await clock.advance(60_000);
+  expect(stores.requests.put).toBe(putsBefore + 2);
+  controllers.isReachable = true;
+  await clock.advance(2_000);
+  expect(reports).toMatchObject([{ case: "cuts", value: { partitions: [{ endOffset: 10 }] } }]);
 });

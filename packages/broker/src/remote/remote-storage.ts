@@ -48,12 +48,14 @@ export class RemoteStorage implements BackupHolds {
   #cuts: Cuts | null = null;
   /** The barrier after which the controllers were last told of a change. */
   #changedAfter = -1;
+  /** Whether the controllers have not replied to the last commit. */
+  #isUnheard = false;
   /** Null while a step runs. */
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: RemoteStorageOptions) {
-    const { store, clock, random, config, controllerLink } = options;
+    const { store, clock, random, config } = options;
     this.store = store;
     this.#options = options;
     this.#uploader = new Uploader({
@@ -62,7 +64,7 @@ export class RemoteStorage implements BackupHolds {
       random,
       objectBytes: config.remoteStorageObjectBytes,
       signal: this.#stop.signal,
-      commit: (command) => abortable(controllerLink().command("changeRemoteLogs", command, COMMAND_TIMEOUT_MS), this.#stop.signal),
+      commit: (command) => this.#commit(command),
     });
     this.#schedule(this.#pauseMs);
   }
@@ -121,7 +123,11 @@ export class RemoteStorage implements BackupHolds {
 
   /** Never rejects. @returns the pause before the next step */
   async #step(): Promise<number> {
-    const { image, config } = this.#options;
+    const { image, config, controllerLink } = this.#options;
+    // A broker that is cut off from the controllers would upload the same records again and again.
+    if (this.#isUnheard && !(await abortable(controllerLink().waitUntilCaughtUp(), this.#stop.signal).catch(() => false)))
+      return this.#pauseMs;
+    this.#isUnheard = false;
     const { backup } = image;
     if (backup === null) return this.#pauseMs;
     const cuts = this.#cuts;
@@ -176,6 +182,16 @@ export class RemoteStorage implements BackupHolds {
     const { replica } = leader;
     if (this.#options.partitions.get(replica.topicId, replica.index)?.leader !== leader) return true;
     return !isExact && startOffset < replica.startOffset;
+  }
+
+  async #commit(command: pb.ChangeRemoteLogsCommand): Promise<pb.ChangeRemoteLogsReply> {
+    this.#isUnheard = true;
+    const reply = await abortable(
+      this.#options.controllerLink().command("changeRemoteLogs", command, COMMAND_TIMEOUT_MS),
+      this.#stop.signal,
+    );
+    this.#isUnheard = false;
+    return reply;
   }
 
   #report(command: pb.ReportBackupCommand): Promise<boolean> {
