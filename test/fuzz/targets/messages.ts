@@ -13,9 +13,9 @@ interface Codec {
 const protoDirectory = path.join(path.dirname(fileURLToPath(import.meta.url)), "../../../proto");
 const schema = new protobuf.Root();
 schema.resolvePath = (_origin, target) => (path.isAbsolute(target) ? target : path.join(protoDirectory, target));
-schema.loadSync(["client", "session", "metadata", "raft", "replication"].map((name) => `ottla/v1/${name}.proto`)).resolveAll();
+schema.loadSync(["client", "session", "metadata", "raft", "replication", "storage"].map((name) => `ottla/v1/${name}.proto`)).resolveAll();
 
-/** Every message that comes over a socket or out of the controller's log. */
+/** Every message that comes over a socket, or out of the controller's log or an object store. */
 export function messageTargets(): Target[] {
   const named = Object.entries(pb).filter((entry): entry is [string, (typeof entry)[1] & Codec] => "decode" in entry[1]);
   return named.map(([name, codec]) => messageTarget(name, codec, schema.lookupType(`ottla.v1.${name}`)));
