@@ -14,7 +14,7 @@ const everyMs = 500;
 
 test(
   "Kafka Connect copies a file into a topic exactly once, and on into another file, while a broker and its worker are killed",
-  { timeout: 200_000 },
+  { timeout: 260_000 },
   async ({ skip }) => {
     await withCluster(whyNoFrameworks, skip, async (cluster) => {
       const directory = await mkdtemp(join(tmpdir(), "ottla-connect-"));
@@ -39,6 +39,8 @@ test(
           const some = Array.from({ length: linesPerRound }, (_, at) => `line ${round * linesPerRound + at}`);
           lines.push(...some);
           await appendFile(source, some.map((line) => `${line}\n`).join(""));
+          // The kills are meant for a worker that copies, not for one that is still starting its tasks.
+          if (round === 0) await cluster.readCommitted({ topic, partition: 0 }, 0, lines.length);
           if (round === 10) await cluster.killLeader({ topic, partition: 0 });
           if (round === 20) {
             await connect.kill();
@@ -47,6 +49,8 @@ test(
           if (round === 30) await cluster.revive({ topic, partition: 0 });
           await new Promise((resolve) => setTimeout(resolve, everyMs));
         }
+        // The start of the new worker must not count against the time for which the read waits.
+        await untilEqual(async () => (await fetch(`${address}/connectors/from-file`)).ok, true);
         const stored = await cluster.readCommitted({ topic, partition: 0 }, 0, lines.length);
         expect(stored.map(({ value }) => value)).toEqual(lines);
         // A sink writes lines again that it had not committed when it was killed, behind what may be half a line.
