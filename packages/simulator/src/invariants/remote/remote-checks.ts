@@ -40,6 +40,8 @@ export class RemoteChecks {
   readonly #written = new Map<string, { readonly nodeId: number; readonly bytes: Uint8Array }>();
   /** By log, as of the record that is being replayed: a later one in the same entry may change it. */
   readonly #leaders = new Map<string, number>();
+  /** Compaction makes committed batches plain ones, so those below these offsets are uploaded without their transactions. */
+  readonly #compactedBeforeBackup = new Map<string, number>();
   /** By producer id, the epoch and number of the transaction whose markers are being written. */
   readonly #ending = new Map<number, string>();
   /** The objects that each present manifest needs; null after a change. */
@@ -136,11 +138,13 @@ export class RemoteChecks {
     const content = this.objects.content(where, upload, committed.logStartOffset);
     if (uploader !== undefined && uploader !== leader)
       throw new Violation("B7", `${where} was committed for node ${uploader}, but the leader is ${leader}`);
+    if (upload.version === 1) this.#compactedBeforeBackup.set(log, committed.compactedTo);
     if (committed.lastLossEpoch >= 0) return;
     const difference = remoteDifference(committed, content, committed.logStartOffset, upload.endOffset);
     if (difference !== null) throw new Violation("B7", `${where}: ${difference}`);
+    const checkedFrom = Math.max(committed.logStartOffset, this.#compactedBeforeBackup.get(log) ?? 0);
     for (const { baseOffset } of openTransactions(committed, upload.endOffset).values())
-      if (baseOffset >= committed.logStartOffset && baseOffset < upload.stableOffset)
+      if (baseOffset >= checkedFrom && baseOffset < upload.stableOffset)
         throw new Violation("B7", `${where} has the stable offset ${upload.stableOffset}, but a transaction is open from ${baseOffset}`);
   }
 
