@@ -19,6 +19,7 @@ interface Run {
   readonly p99Ms: number;
   /** Until the backup has all records. */
   readonly cpuMsPerMegabyte: number;
+  readonly serverCpuMsPerMegabyte: number;
   readonly catchUpMs: number;
   readonly pacedP99Ms: number;
 }
@@ -52,6 +53,15 @@ export async function measureProduce(stores: readonly Store[], { rounds, directo
     report("p99 at full speed", "p99Ms", "ms");
     report(`p99 at ${RATE} records/s`, "pacedP99Ms", "ms");
     report("CPU time of the three nodes", "cpuMsPerMegabyte", "ms per MB");
+    if (store?.server)
+      console.log(
+        line(
+          `${name}: CPU time of the S3 server`,
+          runs.map((run) => run.serverCpuMsPerMegabyte),
+          "ms per MB",
+          1,
+        ),
+      );
     if (store !== null) report("from the last record to its restore point", "catchUpMs", "ms");
   }
 }
@@ -61,16 +71,20 @@ async function measure(cluster: ClusterProcesses, store: Store | null, topic: st
   await ottla.admin().createTopic({ name: topic, partitions: 6, replicationFactor: 3 });
   const cpuSeconds = async (): Promise<number> =>
     (await Promise.all(cluster.running.map(({ pid }) => usage(pid)))).reduce((sum, used) => sum + used.cpuSeconds, 0);
-  const before = await cpuSeconds();
+  const serverPid = store?.server?.pid;
+  const serverCpuSeconds = async (): Promise<number> => (serverPid === undefined ? 0 : (await usage(serverPid)).cpuSeconds);
+  const [before, serverBefore] = [await cpuSeconds(), await serverCpuSeconds()];
   const full = await throughput(cluster.bootstrap, ["produce", "--topic", topic, "--records", String(records), "--linger", "10"]);
   const catchUpMs = await backedUp(cluster, store);
   const cpuMs = 1000 * ((await cpuSeconds()) - before);
+  const serverCpuMs = 1000 * ((await serverCpuSeconds()) - serverBefore);
   const paced = await throughput(cluster.bootstrap, ["produce", "--topic", topic, ...PACED]);
   await backedUp(cluster, store);
   return {
     megabytesPerSecond: megabytes(full.recordsPerSecond),
     p99Ms: full.latencyMs?.p99 ?? Number.NaN,
     cpuMsPerMegabyte: cpuMs / megabytes(records),
+    serverCpuMsPerMegabyte: serverCpuMs / megabytes(records),
     catchUpMs,
     pacedP99Ms: paced.latencyMs?.p99 ?? Number.NaN,
   };
