@@ -38,9 +38,6 @@ export interface RemoteStorageOptions {
  * each barrier (docs/internals/adr/0026-the-object-store-is-one-more-follower.md).
  */
 export class RemoteStorage implements BackupHolds {
-  readonly store: ObjectStore;
-  /** Why the last round of uploads has failed; null if it has not. */
-  problem: string | null = null;
   readonly #options: RemoteStorageOptions;
   readonly #uploader: Uploader;
   readonly #stop = new AbortController();
@@ -50,13 +47,14 @@ export class RemoteStorage implements BackupHolds {
   #changedAfter = -1;
   /** Whether the controllers have not replied to the last commit. */
   #isUnheard = false;
+  /** Whether the last round of uploads has failed, so that an outage is logged once. */
+  #isFailing = false;
   /** Null while a step runs. */
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: RemoteStorageOptions) {
     const { store, clock, random, config } = options;
-    this.store = store;
     this.#options = options;
     this.#uploader = new Uploader({
       store,
@@ -105,7 +103,7 @@ export class RemoteStorage implements BackupHolds {
     this.#timer?.cancel();
     this.#cuts?.end();
     await this.#running;
-    this.store.close();
+    this.#options.store.close();
   }
 
   get #pauseMs(): number {
@@ -149,7 +147,7 @@ export class RemoteStorage implements BackupHolds {
 
   #goals(): UploadGoal[] {
     const { partitions, image } = this.#options;
-    // Until then, only whole objects are uploaded, so that the small remainders of all partitions share one.
+    // Only whole objects are uploaded until all cuts are committed, so that the small remainders of all partitions share one.
     const areCutsCommitted = this.#cuts?.areCommitted ?? true;
     return partitions.all().flatMap(({ leader, topicId, index, highWatermark }) => {
       if (leader === null) return [];
@@ -162,18 +160,18 @@ export class RemoteStorage implements BackupHolds {
 
   /** @returns what has failed, if anything */
   async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord): Promise<pb.BackupObstacle | null> {
-    const { nodeId, logger } = this.#options;
+    const { nodeId, logger, store } = this.#options;
     const failures = await this.#uploader.runRound(goals, backup).catch((error: unknown) => [{ goal: null, error }]);
     const failure = failures.find(({ goal }) => goal === null || !this.#isOutdated(goal));
     if (failure === undefined) {
-      if (this.problem !== null) logger.info({}, `Uploads to ${this.store.url} work again`);
-      this.problem = null;
+      if (this.#isFailing) logger.info({}, `Uploads to ${store.url} work again`);
+      this.#isFailing = false;
       return null;
     }
     const replica = failure.goal?.leader.replica ?? null;
     const problem = `broker ${nodeId} cannot upload ${replica?.name ?? "records"}: ${messageOf(failure.error)}`;
-    if (this.problem === null && !this.#stop.signal.aborted) logger.warn({ err: failure.error }, `The backup is behind; ${problem}`);
-    this.problem = problem;
+    if (!this.#isFailing && !this.#stop.signal.aborted) logger.warn({ err: failure.error }, `The backup is behind; ${problem}`);
+    this.#isFailing = true;
     return obstacle(replica, problem);
   }
 
