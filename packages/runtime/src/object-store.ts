@@ -7,6 +7,8 @@ export interface ByteRange {
 export interface ListedObject {
   readonly key: string;
   readonly sizeBytes: number;
+  /** When the object was written, by the store's own clock. Without it, only the nodes' clocks decide when restore points expire. */
+  readonly modifiedMs?: number | undefined;
 }
 
 /**

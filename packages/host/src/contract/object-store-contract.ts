@@ -4,9 +4,10 @@ import { describe, expect, onTestFinished, test } from "vitest";
 
 const { signal } = new AbortController();
 
+/** The keys and sizes. */
 export async function listed(store: ObjectStore, prefix = "", after = ""): Promise<ListedObject[]> {
   const objects: ListedObject[] = [];
-  for await (const object of store.list(prefix, after, signal)) objects.push(object);
+  for await (const { key, sizeBytes } of store.list(prefix, after, signal)) objects.push({ key, sizeBytes });
   return objects;
 }
 

@@ -8,6 +8,7 @@ export class MemoryBucket {
   /** Called before an object is stored, or with null before it is deleted. */
   beforeChange: ((key: string, bytes: Uint8Array | null) => void) | null = null;
   readonly #objects = new Map<string, Uint8Array>();
+  readonly #times = new Map<string, number | undefined>();
   readonly #sortedKeys: string[] = [];
   #sizeBytes = 0;
 
@@ -25,7 +26,7 @@ export class MemoryBucket {
     for (let at = this.#indexOf(after < prefix ? prefix : after); page.length < limit; at++) {
       const key = this.#sortedKeys[at];
       if (key === undefined || !key.startsWith(prefix)) break;
-      if (key !== after) page.push({ key, sizeBytes: this.#objects.get(key)?.length ?? 0 });
+      if (key !== after) page.push({ key, sizeBytes: this.#objects.get(key)?.length ?? 0, modifiedMs: this.#times.get(key) });
     }
     return page;
   }
@@ -36,8 +37,9 @@ export class MemoryBucket {
   }
 
   /** @throws AssertionError if the key has another content */
-  put(key: string, bytes: Uint8Array): void {
+  put(key: string, bytes: Uint8Array, modifiedMs?: number): void {
     this.beforeChange?.(key, bytes);
+    this.#times.set(key, modifiedMs);
     const existing = this.#objects.get(key);
     if (existing === undefined) {
       this.#objects.set(key, bytes);
@@ -54,6 +56,7 @@ export class MemoryBucket {
     if (existing === undefined) return;
     this.beforeChange?.(key, null);
     this.#objects.delete(key);
+    this.#times.delete(key);
     this.#sortedKeys.splice(this.#indexOf(key), 1);
     this.#sizeBytes -= existing.length;
   }

@@ -58,6 +58,9 @@ export class MemoryObjectStores implements ObjectStoreFactory {
   readonly requests: Record<ObjectRequest["kind"], number> = { put: 0, get: 0, list: 0, remove: 0 };
   /** The bytes that requests have stored and read so far. */
   readonly bytes = { put: 0, get: 0 };
+  /** How far the stores' clock is ahead. */
+  clockErrorMs = 0;
+  readonly #startMs = new ManualClock().wallMs();
   readonly #buckets = new Map<string, MemoryBucket>();
 
   bucket(url: string): MemoryBucket {
@@ -66,6 +69,11 @@ export class MemoryObjectStores implements ObjectStoreFactory {
     const bucket = this.#buckets.get(location.name) ?? new MemoryBucket();
     this.#buckets.set(location.name, bucket);
     return bucket;
+  }
+
+  /** The stores' own clock, which does not jump with those of the machines. */
+  timeMs({ nowMs }: Timeline): number {
+    return Math.floor(this.#startMs + nowMs + this.clockErrorMs);
   }
 
   /** Opens a store outside of any machine. It has no clock, so its requests take no time. */
@@ -104,7 +112,7 @@ class MemoryObjectStore implements ObjectStore {
     assertObjectKey(key);
     const bytes = new Uint8Array(Buffer.concat(parts));
     await this.#request("put", key, signal, () => {
-      this.#bucket.put(key, bytes);
+      this.#bucket.put(key, bytes, this.#sender === null ? undefined : this.#stores.timeMs(this.#sender.timeline));
       this.#stores.bytes.put += bytes.length;
     });
   }

@@ -116,22 +116,22 @@ export class DirectoryStore implements ObjectStore {
       .sort();
     for (let at = 0; at < names.length; at += BATCH_FILES) {
       const batch = names.slice(at, at + BATCH_FILES);
-      const sizes = await this.#request(what, signal, () => this.#sizesOf(batch.filter((name) => !name.endsWith("/"))));
+      const files = await this.#request(what, signal, () => this.#describe(batch.filter((name) => !name.endsWith("/"))));
       for (const name of batch) {
-        const sizeBytes = sizes.get(name);
+        const file = files.get(name);
         if (name.endsWith("/")) yield* this.#listFolder(name, prefix, after, signal);
-        else if (sizeBytes !== undefined) yield { key: name, sizeBytes };
+        else if (file !== undefined) yield file;
       }
     }
   }
 
-  async #sizesOf(keys: readonly string[]): Promise<Map<string, number>> {
-    const sizes = new Map<string, number>();
+  async #describe(keys: readonly string[]): Promise<Map<string, ListedObject>> {
+    const files = new Map<string, ListedObject>();
     for (const key of keys) {
       const found = await unlessMissing(fs.stat(this.#pathOf(key)));
-      if (found?.isFile() === true) sizes.set(key, found.size);
+      if (found?.isFile() === true) files.set(key, { key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
     }
-    return sizes;
+    return files;
   }
 
   /** Creates the directory only once: if it disappears later, its file system was unmounted, and the backup must not go to the local disk. */

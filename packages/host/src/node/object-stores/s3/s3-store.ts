@@ -106,7 +106,9 @@ export class S3Store implements ObjectStore {
     const objects = elements(xml, "Contents").flatMap((entry) => {
       const fullKey = textOf(entry, "Key") ?? "";
       const key = fullKey.slice(this.#prefix.length);
-      return fullKey.startsWith(this.#prefix) && isObjectKey(key) ? [{ key, sizeBytes: Number(textOf(entry, "Size") ?? 0) }] : [];
+      if (!fullKey.startsWith(this.#prefix) || !isObjectKey(key)) return [];
+      const modifiedMs = Date.parse(textOf(entry, "LastModified") ?? "");
+      return { key, sizeBytes: Number(textOf(entry, "Size") ?? 0), modifiedMs: modifiedMs > 0 ? modifiedMs : undefined };
     });
     return { objects, token };
   }
