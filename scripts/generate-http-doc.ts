@@ -51,6 +51,7 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
   describeTraffic: ["the records and bytes that clients have written and read at one broker (`?node=`)", {}],
   describeEvents: ["what happened to the cluster and why", { limit: 100 }],
   describeBackup: ["the newest restore point, and what is not backed up", {}],
+  alterBackup: ["repair the backup, give up what it has lost, or take its store over", { repair: true }],
   describeQuorum: ["the controllers and their lag", {}],
   describeGroups: ["members and assignments of groups", { groups: ["billing"] }],
   groupLagHistory: ["one broker's samples of the lag of groups", { groups: ["billing"] }],

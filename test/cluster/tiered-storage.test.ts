@@ -254,7 +254,7 @@ test("a damaged object is named, and the records after it can be read", async ()
   const bucket = t.stores.bucket(URL);
   for (const key of bucket.keys()) if (key.startsWith("logs/")) bucket.damage(key);
   await expect(t.clock.run(t.admin.listOffsets([{ topic: "t", partition: 0, at: 0 }], { timeoutMs: 1000 }))).rejects.toThrow(
-    /logs\/.*checksum.*Restore the damaged object/,
+    /logs\/.*checksum.*ottla backup status lists what is missing/,
   );
   await t.send(100, 105);
   expect(await t.read(100)).toEqual(range(100, 105));

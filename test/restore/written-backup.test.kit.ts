@@ -92,5 +92,5 @@ export async function writeBackup(
   }
   await writeClaim(store, { clusterId: "source", storeId: "0".repeat(32) }, signal);
   const records = [...all, ...facts].map((record) => ({ record }));
-  await writePoint(store, codecs, { clusterId: "source", barrier, timeMs, previous: 0, facts: records, partitions }, signal);
+  await writePoint(store, codecs, { clusterId: "source", storeId: "", barrier, timeMs, previous: 0, facts: records, partitions }, signal);
 }

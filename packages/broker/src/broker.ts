@@ -29,6 +29,7 @@ import type { Partition } from "./partition/partition.ts";
 import { Partitions } from "./partition/partitions.ts";
 import { overriddenSettingWarnings } from "./partition/settings.ts";
 import { Retention } from "./partition/cleanup/retention.ts";
+import { Refills } from "./remote/refill.ts";
 import { RemoteStorage } from "./remote/remote-storage.ts";
 import { Replication } from "./replication/replication.ts";
 import { SchemaStore } from "./schemas/schema-store.ts";
@@ -132,6 +133,7 @@ export class Broker implements AsyncDisposable {
         peers: this.#replication,
         backup: this.#remoteStorage,
         tiering: this.#tiering,
+        refills: new Refills({ host, config, image, store, controllerLink: () => this.#membership.controllerLink }),
         // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },
@@ -396,6 +398,7 @@ export class Broker implements AsyncDisposable {
       config,
       clock: host.clock,
       random: host.random,
+      codecs: host.codecs,
       logger,
       image: this.#image,
       partitions: { get: (topicId, index) => this.#partitions.get(topicId, index), all: () => this.#partitions.all() },

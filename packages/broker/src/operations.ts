@@ -110,6 +110,7 @@ const calls = {
   describeTraffic: { needs: requiredRights.describeTraffic, answer: describeTraffic },
   describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },
   describeBackup: { needs: requiredRights.describeBackup, answer: relayOperation("describeBackup") },
+  alterBackup: { needs: requiredRights.alterBackup, answer: relayOperation("alterBackup") },
   reassignPartitions: { needs: requiredRights.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
   alterReplicationFactor: {
     needs: requiredRights.alterReplicationFactor,

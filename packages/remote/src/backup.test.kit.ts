@@ -12,11 +12,12 @@ import {
   uuidFromBytes,
 } from "@ottla/protocol";
 import { blobReader } from "./blobs.ts";
+import { collect, findFloor, removePointsBefore } from "./collect.ts";
 import { committedBatches } from "./committed-batches.ts";
 import { logPrefix, newDataKey, PACKS, type PointName } from "./keys.ts";
 import { outcomesAt } from "./outcomes.ts";
 import { topicsOf } from "./point-topics.ts";
-import { cutOf, readPoint, writePoint } from "./points.ts";
+import { cutOf, listPoints, readPoint, writePoint } from "./points.ts";
 
 const EXTENTS_PER_PAGE = 3;
 export const signal: AbortSignal = new AbortController().signal;
@@ -72,7 +73,7 @@ export class ModelBackup {
   readonly stores: MemoryObjectStores = new MemoryObjectStores();
   readonly store = this.stores.open("memory://backup");
   readonly bucket = this.stores.bucket("memory://backup");
-  readonly source = { store: this.store, codecs: memoryCodecs };
+  readonly source = { store: this.store, codecs: memoryCodecs, storeId: "own" };
   readonly random: SeededRandom;
   readonly topics = new Map<string, ModelTopic>();
   /** For each point's barrier, the committed offsets of each topic. */
@@ -142,6 +143,17 @@ export class ModelBackup {
   }
 
   /** Writes a restore point, at one second for each barrier. The controllers have committed the open transactions of producer 0. */
+  /** Collects so that the points from `barrier` on are kept.
+   * @returns what was deleted, or null if the objects were left alone */
+  async keepFrom(barrier: number, committedPoint = this.committedPoint) {
+    const expiry = { committedPoint, nowMs: 1_000_000, storeNowMs: undefined, retentionMs: 1_000_000 - barrier * 1000 };
+    const floor = await findFloor(this.source, await listPoints(this.store, signal), expiry, signal);
+    if (floor === undefined) return null;
+    const points = await removePointsBefore(this.store, floor.barrier, signal);
+    const objects = await collect(this.source, floor.barrier, signal);
+    return objects && { points, objects };
+  }
+
   async point({ isCommitted = true, edit = (point: pb.RestorePoint) => point } = {}): Promise<PointName> {
     const barrier = ++this.barrier;
     this.upload();
@@ -149,6 +161,7 @@ export class ModelBackup {
     const owed = topics.map(([, { id }]) => ({ topicId: id, partitions: [0] }));
     const point = edit({
       clusterId: "model",
+      storeId: this.source.storeId,
       barrier,
       timeMs: barrier * 1000,
       previous: this.committedPoint,

@@ -1,19 +1,42 @@
-import type { ObjectStore } from "@ottla/host";
+import { type ByteRange, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
 import { DamagedObjectError } from "./errors.ts";
 
 /** Returns the verified bytes of a blob, from a store or a cache. A missing reference is an empty blob. */
 export type BlobReader = (blob: pb.BlobRef | undefined) => Promise<Uint8Array>;
 
-/** The reader throws ObjectStoreError, DamagedObjectError, or the signal's reason. */
+/** The reader throws DamagedObjectError, also for a missing object; ObjectStoreError; or the signal's reason. */
 export function blobReader(store: ObjectStore, signal: AbortSignal): BlobReader {
   return async (blob) => {
     if (blob === undefined || blob.length === 0) return new Uint8Array(0);
     const { key, position, length, crc } = blob;
-    const bytes = await store.get(key, { position, length }, signal);
+    const bytes = await getNeeded(store, key, { position, length }, signal);
     if (bytes.length !== length) throw new DamagedObjectError(store.url, key, `it ends before byte ${position + length}`);
     if (crc32c(bytes) !== crc)
       throw new DamagedObjectError(store.url, key, `the checksum of bytes ${position} to ${position + length - 1} is wrong`);
     return bytes;
   };
+}
+
+async function getNeeded(store: ObjectStore, key: string, range: ByteRange, signal: AbortSignal): Promise<Uint8Array> {
+  try {
+    return await store.get(key, range, signal);
+  } catch (error) {
+    throw isLost(error) ? new DamagedObjectError(store.url, key, "the object is missing", error) : error;
+  }
+}
+
+/** Whether an error says that an object is missing or damaged, and not only that the store failed. */
+export function isLost(error: unknown): boolean {
+  return error instanceof DamagedObjectError || (error instanceof ObjectStoreError && error.kind === "missing");
+}
+
+/** The result of a read, or null if its object is missing or damaged. */
+export async function unlessLost<T>(read: Promise<T>): Promise<T | null> {
+  try {
+    return await read;
+  } catch (error) {
+    if (isLost(error)) return null;
+    throw error;
+  }
 }

@@ -2,6 +2,7 @@ import type { ListedObject, ObjectStore } from "@ottla/host";
 import { expect, test, vi } from "vitest";
 import { ModelBackup, signal } from "./backup.test.kit.ts";
 import { choosePoint } from "./choose-point.ts";
+import { pointKey } from "./keys.ts";
 
 test("the newest point is chosen also if the server lists in another order", async () => {
   const model = new ModelBackup();
@@ -14,5 +15,47 @@ test("the newest point is chosen also if the server lists in another order", asy
     for await (const object of list(...request)) objects.push(object);
     yield* objects.toReversed();
   });
-  expect(await choosePoint(store, undefined, signal)).toMatchObject({ barrier });
+  expect(await choosePoint(store, {}, signal)).toMatchObject({ barrier });
+});
+
+const HOUR = 3_600_000;
+
+/** Points numbered from 1, each with the hour in its name and the hour at which it was stored. */
+async function chosenAt(hour: number, ...times: [named: number, stored: number][]): Promise<number> {
+  const { bucket, store } = new ModelBackup();
+  for (const [at, [named, stored]] of times.entries())
+    bucket.put(pointKey({ barrier: at + 1, timeMs: named * HOUR }), new Uint8Array(1), stored * HOUR);
+  return (await choosePoint(store, { untilMs: hour * HOUR }, signal)).barrier;
+}
+
+test("a point of a clock that was behind is not chosen for a time before it was stored", async () => {
+  expect(await chosenAt(101, [100, 100], [50, 102], [103, 103])).toBe(1);
+  expect(await chosenAt(102, [100, 100], [50, 102], [103, 103])).toBe(2);
+  expect(await chosenAt(105, [100, 100], [104, 110])).toBe(1);
+});
+
+test("a point of a clock that was ahead does not hide the later ones", async () => {
+  expect(await chosenAt(103, [100, 100], [900, 101], [102, 102], [104, 104])).toBe(3);
+});
+
+test("the points of a copied store are chosen by their own times", async () => {
+  expect(await chosenAt(101, [100, 200], [101, 200], [102, 200], [201, 201])).toBe(2);
+});
+
+test("a time is rejected if the points' order contradicts their times, and the store cannot tell which are right", async () => {
+  const copied: [number, number][] = [
+    [100, 200],
+    [102, 200],
+    [50, 200],
+  ];
+  await expect(chosenAt(101, ...copied)).rejects.toThrow(/point 2 has the time .* the later point 3 .* choose one with --point/);
+  expect(await chosenAt(150, ...copied)).toBe(3);
+});
+
+test("a point is chosen by its number", async () => {
+  const model = new ModelBackup();
+  const first = await model.point();
+  await model.point();
+  expect(await choosePoint(model.store, { number: 1 }, signal)).toEqual(first);
+  await expect(choosePoint(model.store, { number: 3 }, signal)).rejects.toThrow("the numbers are between 1 and 2");
 });

@@ -1,13 +1,22 @@
 import type { ObjectStore } from "@ottla/host";
-import { listClaims } from "./claims.ts";
+import { listOwnership } from "./claims.ts";
 import type { PointName } from "./keys.ts";
-import { listPoints } from "./points.ts";
+import { type ListedPoint, listPoints } from "./points.ts";
 
-/** The newest restore point at or before a time.
- * @param untilMs undefined for the newest of all
- * @throws Error that says which restore points there are; ObjectStoreError */
-export async function choosePoint(store: ObjectStore, untilMs: number | undefined, signal: AbortSignal): Promise<PointName> {
-  const [claims, points] = await Promise.all([listClaims(store, signal), listPoints(store, signal)]);
+/** A point is stored soon after its barrier. Two times that differ by more than this do not confirm each other. */
+const AGREEMENT_MS = 60_000;
+
+/** Which restore point is wanted; by default the one with the highest number. */
+export interface PointChoice {
+  /** The newest at or before this time. */
+  readonly untilMs?: number | undefined;
+  /** The one with this number. */
+  readonly number?: number | undefined;
+}
+
+/** @throws Error that says which restore points there are; ObjectStoreError */
+export async function choosePoint(store: ObjectStore, { untilMs, number }: PointChoice, signal: AbortSignal): Promise<PointName> {
+  const [{ claims }, points] = await Promise.all([listOwnership(store, signal), listPoints(store, signal)]);
   const [oldest, newest] = [points[0], points.at(-1)];
   if (oldest === undefined || newest === undefined)
     throw new Error(
@@ -15,14 +24,43 @@ export async function choosePoint(store: ObjectStore, untilMs: number | undefine
         ? `There is no backup in ${store.url}; give the remote.storage.url of the cluster that was backed up`
         : `There is no restore point in ${store.url}: cluster ${claims[0].clusterId} has begun a backup there, but has not completed one`,
     );
-  if (untilMs === undefined) return newest;
-  const chosen = points.findLast(({ timeMs }) => timeMs <= untilMs);
-  if (chosen !== undefined) return chosen;
+  const chosen = number !== undefined ? points.findLast(({ barrier }) => barrier === number) : lastUntil(points, untilMs ?? Infinity);
+  if (chosen !== undefined) return { barrier: chosen.barrier, timeMs: chosen.timeMs };
+  if (untilMs === undefined)
+    throw new Error(
+      `There is no restore point ${number} in ${store.url}: the numbers are between ${oldest.barrier} and ${newest.barrier}; see ottla backup list`,
+    );
   const existing =
     points.length === 1
       ? `the only one is from ${isoTime(oldest.timeMs)}`
       : `there are ${points.length}, from ${isoTime(oldest.timeMs)} to ${isoTime(newest.timeMs)}`;
   throw new Error(`There is no restore point at or before ${isoTime(untilMs)} in ${store.url}: ${existing}; choose a later time`);
+}
+
+/** The last point that is certainly not after a time (B17). A point's own time is from a controller's clock, which may have been wrong. */
+function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint | undefined {
+  let chosen: ListedPoint | undefined;
+  let firstLater: ListedPoint | undefined;
+  // Copying a store gives its objects new times, so those count only from a point on whose own time confirms them.
+  let hasOriginalTimes = false;
+  for (const point of points) {
+    const { timeMs, modifiedMs = Infinity } = point;
+    const agrees = Math.abs(modifiedMs - timeMs) <= AGREEMENT_MS;
+    hasOriginalTimes ||= agrees;
+    const storedMs = hasOriginalTimes && !agrees ? modifiedMs : timeMs;
+    // Its clock was ahead if it was stored before its own time, and then it says nothing about the later points.
+    if (Math.min(storedMs, modifiedMs + AGREEMENT_MS) > untilMs) firstLater ??= point;
+    if (Math.max(timeMs, storedMs) > untilMs) continue;
+    if (firstLater !== undefined) throw ambiguous(untilMs, firstLater, point);
+    chosen = point;
+  }
+  return chosen;
+}
+
+function ambiguous(untilMs: number, earlier: PointName, later: PointName): Error {
+  return new Error(
+    `Cannot tell which restore point is the last at or before ${isoTime(untilMs)}, because a clock was wrong: point ${earlier.barrier} has the time ${isoTime(earlier.timeMs)}, and the later point ${later.barrier} has ${isoTime(later.timeMs)}; see ottla backup list, and choose one with --point`,
+  );
 }
 
 function isoTime(ms: number): string {

@@ -1,30 +1,83 @@
+// The empty objects whose names say who writes to a store (docs/internals/formats/remote-storage.md).
+
 import type { ObjectStore } from "@ottla/host";
-import { CLAIMS } from "./keys.ts";
+import { CLAIMS, padded } from "./keys.ts";
 
 /** The version of the store's layout. */
 const FORMAT = 1;
-/** A store has one claim, or two after a race. More are not listed. */
-const MAX_CLAIMS = 16;
+/** A store has a few, and one more for each copy of its cluster that was ever started on it. */
+const MAX_OBJECTS = 10_000;
 
-/** An empty object whose name says which cluster writes to the store. */
+/** Says which cluster writes to the store. */
 export interface Claim {
   readonly clusterId: string;
   /** 32 random hexadecimal digits, by which brokers know that their URL names the store of the controllers. */
   readonly storeId: string;
 }
 
+/** Tells copies of one cluster apart. Each active controller writes a new one, which no copy that was made before knows. */
+export interface Owner {
+  readonly number: number;
+  /** 32 random hexadecimal digits. */
+  readonly id: string;
+  /** A hash of the writer's remote.storage.url. */
+  readonly place: number;
+  /** The rivals with lower numbers have been overruled. */
+  readonly takenOverAt: number;
+}
+
+/** Left by a copy of the cluster that has found an owner that it does not know. It names the copy's own last owner object. */
+export type Rival = Pick<Owner, "number" | "id">;
+
+type Listed<Content> = Content & { readonly key: string; readonly modifiedMs: number | undefined };
+
+export interface Ownership {
+  readonly claims: Listed<Claim>[];
+  readonly owners: Listed<Owner>[];
+  readonly rivals: Listed<Rival>[];
+}
+
 export async function writeClaim(store: ObjectStore, { clusterId, storeId }: Claim, signal: AbortSignal): Promise<void> {
   await store.put(`${CLAIMS}v${FORMAT}-${storeId}-${clusterId}`, [], signal);
 }
 
-/** @throws Error if the store has a newer format; ObjectStoreError */
-export async function listClaims(store: ObjectStore, signal: AbortSignal): Promise<Claim[]> {
-  const claims: Claim[] = [];
-  for await (const { key } of store.list(CLAIMS, "", signal)) {
+export async function writeOwner(store: ObjectStore, { number, id, place, takenOverAt }: Owner, signal: AbortSignal): Promise<void> {
+  await store.put(`${CLAIMS}owner-${padded(number)}-${id}-${place}-${takenOverAt}`, [], signal);
+}
+
+export async function writeRival(store: ObjectStore, { number, id }: Rival, signal: AbortSignal): Promise<void> {
+  await store.put(`${CLAIMS}rival-${padded(number)}-${id}`, [], signal);
+}
+
+/** @throws Error if the store has a newer format, or too many of these objects; ObjectStoreError */
+export async function listOwnership(store: ObjectStore, signal: AbortSignal): Promise<Ownership> {
+  const found: Ownership = { claims: [], owners: [], rivals: [] };
+  let count = 0;
+  for await (const { key, modifiedMs } of store.list(CLAIMS, "", signal)) {
+    if (++count > MAX_OBJECTS)
+      throw new Error(
+        `Cannot use ${store.url}: it has more than ${MAX_OBJECTS} objects below ${CLAIMS}; move away those that are not Ottla's`,
+      );
     const [, format, storeId, clusterId] = /^claims\/v(\d+)-(?:([0-9a-f]{32})-([\w-]+)$)?/.exec(key) ?? [];
     if (Number(format) > FORMAT)
       throw new Error(`Cannot use ${store.url}: its format is version ${format}, this Ottla reads up to ${FORMAT}; use a newer Ottla`);
-    if (storeId !== undefined && clusterId !== undefined && claims.push({ clusterId, storeId }) === MAX_CLAIMS) break;
+    if (storeId !== undefined && clusterId !== undefined) found.claims.push({ key, modifiedMs, clusterId, storeId });
+    const [, kind, number, id, place = 0, takenOverAt = 0] =
+      /^claims\/(owner|rival)-(\d{12})-([0-9a-f]{32})(?:-(\d{1,10})-(\d{1,12}))?$/.exec(key) ?? [];
+    if (id === undefined) continue;
+    if (kind === "owner")
+      found.owners.push({ key, modifiedMs, number: Number(number), id, place: Number(place), takenOverAt: Number(takenOverAt) });
+    else found.rivals.push({ key, modifiedMs, number: Number(number), id });
   }
-  return claims;
+  return found;
+}
+
+/** What a reader of the restore points should know if two copies of the cluster have used the store, and neither has taken it over. */
+export async function sharedStoreWarnings(store: ObjectStore, signal: AbortSignal): Promise<string[]> {
+  const { owners, rivals } = await listOwnership(store, signal);
+  const takenOverAt = Math.max(0, ...owners.map((owner) => owner.takenOverAt));
+  if (!rivals.some(({ number }) => number >= takenOverAt)) return [];
+  return [
+    `Two copies of the cluster have used ${store.url}, so its newest restore points may be those of the wrong one. Check them with ottla backup list --topics, and choose one with --point`,
+  ];
 }

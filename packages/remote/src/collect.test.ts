@@ -1,15 +1,10 @@
 import { ObjectStoreError } from "@ottla/host";
 import { expect, test } from "vitest";
 import { ModelBackup, signal } from "./backup.test.kit.ts";
-import { collect, type Collection } from "./collect.ts";
+import { lastExpired } from "./collect.ts";
 import { newDataKey, PACKS } from "./keys.ts";
 import { listPoints } from "./points.ts";
 import { verify } from "./verify.ts";
-
-/** Collects so that the points from `barrier` on are kept. */
-function keepFrom(model: ModelBackup, barrier: number, committedPoint = model.committedPoint): Promise<Collection> {
-  return collect({ ...model.source, committedPoint, nowMs: 1_000_000, retentionMs: 1_000_000 - barrier * 1000 }, signal);
-}
 
 const barriers = async (model: ModelBackup): Promise<number[]> => (await listPoints(model.store, signal)).map(({ barrier }) => barrier);
 
@@ -31,7 +26,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
       const from = model.barrier - random.below(6);
       const due = (await barriers(model)).filter((barrier) => barrier >= from);
       stores.fault = () => (random.below(40) > 0 ? null : random.below(2) === 0 ? "fail" : "lose-answer");
-      const outcomes = await Promise.allSettled([keepFrom(model, from), keepFrom(model, from - random.below(3))]);
+      const outcomes = await Promise.allSettled([model.keepFrom(from), model.keepFrom(from - random.below(3))]);
       stores.fault = null;
       expect(outcomes.filter((each) => each.status === "rejected" && !(each.reason instanceof ObjectStoreError))).toEqual([]);
       const points = await listPoints(model.store, signal);
@@ -41,10 +36,10 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
     }
 
     model.topics.clear();
-    const { barrier, timeMs } = await model.point();
-    const result = await keepFrom(model, barrier);
+    const { barrier } = await model.point();
+    const result = await model.keepFrom(barrier);
     expect(bucket.keys()).toEqual([expect.stringMatching(/^points\//)]);
-    expect(result).toMatchObject({ storedBytes: bucket.sizeBytes, oldestPointMs: timeMs });
+    expect(result).toMatchObject({ points: { keptBytes: bucket.sizeBytes }, objects: { keptBytes: 0 } });
   },
 );
 
@@ -57,10 +52,10 @@ test("records below a partition's start go once no point has them", async () => 
   }
   topic.start = 56;
   const point = await model.point();
-  await keepFrom(model, point.barrier - 1);
+  await model.keepFrom(point.barrier - 1);
   const before = model.bucket.sizeBytes;
-  const { deletedBytes, deletedPoints } = await keepFrom(model, point.barrier);
-  expect([deletedBytes, deletedPoints]).toEqual([before - model.bucket.sizeBytes, 1]);
+  const { points, objects } = (await model.keepFrom(point.barrier))!;
+  expect([points.deletedBytes + objects.deletedBytes, points.deleted]).toEqual([before - model.bucket.sizeBytes, 1]);
   expect(model.bucket.keys().length).toBeLessThanOrEqual(5);
   expect(await model.read(point)).toEqual({ orders: [56, 57, 58, 59] });
 });
@@ -78,7 +73,7 @@ test("an unfinished compacted copy, uploads that may still be committed, and for
   const foreign = ["claims/x", "logs/notes", `${orphan.key}-copy`, "packs/000000000000-x", "points/000000000000-x", "README"];
   for (const key of foreign) model.bucket.put(key, new Uint8Array(1));
   const recent = model.own(topic, new Uint8Array(1));
-  await keepFrom(model, 1);
+  await model.keepFrom(1);
   expect(model.bucket.keys()).toEqual(expect.arrayContaining([copy.key, recent.key, ...foreign]));
   expect(model.bucket.keys()).not.toContain(orphan.key);
 });
@@ -96,9 +91,9 @@ test("a point that the controllers did not commit frees nothing", async () => {
     tiered: false,
   };
   await model.point({ isCommitted: false, edit: (point) => ({ ...point, partitions: [withoutIt] }) });
-  await keepFrom(model, 2);
+  await model.keepFrom(2);
   const third = await model.point();
-  await keepFrom(model, 2);
+  await model.keepFrom(2);
   expect(await model.read(third)).toEqual({ orders: [0, 1] });
   expect(await barriers(model)).toEqual([1, 2, 3]);
 });
@@ -106,7 +101,7 @@ test("a point that the controllers did not commit frees nothing", async () => {
 test("a point with a wrong time neither expires the earlier ones nor keeps them for ever", async () => {
   const model = new ModelBackup();
   for (const timeMs of [1000, 9e12, 3000, 4000, 5000, 1, 7000]) await model.point({ edit: (point) => ({ ...point, timeMs }) });
-  await keepFrom(model, 4);
+  await model.keepFrom(4);
   expect(await barriers(model)).toEqual([4, 5, 6, 7]);
 });
 
@@ -119,10 +114,30 @@ test("nothing is deleted while a manifest cannot be read, or the committed point
   topic.append();
   await model.point();
   const keys = model.bucket.keys();
-  await keepFrom(model, 9, 9);
-  await keepFrom(model, 9, 0);
+  await model.keepFrom(9, 9);
+  await model.keepFrom(9, 0);
   const { key = "", position } = topic.upload?.manifest ?? {};
   model.bucket.damage(key, position);
-  await expect(keepFrom(model, 2)).rejects.toThrow(`Cannot read the object ${key}`);
-  expect(model.bucket.keys()).toEqual(keys);
+  expect(await model.keepFrom(2)).toBeNull();
+  expect(model.bucket.keys()).toEqual(keys.filter((each) => !each.startsWith("points/000000000001")));
+});
+
+test("a point that a copy of the cluster wrote while it was taken over frees nothing", async () => {
+  const model = new ModelBackup();
+  model.create("orders").append();
+  await model.point();
+  await model.point({ edit: (point) => ({ ...point, storeId: "former", partitions: [] }) });
+  expect(await model.keepFrom(2)).toBeNull();
+  expect(await model.read(await model.point())).toEqual({ orders: [0, 1] });
+});
+
+test.each([
+  ["both clocks say so", { nowMs: 30, storeNowMs: 30 }, 1],
+  ["only the controller's clock says so", { nowMs: 900, storeNowMs: 29 }, 0],
+  ["only the store's clock says so", { nowMs: 29, storeNowMs: 900 }, 0],
+  ["the store's clock has been set back", { nowMs: 30, storeNowMs: 5 }, 0],
+  ["the store has no clock", { nowMs: 30, storeNowMs: undefined }, 1],
+])("the newest point that is as old as the retention, if %s", (_, times, index) => {
+  const points = [10, 20, 30].map((timeMs) => ({ barrier: timeMs, timeMs, modifiedMs: timeMs }));
+  expect(lastExpired(points, { ...times, committedPoint: 30, retentionMs: 10 })).toBe(index);
 });

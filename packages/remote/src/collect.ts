@@ -2,81 +2,112 @@
 //
 // Only the oldest point that is kept, the floor, is read. That is enough because a reference that was dropped never returns, and whatever
 // is committed after the floor has a generation of at least its barrier. So what is garbage for one floor is garbage for all later ones,
-// and a collection may be interrupted anywhere or run beside another one.
+// and a collection may be interrupted anywhere or run beside another one (B10).
 
 import type { Codecs, ObjectStore } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { type BlobReader, blobReader } from "./blobs.ts";
+import { type BlobReader, blobReader, unlessLost } from "./blobs.ts";
 import { forEachConcurrently } from "./concurrently.ts";
 import { blobsOfUpload } from "./extents.ts";
 import { logPrefix, LOGS, PACKS, parseDataKey, parsePointKey, type PointName, POINTS } from "./keys.ts";
-import { cutOf, listPoints, readPoint } from "./points.ts";
+import { cutOf, type ListedPoint, listPoints, readPoint } from "./points.ts";
 
 const CONCURRENT_READS = 8;
 /** As many as S3 deletes in one request. */
 const KEYS_PER_REMOVE = 1000;
 
-export interface CollectOptions {
+export interface Backup {
   readonly store: ObjectStore;
   readonly codecs: Codecs;
+  readonly storeId: string;
+}
+
+export interface Expiry {
   /** The barrier of the newest restore point that the controllers have committed; 0 for none. */
   readonly committedPoint: number;
+  /** The time by the controller's clock, and by the store's if it has one. */
   readonly nowMs: number;
+  readonly storeNowMs: number | undefined;
   readonly retentionMs: number;
 }
 
-export interface Collection {
-  /** The size of what is left. */
-  readonly storedBytes: number;
-  /** The time of the oldest restore point that is left; 0 for none. */
-  readonly oldestPointMs: number;
-  readonly deletedPoints: number;
-  /** Without the points. */
-  readonly deletedObjects: number;
-  readonly deletedBytes: number;
+export interface Swept {
+  keptBytes: number;
+  deleted: number;
+  deletedBytes: number;
 }
 
-/** Deletes nothing unless all manifests and pages of the oldest point that it keeps can be read.
- * @throws ObjectStoreError, DamagedObjectError, or the signal's reason */
-export async function collect(options: CollectOptions, signal: AbortSignal): Promise<Collection> {
-  const { store, codecs } = options;
-  const points = await listPoints(store, signal);
-  const floor = await findFloor(points, options, signal);
-  const barrier = floor?.barrier ?? 0;
-  const partitions = floor === undefined ? [] : (await readPoint(store, codecs, floor, signal)).partitions;
-  const isNeeded = await neededBy(partitions, blobReader(store, signal));
+/**
+ * The newest committed point from before the retention time, or else the oldest point if that is committed. A point that a controller
+ * wrote but did not commit has stopped no uploads of earlier generations, so it cannot be the floor.
+ * @param all the points of the store
+ * @throws ObjectStoreError, or the signal's reason
+ */
+export async function findFloor(
+  backup: Backup,
+  all: readonly ListedPoint[],
+  expiry: Expiry,
+  signal: AbortSignal,
+): Promise<PointName | undefined> {
+  const points = all.filter(({ barrier }) => barrier <= expiry.committedPoint);
+  const candidate = lastExpired(points, expiry);
+  const next = points[candidate + 1];
+  const committed = next === undefined ? expiry.committedPoint : (await readOwnPoint(backup, [next], signal))?.previous;
+  return points.slice(0, candidate + 1).find(({ barrier }) => barrier === committed);
+}
+
+/** The first of the points that can be read, and that no copy of the cluster has written while it was being taken over (B14). */
+async function readOwnPoint(
+  { store, codecs, storeId }: Backup,
+  names: readonly PointName[],
+  signal: AbortSignal,
+): Promise<pb.RestorePoint | null> {
+  for (const name of names) {
+    const point = await unlessLost(readPoint(store, codecs, name, signal));
+    if (point !== null && (point.storeId === "" || point.storeId === storeId)) return point;
+  }
+  return null;
+}
+
+/** The index of the newest point that is older than the retention by both clocks (B17); 0 if none is. */
+export function lastExpired(points: readonly ListedPoint[], { nowMs, storeNowMs = Infinity, retentionMs }: Expiry): number {
+  let last = 0;
+  for (const [index, { timeMs, modifiedMs = 0 }] of points.entries()) {
+    if (modifiedMs > storeNowMs - retentionMs && modifiedMs <= storeNowMs) break;
+    // A time that is too early must not expire the points before it, nor one in the future keep all later ones.
+    if (timeMs <= nowMs - retentionMs && modifiedMs <= storeNowMs) last = index;
+    else if (timeMs > nowMs - retentionMs && timeMs <= nowMs) break;
+  }
+  return last;
+}
+
+/** @throws ObjectStoreError, or the signal's reason */
+export function removePointsBefore(store: ObjectStore, floor: number, signal: AbortSignal): Promise<Swept> {
+  return sweep(store, POINTS, (key) => (parsePointKey(key)?.barrier ?? floor) < floor, signal);
+}
+
+/**
+ * Deletes the objects that are older than the floor, and that it does not need. The points before it must be gone.
+ * @returns null, and deletes nothing, unless the floor and all its manifests and pages can be read
+ * @throws ObjectStoreError, or the signal's reason
+ */
+export async function collect(backup: Backup, barrier: number, signal: AbortSignal): Promise<Swept | null> {
+  const { store } = backup;
+  const names = (await listPoints(store, signal, barrier - 1)).filter((name) => name.barrier === barrier);
+  const floor = await readOwnPoint(backup, names, signal);
+  const isNeeded = floor && (await unlessLost(neededBy(floor.partitions, blobReader(store, signal))));
+  if (isNeeded === null) return null;
   const isGarbage = async (key: string): Promise<boolean> => {
     const parsed = parseDataKey(key);
     return parsed !== null && parsed.generation < barrier && !(await isNeeded(parsed.prefix, key));
   };
-
-  // The points go first, so that none is left without its objects.
-  const expired = await sweep(store, POINTS, (key) => (parsePointKey(key)?.barrier ?? barrier) < barrier, signal);
   const logs = await sweep(store, LOGS, isGarbage, signal);
   const packs = await sweep(store, PACKS, isGarbage, signal);
   return {
-    storedBytes: expired.keptBytes + logs.keptBytes + packs.keptBytes,
-    oldestPointMs: (floor ?? points[0])?.timeMs ?? 0,
-    deletedPoints: expired.deleted,
-    deletedObjects: logs.deleted + packs.deleted,
-    deletedBytes: expired.deletedBytes + logs.deletedBytes + packs.deletedBytes,
+    keptBytes: logs.keptBytes + packs.keptBytes,
+    deleted: logs.deleted + packs.deleted,
+    deletedBytes: logs.deletedBytes + packs.deletedBytes,
   };
-}
-
-/** The newest committed point from before the retention time, or else the oldest point if that is committed. A point that a controller
- * wrote but did not commit has stopped no uploads of earlier generations, so it cannot be the floor. */
-async function findFloor(all: readonly PointName[], options: CollectOptions, signal: AbortSignal): Promise<PointName | undefined> {
-  const { store, codecs, committedPoint, nowMs, retentionMs } = options;
-  const points = all.filter(({ barrier }) => barrier <= committedPoint);
-  let candidate = 0;
-  // Controllers' clocks differ. A time that is too early must not expire the points before it, nor one in the future keep all later ones.
-  for (const [index, { timeMs }] of points.entries()) {
-    if (timeMs <= nowMs - retentionMs) candidate = index;
-    else if (timeMs <= nowMs) break;
-  }
-  const next = points[candidate + 1];
-  const committed = next === undefined ? committedPoint : (await readPoint(store, codecs, next, signal)).previous;
-  return points.slice(0, candidate + 1).find(({ barrier }) => barrier === committed);
 }
 
 /** Reads every manifest and page, but remembers only the shared objects. The keys below a partition's prefix are read again when they are
@@ -111,12 +142,6 @@ async function neededBy(
 
 async function* keysOf(partition: pb.PointPartition, read: BlobReader): AsyncGenerator<string, void, undefined> {
   for await (const { key } of blobsOfUpload(read, partition.upload, cutOf(partition).startOffset)) yield key;
-}
-
-interface Swept {
-  keptBytes: number;
-  deleted: number;
-  deletedBytes: number;
 }
 
 async function sweep(

@@ -11,7 +11,7 @@ export const LOGS = "logs/";
 export const PACKS = "packs/";
 
 /** Keys sort as text. */
-const padded = (barrier: number): string => String(barrier).padStart(12, "0");
+export const padded = (barrier: number): string => String(barrier).padStart(12, "0");
 
 export function logPrefix(topicId: Uuid, partition: number): string {
   return `${LOGS}${topicId}-${partition}/`;

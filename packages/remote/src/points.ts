@@ -42,7 +42,7 @@ export async function writePoint(
 /** Protobuf messages that are concatenated decode as one, whose lists have the items of all. */
 function* partsOf(point: pb.RestorePoint): Iterable<pb.RestorePoint> {
   const { facts, partitions } = point;
-  const empty = { clusterId: "", barrier: 0, timeMs: 0, previous: 0, facts: [], partitions: [] };
+  const empty = { clusterId: "", barrier: 0, timeMs: 0, previous: 0, storeId: "", facts: [], partitions: [] };
   yield { ...point, facts: [], partitions: [] };
   for (let at = 0; at < facts.length; at += ITEMS_PER_PART) yield { ...empty, facts: facts.slice(at, at + ITEMS_PER_PART) };
   for (let at = 0; at < partitions.length; at += ITEMS_PER_PART) yield { ...empty, partitions: partitions.slice(at, at + ITEMS_PER_PART) };
@@ -59,22 +59,32 @@ export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointN
   if (version > VERSION) throw damaged(`its format is version ${version}, this Ottla reads up to ${VERSION}; use a newer Ottla`);
   const body = bytes.subarray(HEADER_BYTES);
   if (crc32c(body) !== fields.getUint32(12)) throw damaged("its checksum is wrong");
-  try {
-    // No two facts are the same, so each takes more than a byte even when compressed.
-    return pb.RestorePoint.decodeLarge(await codecs.decompress("gzip", body, MAX_POINT_BYTES), limits.listItems + body.length);
-  } catch (error) {
+  const point = await decode(codecs, body).catch((error: unknown) => {
     throw damaged(`it cannot be decoded, or has more than ${MAX_POINT_BYTES} bytes`, error);
-  }
+  });
+  // A collection would take the objects of the point that the name stands for as unneeded.
+  if (point.barrier !== name.barrier) throw damaged(`it has restore point ${point.barrier}`);
+  return point;
 }
 
-/** The restore points of a store, oldest first.
+async function decode(codecs: Codecs, body: Uint8Array): Promise<pb.RestorePoint> {
+  // No two facts are the same, so each takes more than a byte even when compressed.
+  return pb.RestorePoint.decodeLarge(await codecs.decompress("gzip", body, MAX_POINT_BYTES), limits.listItems + body.length);
+}
+
+export interface ListedPoint extends PointName {
+  /** By the store's clock. */
+  readonly modifiedMs: number | undefined;
+}
+
+/** The restore points of a store, in the order of their numbers.
  * @param afterBarrier only later ones */
-export async function listPoints(store: ObjectStore, signal: AbortSignal, afterBarrier = 0): Promise<PointName[]> {
-  const points: PointName[] = [];
+export async function listPoints(store: ObjectStore, signal: AbortSignal, afterBarrier = 0): Promise<ListedPoint[]> {
+  const points: ListedPoint[] = [];
   const after = afterBarrier === 0 ? "" : pointKey({ barrier: afterBarrier, timeMs: 0 });
-  for await (const { key } of store.list(POINTS, after, signal)) {
+  for await (const { key, modifiedMs } of store.list(POINTS, after, signal)) {
     const name = parsePointKey(key);
-    if (name !== null && name.barrier > afterBarrier) points.push(name);
+    if (name !== null && name.barrier > afterBarrier) points.push({ ...name, modifiedMs });
   }
   // Some servers, such as Storj's, do not list in key order. The wrong point would be restored, or be kept as the oldest.
   return points.sort((one, other) => one.barrier - other.barrier);

@@ -1,7 +1,6 @@
 import type { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { ModelBackup, signal } from "./backup.test.kit.ts";
-import { collect } from "./collect.ts";
 import { pointKey } from "./keys.ts";
 import { listPoints } from "./points.ts";
 import { type Verification, verify } from "./verify.ts";
@@ -101,8 +100,7 @@ test("what a collection deletes meanwhile is no problem", async () => {
   const store = model.stores.open("memory://backup");
   const get = store.get.bind(store);
   store.get = async (key, range) => {
-    if (key.startsWith("logs/"))
-      await (collection ??= collect({ ...model.source, committedPoint: 30, nowMs: 30_000, retentionMs: 5000 }, signal));
+    if (key.startsWith("logs/")) await (collection ??= model.keepFrom(25));
     return await get(key, range, signal);
   };
   expect(await verify({ ...model.source, store, points }, signal)).toMatchObject({ points: 6, expiredPoints: 24, problems: [] });

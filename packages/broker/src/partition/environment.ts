@@ -29,6 +29,22 @@ export interface PartitionEnvironment {
   /** Null without an object store. */
   readonly backup: BackupHolds | null;
   readonly tiering: PartitionTiering;
+  readonly refills: PartitionRefills;
+}
+
+/** How a replica that is elected gets back the uploaded records that it lacks. */
+export interface PartitionRefills {
+  /** @param onDone called in a later turn, unless the refill is ended before
+   * @returns null if the replica may lead now */
+  startIfNeeded(replica: Replica, leaderEpoch: number, onDone: () => void): PartitionRefill | null;
+}
+
+export interface PartitionRefill {
+  /** While it writes to the log, a promise that resolves when it has stopped. */
+  readonly pendingLogChange: Promise<void> | null;
+  /** Why the replica does not lead yet. */
+  readonly whyWaiting: string;
+  end(): void;
 }
 
 /** How partitions reach tiered storage. */
@@ -43,12 +59,12 @@ export interface PartitionTiering {
 export interface BackupHolds {
   /**
    * The offset below which a replica may be compacted. A later record must not supersede an earlier one before both are uploaded: a restore
-   * point could end between them.
+   * point could end between them (B5).
    */
   compactableTo(replica: Replica, leader: Leader | null): number;
   /**
    * Resolves once this broker has cut its logs at all barriers so far. A client may delete records because it has committed offsets beyond
-   * them, and a restore point without that commit must still have the records.
+   * them, and a restore point without that commit must still have the records (B4).
    * @throws ProtocolError REQUEST_TIMED_OUT
    */
   awaitBarriers(): Promise<void>;

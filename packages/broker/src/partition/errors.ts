@@ -2,7 +2,9 @@ import { ProtocolError } from "@ottla/protocol";
 
 // The errors of partitions. In every function, `partition` is a name for messages, such as "partition 0 of topic orders".
 
-export function notLeading(partition: string, nodeId: number): ProtocolError {
+/** @param whyNotYet set if the node is the elected leader */
+export function notLeading(partition: string, nodeId: number, whyNotYet: string | null = null): ProtocolError {
+  if (whyNotYet !== null) return new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Node ${nodeId} does not lead ${partition} yet: ${whyNotYet}`);
   return new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Node ${nodeId} does not lead ${partition}: refresh the metadata and ask its leader`);
 }
 

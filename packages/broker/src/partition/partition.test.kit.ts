@@ -85,6 +85,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     peers: nobody,
     backup: null,
     tiering: noTiering,
+    refills: { startIfNeeded: () => null },
     onLeading: () => {},
   };
   const settings = topicSettings(config, new Map(Object.entries(options.overrides ?? {})));

@@ -128,6 +128,11 @@ export class Partition {
     return this.#roles.whyNotFollowing;
   }
 
+  /** Why this replica does not lead although it is elected; null if it does, or is not. */
+  get whyNotLeading(): string | null {
+    return this.#roles.whyNotLeading;
+  }
+
   /** The offset below which all records are committed. */
   get highWatermark(): number {
     return this.#replica.highWatermark;
@@ -204,7 +209,7 @@ export class Partition {
   requireLeader(clientEpoch = -1): Leader {
     if (this.#unavailable !== null) throw this.#unavailable;
     const { leader } = this;
-    if (leader === null) throw notLeading(this.#replica.name, this.#replica.environment.nodeId);
+    if (leader === null) throw notLeading(this.#replica.name, this.#replica.environment.nodeId, this.whyNotLeading);
     if (leader.mayBeDeposed) throw leadershipUncertainError(this.#replica.name, this.#replica.environment.nodeId);
     if (clientEpoch !== -1 && clientEpoch !== leader.epoch) throw wrongEpochError(this.#replica.name, clientEpoch, leader.epoch);
     return leader;

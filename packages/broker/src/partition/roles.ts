@@ -1,4 +1,5 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
+import type { PartitionRefill } from "./environment.ts";
 import { Follower } from "./follower/follower.ts";
 import { Leader } from "./leader/leader.ts";
 import type { Replica } from "./replica.ts";
@@ -11,6 +12,8 @@ export class Roles {
   readonly #replica: Replica;
   readonly #onFailed: () => void;
   #role: Leader | Follower | null = null;
+  /** Set instead of a role while an elected replica gets uploaded records back, with the metadata by which it will lead. */
+  #refill: { readonly work: PartitionRefill; record: pb.PartitionRecord } | null = null;
   /** Starts the next role once the log is free; null if no role is waiting. */
   #next: (() => void) | null = null;
   /** Resolves once no former role changes the log any more. */
@@ -36,9 +39,14 @@ export class Roles {
     return this.#role instanceof Follower ? this.#role.whyNotFollowing : null;
   }
 
-  /** While the follower is truncating or resetting the log, a promise that resolves when it is done; otherwise null. */
+  /** Why this replica does not lead although it is elected. */
+  get whyNotLeading(): string | null {
+    return this.#refill?.work.whyWaiting ?? null;
+  }
+
+  /** While a follower truncates or resets the log, or a refill writes to it, a promise that resolves when it is done; otherwise null. */
   get pendingLogChange(): Promise<void> | null {
-    return this.#role instanceof Follower ? this.#role.pendingLogChange : null;
+    return this.#role instanceof Follower ? this.#role.pendingLogChange : (this.#refill?.work.pendingLogChange ?? null);
   }
 
   /**
@@ -51,13 +59,23 @@ export class Roles {
       if (record !== this.#role.record) this.#role.update(record);
       return;
     }
+    if (this.#refill?.record.leaderEpoch === record.leaderEpoch) return void (this.#refill.record = record);
     this.#switchRole(() => {
-      const leader = new Leader(this.#replica, record);
-      this.#role = leader;
-      this.#replica.environment.peers.onLeading(this.#replica.topicId, this.#replica.index);
-      this.#replica.wakeReaders();
-      this.#replica.environment.onLeading(leader);
+      const work = this.#replica.environment.refills.startIfNeeded(this.#replica, record.leaderEpoch, () => {
+        const newest = this.#refill?.record ?? record;
+        this.#switchRole(() => this.#beginLeading(newest));
+      });
+      if (work === null) this.#beginLeading(record);
+      else this.#refill = { work, record };
     });
+  }
+
+  #beginLeading(record: pb.PartitionRecord): void {
+    const leader = new Leader(this.#replica, record);
+    this.#role = leader;
+    this.#replica.environment.peers.onLeading(this.#replica.topicId, this.#replica.index);
+    this.#replica.wakeReaders();
+    this.#replica.environment.onLeading(leader);
   }
 
   /**
@@ -78,7 +96,7 @@ export class Roles {
 
   /** Ends the role, because the metadata image names no leader for the partition. */
   resign(): void {
-    if (this.#role !== null || this.#next !== null) this.#switchRole(() => {});
+    if (this.#role !== null || this.#refill !== null || this.#next !== null) this.#switchRole(() => {});
   }
 
   /** Ends the current role. The replica takes no further role. */
@@ -132,6 +150,8 @@ export class Roles {
     // A follower may be in the middle of truncating or resetting the log, which goes on after its role has ended.
     this.#logReleased = this.pendingLogChange ?? this.#logReleased;
     this.#role = null;
+    this.#refill?.work.end();
+    this.#refill = null;
     if (role instanceof Leader) role.end(reason);
     else role?.end();
     this.#replica.wakeReaders();

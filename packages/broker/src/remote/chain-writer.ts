@@ -1,9 +1,18 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { batches, pb } from "@ottla/protocol";
-import { type BlobReader, emptyChain, readPage } from "@ottla/remote";
+import { assert, batches, pb } from "@ottla/protocol";
+import {
+  type BlobReader,
+  describeExtent,
+  describePage,
+  emptyChain,
+  type NewExtent,
+  readPage,
+  stableOffsetOf,
+  writeExtent,
+} from "@ottla/remote";
 import { continuesLog } from "./divergence.ts";
-import { describeExtent, type NewExtent, readExtent } from "./new-extent.ts";
+import { readExtent } from "./new-extent.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
 /** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
@@ -26,6 +35,11 @@ export interface ChainContext {
   readonly objects: ObjectWriter;
   readonly read: BlobReader;
   readonly clock: Clock;
+}
+
+/** Stores the blobs of one extent: small ones in an object that partitions share. */
+export function writeBlobs({ objects, prefix, objectBytes }: ChainContext, blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> {
+  return (blobs[0]?.length ?? 0) < smallExtentBytes(objectBytes) ? objects.writeShared(blobs) : objects.writeAlone(prefix, blobs);
 }
 
 /** Makes the next version of a chain of extents from a leader's log. */
@@ -57,7 +71,7 @@ export class ChainWriter {
   }
 
   get stableOffset(): number {
-    return this.#open.reduce((least, { firstOffset }) => Math.min(least, firstOffset), this.#endOffset);
+    return stableOffsetOf({ open: this.#open, endOffset: this.#endOffset });
   }
 
   /** Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. */
@@ -145,19 +159,20 @@ export class ChainWriter {
         const at = this.#extents.findIndex((extent) => extent.level === level);
         const extents = this.#extents.slice(at, at + Math.ceil((this.#fanout * 3) / 4));
         const [blob] = await objects.writeAlone(prefix, [pb.ExtentPage.encode({ extents })]);
-        this.#extents.splice(at, extents.length, { ...extents.reduce(joinSummaries), level: level + 1, blob });
+        this.#extents.splice(at, extents.length, describePage(extents, level + 1, blob));
       }
     }
     return { extents: this.#extents, endOffset: this.#endOffset, open: this.#open, tombstonesRemovedTo: this.#tombstonesRemovedTo };
   }
 
-  async #add({ bytes, extent, aborted, openAtEnd }: NewExtent): Promise<void> {
-    const { objects, prefix, objectBytes } = this.#context;
-    const transactions = pb.AbortedTransactions.encode({ transactions: aborted });
-    const blobs = aborted.length === 0 ? [bytes] : [bytes, transactions];
-    const isSmall = bytes.length < smallExtentBytes(objectBytes);
-    const [blob, abortedBlob] = await (isSmall ? objects.writeShared(blobs) : objects.writeAlone(prefix, blobs));
-    this.#extents.push({ ...extent, blob, aborted: abortedBlob });
+  async #add(next: NewExtent): Promise<void> {
+    const { extent, openAtEnd } = next;
+    const previousEnd = this.#extents.at(-1)?.endOffset ?? extent.baseOffset;
+    assert(
+      extent.baseOffset === previousEnd,
+      `an extent from offset ${extent.baseOffset} would follow one that ends at ${previousEnd} (B1)`,
+    );
+    this.#extents.push(await writeExtent(next, (blobs) => writeBlobs(this.#context, blobs)));
     this.#endOffset = extent.endOffset;
     this.#open = openAtEnd;
   }
@@ -165,18 +180,4 @@ export class ChainWriter {
 
 function totalBytes(extents: readonly pb.Extent[]): number {
   return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-}
-
-function joinSummaries(earlier: pb.Extent, later: pb.Extent): pb.Extent {
-  const abortedFrom = Math.min(earlier.abortedFrom ?? Infinity, later.abortedFrom ?? Infinity);
-  return {
-    ...later,
-    baseOffset: earlier.baseOffset,
-    sizeBytes: earlier.sizeBytes + later.sizeBytes,
-    maxTimestamp: Math.max(earlier.maxTimestamp, later.maxTimestamp),
-    newestMs: Math.max(earlier.newestMs, later.newestMs),
-    abortedFrom: abortedFrom === Infinity ? undefined : abortedFrom,
-    aborted: undefined,
-    open: [],
-  };
 }

@@ -31,7 +31,7 @@ export class Cuts {
   readonly #waiting = new Set<() => void>();
   #timer: Timer | null = null;
 
-  /** Must be called in the turn in which the barrier is applied, before any marker that was decided after it is written. */
+  /** Must be called in the turn in which the barrier is applied, before any marker that was decided after it is written (B3). */
   constructor(options: CutsOptions, barrier: number) {
     const { image, nodeId, partitions } = options;
     this.barrier = barrier;
@@ -40,10 +40,11 @@ export class Cuts {
     for (const topic of image.topics())
       for (const { leader: leaderId, partition, leaderEpoch } of topic.partitions) {
         if (leaderId !== nodeId) continue;
-        const leader = partitions.get(topic.id, partition)?.leader;
+        const { leader, whyNotLeading = null } = partitions.get(topic.id, partition) ?? {};
         // A new leader's log may lack the markers of transactions that have ended long ago.
         if (leader?.epoch !== leaderEpoch || leader.inheritedTransactions.isAwaitingReply || !leader.replica.producers.matchesLog) {
-          this.giveUp(obstacle({ topicId: topic.id, index: partition }, `its leader, broker ${nodeId}, is not ready`));
+          const reason = `its leader, broker ${nodeId}, is not ready${whyNotLeading === null ? "" : `: ${whyNotLeading}`}`;
+          this.giveUp(obstacle({ topicId: topic.id, index: partition }, reason));
           return;
         }
         const { log, producers } = leader.replica;
@@ -88,7 +89,7 @@ export class Cuts {
     if (await report({ barrier: this.barrier, report: { case: "cuts", value: { partitions: [...this.#cuts.values()] } } })) this.end();
   }
 
-  /** Resolves once the cut needs no records below `offset` from the local log. After `waitMs` the restore point is given up for that. */
+  /** Resolves once the cut needs no records below `offset` from the local log. After `waitMs` the restore point is given up for that (B1). */
   async release(leader: Leader, offset: number, waitMs: number): Promise<void> {
     const isNeeded = (): boolean => {
       const goal = this.goalOf(leader);

@@ -1,9 +1,10 @@
-import { pb, uuidToBytes } from "@ottla/protocol";
-import { logPrefix, type Manifest, sizeFrom } from "@ottla/remote";
+import { assert, pb, uuidToBytes } from "@ottla/protocol";
+import { type EarlierManifests, logPrefix, type Manifest, sizeFrom, unlessLost } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import { type ChainContext, ChainWriter, smallExtentBytes } from "./chain-writer.ts";
-import { continuesLog } from "./divergence.ts";
+import { hasLaterHistory, lacksRemoteLog } from "./divergence.ts";
+import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 
 /** One partition gets at most this many extents in a round, so that it does not hold up the others. */
 const EXTENTS_PER_ROUND = 16;
@@ -36,6 +37,10 @@ export function isReached(goal: UploadGoal): boolean {
 }
 
 export function hasWork(goal: UploadGoal, objectBytes: number): boolean {
+  return suspectsOf(goal).length > 0 || hasRecordsToUpload(goal, objectBytes);
+}
+
+function hasRecordsToUpload(goal: UploadGoal, objectBytes: number): boolean {
   if (goal.isExact) return !isReached(goal);
   return (
     hasDiverged(goal) ||
@@ -46,20 +51,29 @@ export function hasWork(goal: UploadGoal, objectBytes: number): boolean {
 
 export interface PartitionUpload {
   readonly change: pb.RemoteLogChange;
-  /** The manifest that the remote log has with the change. */
-  readonly manifest: Manifest;
+  /** The manifest that the remote log has with the change; null if it is lost, and cannot be replaced. */
+  readonly manifest: Manifest | null;
 }
 
 /** Brings a remote log closer to its goal. The change may be committed once the objects are stored.
  * @throws errors of the log and of the store */
 export async function uploadPartition(
   goal: UploadGoal,
-  manifest: Manifest,
-  round: Omit<ChainContext, "log" | "startOffset" | "prefix">,
+  known: KnownManifest,
+  round: Omit<ChainContext, "log" | "startOffset" | "prefix"> & { readonly earlier: EarlierManifests | null },
 ): Promise<PartitionUpload> {
   const { leader, remote, startOffset } = goal;
   const { log, topicId, index, environment, name } = leader.replica;
   const isDiverged = hasDiverged(goal);
+  assert(remote === undefined || !isDiverged || hasLaterHistory(remote, log), `the log of ${name} would replace uploaded records (B15)`);
+  const context = { ...round, log, startOffset, prefix: logPrefix(topicId, index) };
+  // The log is no copy of a history that it is about to replace.
+  const { manifest, isChanged, report, revivedPoint } = await repair(
+    isDiverged ? withoutDamage(goal) : goal,
+    known,
+    context,
+    round.earlier,
+  );
   const change: pb.RemoteLogChange = {
     topicId: uuidToBytes(topicId),
     partition: index,
@@ -68,10 +82,12 @@ export async function uploadPartition(
     startOffset,
     resetsStart: (remote?.startOffset ?? 0) > log.endOffset,
     tiered: undefined,
+    damage: report,
+    revivedPoint,
   };
-  if (goal.isExact && !isDiverged && uploadedTo(goal) >= goal.endOffset) return { change, manifest };
+  const hasRecords = goal.isExact ? isDiverged || uploadedTo(goal) < goal.endOffset : hasRecordsToUpload(goal, round.objectBytes);
+  if (manifest === null || !(isChanged || hasRecords)) return { change, manifest };
 
-  const context = { ...round, log, startOffset, prefix: logPrefix(topicId, index) };
   let chain = new ChainWriter(context, change.resetsStart ? undefined : manifest.log);
   if (isDiverged) {
     await chain.dropDiverged();
@@ -92,7 +108,8 @@ export async function uploadPartition(
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
 
-  let sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
+  // A lost page must not stop the uploads of new records.
+  let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
@@ -104,6 +121,8 @@ export async function uploadPartition(
   const next = { log: await chain.finish(), replacement: await replacement?.finish() };
   const [blob] = await round.objects.writeShared([pb.Manifest.encode(next)]);
   const { endOffset, stableOffset } = chain;
+  const committedTo = Math.max(leader.replica.highWatermark, remote?.upload?.endOffset ?? 0, startOffset);
+  assert(endOffset <= committedTo, `the upload of ${name} ends at ${endOffset}, beyond the committed offset ${committedTo} (B7)`);
   const version = (remote?.upload?.version ?? 0) + 1;
   const upload = { version, manifest: blob, endOffset, stableOffset, lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1, sizeBytes };
   return { change: { ...change, upload }, manifest: next };
@@ -127,8 +146,11 @@ function startAgain(chain: ChainWriter, { leader, startOffset }: UploadGoal): vo
 }
 
 function hasDiverged({ leader, remote }: UploadGoal): boolean {
-  const { log } = leader.replica;
-  return (remote?.startOffset ?? 0) > log.endOffset || !continuesLog(remote?.upload, log);
+  return remote !== undefined && lacksRemoteLog(remote, leader.replica.log);
+}
+
+function withoutDamage(goal: UploadGoal): UploadGoal {
+  return { ...goal, remote: goal.remote && { ...goal.remote, damage: undefined } };
 }
 
 function uploadedTo({ remote, startOffset }: UploadGoal): number {

@@ -34,7 +34,8 @@ async function behindTheBarrier(config = testConfig()) {
     async command(_: string, command: pb.ChangeRemoteLogsCommand | pb.ReportBackupCommand) {
       if (!this.isReachable) throw new Error("timed out");
       if ("report" in command) return reports.push(command.report);
-      for (const change of command.changes) apply({ case: "remoteLog", value: { ...change, tiered: false } });
+      for (const change of command.changes)
+        apply({ case: "remoteLog", value: { ...change, tiered: false, uploadEpoch: 0, damage: undefined } });
       return { outcomes: [] };
     },
   };
@@ -44,6 +45,7 @@ async function behindTheBarrier(config = testConfig()) {
     config,
     clock,
     random,
+    codecs: host.codecs,
     logger: silentLogger,
     image,
     partitions: { get: () => partition, all: () => [partition] },

@@ -1,4 +1,4 @@
-import { abortable, type Clock, type Logger, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
+import { abortable, type Clock, type Codecs, type Logger, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
@@ -27,6 +27,7 @@ export interface RemoteStorageOptions {
   readonly config: NodeConfig;
   readonly clock: Clock;
   readonly random: Random;
+  readonly codecs: Codecs;
   readonly logger: Logger;
   readonly image: ClusterImage;
   readonly partitions: Pick<Partitions, "get" | "all">;
@@ -54,12 +55,13 @@ export class RemoteStorage implements BackupHolds {
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: RemoteStorageOptions) {
-    const { store, clock, random, config } = options;
+    const { store, clock, random, codecs, config } = options;
     this.#options = options;
     this.#uploader = new Uploader({
       store,
       clock,
       random,
+      codecs,
       objectBytes: config.remoteStorageObjectBytes,
       signal: this.#stop.signal,
       commit: (command) => this.#commit(command),
@@ -127,7 +129,7 @@ export class RemoteStorage implements BackupHolds {
       return this.#pauseMs;
     this.#isUnheard = false;
     const { backup } = image;
-    if (backup === null) return this.#pauseMs;
+    if (backup === null || backup.suspended) return this.#pauseMs;
     const cuts = this.#cuts;
     const goals = this.#goals();
     if (cuts?.isPending !== true && this.#changedAfter < backup.barrier && !goals.every(isReached)) {

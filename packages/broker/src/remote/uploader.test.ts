@@ -21,10 +21,11 @@ async function uploading(objectBytes: number, overrides: Record<string, string> 
   const state: { remote: pb.RemoteLogRecord | undefined; tiered: boolean } = { remote: undefined, tiered: false };
   Object.assign(environment, { tiering: { ...environment.tiering, remoteLog: () => state.remote } });
   const commit = async ({ changes }: pb.ChangeRemoteLogsCommand) => {
-    for (const change of changes) state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered };
+    for (const change of changes)
+      state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered, uploadEpoch: 0, damage: undefined };
     return { outcomes: changes.map(() => ({ errorCode: 0, errorMessage: "" })) };
   };
-  const uploader = new Uploader({ store, clock, random, objectBytes, signal, commit });
+  const uploader = new Uploader({ store, clock, random, codecs, objectBytes, signal, commit });
   const read = blobReader(store, signal);
   const goal = (isExact: boolean) => {
     const leader = partition.requireLeader();

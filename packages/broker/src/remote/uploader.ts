@@ -1,9 +1,10 @@
-import { type Clock, Limiter, type ObjectStore, ObjectStoreError, type Random } from "@ottla/host";
+import { type Clock, type Codecs, Limiter, type ObjectStore, ObjectStoreError, type Random } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
-import { type BlobReader, blobReader, listClaims, type Manifest, readManifest } from "@ottla/remote";
+import { type BlobReader, blobReader, EarlierManifests, listOwnership, type Manifest, readManifest, unlessLost } from "@ottla/remote";
 import type { Leader } from "../partition/leader/leader.ts";
 import { ObjectWriter } from "./object-writer.ts";
 import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
+import { type KnownManifest, lostManifestError, suspectsOf } from "./repair.ts";
 
 /** A round ends with one command to the controllers. It takes no more partitions beyond these limits, so that a failure wastes little. */
 const PARTITIONS_PER_ROUND = 5000;
@@ -16,6 +17,7 @@ export interface UploaderOptions {
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
+  readonly codecs: Codecs;
   readonly objectBytes: number;
   readonly signal: AbortSignal;
   commit(command: pb.ChangeRemoteLogsCommand): Promise<pb.ChangeRemoteLogsReply>;
@@ -49,12 +51,16 @@ export class Uploader {
 
   /** @returns the partitions that have failed on their own
    * @throws when the store or the controllers fail */
-  async runRound(wanted: readonly UploadGoal[], { storeId, barrier: generation }: pb.BackupRecord): Promise<UploadFailure[]> {
-    const { store, clock, random, objectBytes, signal, commit } = this.#options;
-    await this.#verifyStore(storeId);
+  async runRound(wanted: readonly UploadGoal[], { storeId, barrier: generation, ownership }: pb.BackupRecord): Promise<UploadFailure[]> {
+    const { store, clock, random, codecs, objectBytes, signal, commit } = this.#options;
+    await this.#verifyStore(
+      storeId,
+      wanted.some((goal) => suspectsOf(goal).length > 0),
+    );
     const turnOf = ({ leader }: UploadGoal): number => this.#turns.get(leader) ?? 0;
     const goals = wanted.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, PARTITIONS_PER_ROUND);
     const objects = new ObjectWriter({ store, random, generation, objectBytes, signal });
+    const earlier = ownership === undefined ? null : new EarlierManifests(store, codecs, ownership.foreignTo, signal);
     const [manifestSlots, uploadSlots] = [new Limiter(MANIFESTS_AT_ONCE), new Limiter(PARTITIONS_AT_ONCE)];
     const uploads: (PartitionUpload & { readonly goal: UploadGoal })[] = [];
     const failures: UploadFailure[] = [];
@@ -68,10 +74,12 @@ export class Uploader {
         await uploadSlots.run(async () => {
           if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes) return;
           this.#turns.set(leader, this.#round);
-          uploads.push({ goal, ...(await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read })) });
+          const done = await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read, earlier });
+          if (done.manifest === null) failures.push({ goal, error: lostManifestError(goal) });
+          if (done.manifest !== null || done.change.damage !== undefined) uploads.push({ goal, ...done });
         });
       } catch (error) {
-        if (signal.aborted || (error instanceof ObjectStoreError && error.kind !== "missing")) outage ??= error;
+        if (signal.aborted || error instanceof ObjectStoreError) outage ??= error;
         else failures.push({ goal, error });
       }
     };
@@ -89,29 +97,33 @@ export class Uploader {
     for (const [at, { goal, change, manifest }] of uploads.entries()) {
       const { errorCode = 0, errorMessage } = outcomes[at] ?? {};
       if (errorCode !== 0) failures.push({ goal, error: new Error(errorMessage) });
-      else if (change.upload !== undefined) this.#remember(goal.leader, change.upload, manifest);
+      else if (change.upload !== undefined && manifest !== null) this.#remember(goal.leader, change.upload, manifest);
     }
     return failures;
   }
 
-  async #manifestOf({ leader, remote }: UploadGoal): Promise<Manifest> {
+  async #manifestOf(goal: UploadGoal): Promise<KnownManifest> {
+    const { leader, remote } = goal;
     const upload = remote?.upload;
     const known = this.#manifests.get(leader);
-    if (known !== undefined && known.version === upload?.version && known.key === upload.manifest?.key) return known.manifest;
-    const manifest = await readManifest(this.#read, upload);
-    this.#remember(leader, upload, manifest);
-    return manifest;
+    const remembered =
+      known !== undefined && known.version === upload?.version && known.key === upload.manifest?.key ? known.manifest : null;
+    if (remembered !== null && suspectsOf(goal).length === 0) return { manifest: remembered, isLost: false };
+    const manifest = await unlessLost(readManifest(this.#read, upload));
+    if (manifest !== null) this.#remember(leader, upload, manifest);
+    return { manifest: manifest ?? remembered, isLost: manifest === null };
   }
 
   #remember(leader: Leader, upload: pb.RemoteUpload | undefined, manifest: Manifest): void {
     this.#manifests.set(leader, { version: upload?.version ?? 0, key: upload?.manifest?.key ?? "", manifest });
   }
 
-  /** Objects in another store than that of the controllers would be in no restore point. */
-  async #verifyStore(storeId: string): Promise<void> {
+  /** Objects in another store than that of the controllers would be in no restore point.
+   * @param isRepair a store that has been swapped or unmounted since the last call would make every object seem lost */
+  async #verifyStore(storeId: string, isRepair: boolean): Promise<void> {
     const { store, signal } = this.#options;
-    if (this.#verifiedStoreId === storeId) return;
-    if (!(await listClaims(store, signal)).some((claim) => claim.storeId === storeId))
+    if (this.#verifiedStoreId === storeId && !isRepair) return;
+    if (!(await listOwnership(store, signal)).claims.some((claim) => claim.storeId === storeId))
       throw new Error(
         `${store.url} is not the object store that the controllers use: give all nodes the same remote.storage.url, and if it is a directory, one that they share`,
       );

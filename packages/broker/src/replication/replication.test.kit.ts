@@ -282,6 +282,7 @@ export class ReplicationNode {
         peers: replication,
         backup: null,
         tiering: noTiering,
+        refills: { startIfNeeded: () => null },
         onLeading: () => {},
       },
       config,

@@ -13,16 +13,11 @@ export interface DownloadedExtent {
 
 /** Downloads extents ahead of the logs that write them. All logs share one limit on the memory. */
 export class Downloads {
-  readonly #read: BlobReader;
   #freeBytes = MAX_BYTES;
   readonly #waiting = new Fifo<() => void>();
 
-  constructor(read: BlobReader) {
-    this.#read = read;
-  }
-
   /** Yields the extents in order. The memory of each counts until the caller asks for the next. */
-  async *inOrder(extents: AsyncIterable<pb.Extent>): AsyncGenerator<DownloadedExtent, void, undefined> {
+  async *inOrder(read: BlobReader, extents: AsyncIterable<pb.Extent>): AsyncGenerator<DownloadedExtent, void, undefined> {
     const ahead: { readonly extent: pb.Extent; readonly bytes: Promise<Uint8Array> }[] = [];
     try {
       for await (const extent of extents) {
@@ -30,7 +25,7 @@ export class Downloads {
         while (ahead.length > 0 && this.#freeBytes <= 0) yield* this.#handOver(ahead);
         while (this.#freeBytes <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
         this.#freeBytes -= costOf(extent);
-        const bytes = this.#read(extent.blob);
+        const bytes = read(extent.blob);
         // The error is thrown when it is this extent's turn.
         bytes.catch(() => {});
         ahead.push({ extent, bytes });

@@ -1,11 +1,12 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { batches, encodeEndMarker, type pb } from "@ottla/protocol";
+import { assert, encodeEndMarker, type pb } from "@ottla/protocol";
 import { type BlobReader, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { startAfterRetention } from "../tiered/retention.ts";
-import type { DownloadedExtent, Downloads } from "./downloads.ts";
+import type { Downloads } from "./downloads.ts";
+import { ExtentAppender } from "./extent-appender.ts";
 
 export interface LogToRestore {
   readonly topic: string;
@@ -36,34 +37,40 @@ export class LogRestore {
   readonly #producers: ProducerStateManager;
   readonly #wanted: LogToRestore;
   readonly #source: LogSource;
+  readonly #appender: ExtentAppender;
 
   constructor(log: Log, producers: ProducerStateManager, wanted: LogToRestore, source: LogSource) {
     this.#log = log;
     this.#producers = producers;
     this.#wanted = wanted;
     this.#source = source;
+    const { startOffset: from, cut, chain } = wanted;
+    const { tombstonesRemovedTo } = chain;
+    this.#appender = new ExtentAppender({ log, producers, clock: source.clock, from, until: cut.endOffset, tombstonesRemovedTo });
   }
 
   /** Removes what an earlier attempt has left that cannot be continued. Its markers are written again, in a later epoch. */
   async prepare(): Promise<void> {
     const log = this.#log;
     const { cut, chain, startOffset } = this.#wanted;
-    if (startOffset >= cut.endOffset) return await this.#reset(cut.endOffset);
-    if (log.isDamaged || log.tombstonesRemovedTo < Math.min(chain.tombstonesRemovedTo, cut.endOffset)) return await this.#reset(0);
-    if (log.endOffset > cut.endOffset) await this.#reloadAfter(() => log.truncateTo(cut.endOffset));
+    if (startOffset >= cut.endOffset) return await this.#appender.reset(cut.endOffset);
+    if (log.isDamaged || log.tombstonesRemovedTo < Math.min(chain.tombstonesRemovedTo, cut.endOffset)) return await this.#appender.reset(0);
+    if (log.endOffset > cut.endOffset) await this.#appender.truncateTo(cut.endOffset);
   }
 
   /** @throws Error if the extents do not form a log that reaches the cut; DamagedObjectError, ObjectStoreError, LogFailedError */
   async run(): Promise<void> {
     const log = this.#log;
-    const { cut, chain, startOffset } = this.#wanted;
+    const { name, cut, chain, startOffset, leaderEpoch } = this.#wanted;
     const { read, downloads, signal } = this.#source;
     const from = Math.max(startOffset, log.endOffset);
     const extents = from < cut.endOffset ? chain.extents : [];
-    for await (const downloaded of downloads.inOrder(extentsFrom(read, extents, from, ({ baseOffset }) => baseOffset < cut.endOffset))) {
+    for await (const downloaded of downloads.inOrder(
+      read,
+      extentsFrom(read, extents, from, ({ baseOffset }) => baseOffset < cut.endOffset),
+    )) {
       signal.throwIfAborted();
-      await this.#write(downloaded);
-      await log.whenWritten(log.endOffset);
+      await this.#appender.append(downloaded);
       this.#source.onWritten(downloaded.bytes.length);
     }
     if (log.endOffset !== cut.endOffset)
@@ -72,6 +79,7 @@ export class LogRestore {
     if (log.startOffset < startOffset) await log.deleteRecordsTo(startOffset);
     // The snapshot is taken before the markers, so that it outlives their truncation by an attempt that continues this one.
     await this.#producers.saveBeforeStop();
+    assert(leaderEpoch >= log.lastBatchEpoch, `the markers of ${name} would have epoch ${leaderEpoch}, after ${log.lastBatchEpoch} (B13)`);
     this.#endTransactions();
     await log.flush();
   }
@@ -87,40 +95,7 @@ export class LogRestore {
     return (await startAfterRetention(this.#source.read, chain.extents, cut.startOffset, limits, nowMs)) > cut.startOffset;
   }
 
-  async #write({ extent, bytes }: DownloadedExtent): Promise<void> {
-    const log = this.#log;
-    const { cut, startOffset } = this.#wanted;
-    const nowMs = this.#source.clock.wallMs();
-    for (const { header, bytes: batch } of batches(bytes)) {
-      if (header.lastOffset < Math.max(startOffset, log.endOffset) || header.baseOffset >= cut.endOffset) continue;
-      if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset);
-      log.replicate(batch, header);
-      this.#producers.replay(header, batch, nowMs);
-    }
-    const end = Math.min(extent.endOffset, cut.endOffset);
-    if (end > log.endOffset) await this.#skipTo(end);
-  }
-
-  /** Offsets without batches are deleted, or were given up by an operator. */
-  async #skipTo(until: number): Promise<void> {
-    const log = this.#log;
-    if (log.sizeBytes === 0) await this.#reset(until);
-    else await log.skipTo({ from: log.endOffset, until, epochs: [], accepted: true });
-  }
-
-  async #reset(offset: number): Promise<void> {
-    const log = this.#log;
-    const { cut, chain } = this.#wanted;
-    const tombstonesRemovedTo = Math.min(chain.tombstonesRemovedTo, cut.endOffset);
-    if (log.startOffset === offset && log.endOffset === offset && log.tombstonesRemovedTo === tombstonesRemovedTo) return;
-    await this.#reloadAfter(() => log.resetTo(offset, tombstonesRemovedTo));
-  }
-
-  #reloadAfter(job: () => Promise<void>): Promise<void> {
-    return this.#producers.reloadAfter(this.#source.clock.wallMs(), job);
-  }
-
-  /** A transaction whose records are all deleted needs no marker. One that the cut does not list has lost its marker, and is aborted. */
+  /** A transaction whose records are all deleted needs no marker. One that the cut does not list has lost its marker, and is aborted (B3). */
   #endTransactions(): void {
     const { cut, leaderEpoch } = this.#wanted;
     const { clock, isCommitted } = this.#source;

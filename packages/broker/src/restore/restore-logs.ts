@@ -65,7 +65,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
   const source: LogSource = {
     clock,
     read,
-    downloads: new Downloads(read),
+    downloads: new Downloads(),
     isCommitted,
     signal,
     onWritten: (bytes) => options.onWritten(bytes),

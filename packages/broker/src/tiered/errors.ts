@@ -20,13 +20,13 @@ export class DownloadPendingError extends ProtocolError {
 /** The object store did not deliver tiered records. */
 export class RemoteReadError extends ProtocolError {
   /** @param action such as "read offset 5 of partition 0 of topic orders"
-   * @param offsets those of the extent that could not be read, if it is known */
+   * @param offsets those that may be affected, if they are known */
   constructor(action: string, cause: unknown, offsets?: { readonly from: number; readonly until: number }) {
     const isDamaged = cause instanceof DamagedObjectError;
     const damaged = isDamaged ? offsets : undefined;
     const range = damaged === undefined ? "" : `Offsets ${damaged.from} to ${damaged.until - 1} are affected. `;
     const advice = isDamaged
-      ? `${range}Restore the damaged object from a copy; ottla backup verify checks the others`
+      ? `${range}ottla backup status lists what is missing, and says how to put it back or give it up`
       : "Records on the brokers' disks can still be read; try again";
     super("KAFKA_STORAGE_ERROR", `Cannot ${action} from tiered storage: ${messageOf(cause)}. ${advice}`, {
       cause,

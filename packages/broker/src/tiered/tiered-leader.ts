@@ -1,11 +1,11 @@
-import { abortable } from "@ottla/host";
 import type { FoundBatch } from "@ottla/log";
-import { errorName, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
-import { readManifest } from "@ottla/remote";
+import { assert, type pb, ProtocolError } from "@ottla/protocol";
+import { overlaps, readManifest } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import { deleteUpTo } from "../partition/cleanup/delete-records.ts";
 import type { Leader } from "../partition/leader/leader.ts";
+import { changeRemoteLog } from "../remote/change-remote-log.ts";
 import { continuesLog } from "../remote/divergence.ts";
 import { RemoteReadError } from "./errors.ts";
 import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";
@@ -20,7 +20,7 @@ export interface TieredLeaderComponents extends ReaderComponents {
   readonly signal: AbortSignal;
 }
 
-type Change = Partial<Pick<pb.RemoteLogChange, "startOffset" | "tiered">>;
+type Change = Partial<Pick<pb.RemoteLogChange, "startOffset" | "tiered" | "damage">>;
 
 /** What the leader of a partition does for tiered storage, in one leader epoch. */
 export class TieredLeader {
@@ -29,7 +29,7 @@ export class TieredLeader {
   readonly #components: TieredLeaderComponents;
 
   constructor(leader: Leader, components: TieredLeaderComponents) {
-    this.reader = new TieredReader(leader.replica, components);
+    this.reader = new TieredReader(leader.replica, components, (offsets) => this.#reportLost(offsets));
     this.#leader = leader;
     this.#components = components;
   }
@@ -58,13 +58,16 @@ export class TieredLeader {
     }
   }
 
-  /** The offset below which the disk need not keep records: they are deleted, or uploaded and past the local retention. */
+  /** The offset below which the disk need not keep records: they are deleted, or uploaded and past the local retention (B6). */
   localStartDue(nowMs: number): number {
     const { log, remoteLog, highWatermark, settings, startOffset } = this.#leader.replica;
     const deletedTo = Math.min(startOffset, highWatermark);
     const upload = remoteLog?.tiered === true && this.#isWanted ? remoteLog.upload : undefined;
     if (upload === undefined || !continuesLog(upload, log)) return deletedTo;
-    const upTo = Math.min(upload.stableOffset, highWatermark, log.writtenOffset);
+    // The disk may have the only copy of what the store has lost (B16).
+    const { suspect = [], lost = [] } = remoteLog?.damage ?? {};
+    const damagedFrom = [...suspect, ...lost].flatMap(({ from, until }) => (until > log.startOffset ? from : []));
+    const upTo = Math.min(upload.stableOffset, highWatermark, log.writtenOffset, ...damagedFrom);
     return Math.max(deletedTo, localStartAfterRetention(log.segmentSummaries(), localLimits(settings), nowMs, upTo));
   }
 
@@ -79,6 +82,8 @@ export class TieredLeader {
     if (start <= log.startOffset || start > producers.snapshotOffset) return;
     await replica.environment.backup?.release(this.#leader, start);
     if (!isLeading()) return;
+    const storedTo = Math.max(replica.startOffset, replica.remoteLog?.upload?.endOffset ?? 0);
+    assert(start <= storedTo || !replica.isTiered, `${replica.name} would be deleted up to ${start}, but is uploaded to ${storedTo} (B6)`);
     await deletions.deleteAtFollowers(start);
     if (!isLeading()) return;
     await deleteUpTo(log, start);
@@ -131,13 +136,17 @@ export class TieredLeader {
     return waitUntil(environment.clock, waitUntilMs, search(), timedOut);
   }
 
-  async #commit({ startOffset = 0, tiered }: Change, timeoutMs: number): Promise<void> {
+  /** Tells the controllers of offsets that a consumer could not get, so that the status names them. */
+  #reportLost(offsets: pb.OffsetRange): void {
+    const { suspect = [], lost = [] } = this.#leader.replica.remoteLog?.damage ?? {};
+    if (overlaps(suspect, offsets) || overlaps(lost, offsets)) return;
+    // The next read that fails reports them again.
+    this.#commit({ damage: { examined: [], lost: [], suspect: [offsets] } }, COMMAND_TIMEOUT_MS).catch(() => {});
+  }
+
+  #commit(change: Change, timeoutMs: number): Promise<void> {
     const { controllerLink, signal } = this.#components;
     const { replica, epoch: leaderEpoch } = this.#leader;
-    const ids = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
-    const changes = [{ ...ids, leaderEpoch, upload: undefined, startOffset, resetsStart: false, tiered }];
-    const command = { storeId: "", generation: 0, uploadedBytes: 0, changes };
-    const { outcomes } = await abortable(controllerLink().command("changeRemoteLogs", command, timeoutMs), signal);
-    for (const { errorCode, errorMessage } of outcomes) if (errorCode !== 0) throw new ProtocolError(errorName(errorCode), errorMessage);
+    return changeRemoteLog(controllerLink(), replica, { leaderEpoch, ...change }, timeoutMs, signal);
   }
 }

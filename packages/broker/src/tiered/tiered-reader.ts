@@ -32,10 +32,11 @@ interface Load {
   readonly startedMs: number;
 }
 
-/** Reads a partition's records below its local start offset, for one leader epoch. No read waits for the object store. */
+/** Reads a partition's records below its local start offset, for one leader epoch (B8). No read waits for the object store. */
 export class TieredReader {
   readonly #replica: Replica;
   readonly #components: ReaderComponents;
+  readonly #onLost: (offsets: pb.OffsetRange) => void;
   /** A span leaves with its blob's eviction. */
   readonly #spans = new Set<Span>();
   /** The last range without records that a reader has met. */
@@ -45,7 +46,9 @@ export class TieredReader {
   readonly #failures = new Map<number, { readonly error: RemoteReadError; readonly retryMs: number }>();
   #isReadingAhead = false;
 
-  constructor(replica: Replica, components: ReaderComponents) {
+  /** @param onLost called with offsets whose object is missing or damaged */
+  constructor(replica: Replica, components: ReaderComponents, onLost: (offsets: pb.OffsetRange) => void) {
+    this.#onLost = onLost;
     this.#replica = replica;
     this.#components = components;
   }
@@ -114,7 +117,10 @@ export class TieredReader {
       this.#failures.delete(offset);
     } catch (cause) {
       const { name, environment } = this.#replica;
-      const error = new RemoteReadError(`read offset ${offset} of ${name}`, cause, span);
+      // Without a span it is the manifest or a page that cannot be read.
+      const { from, until } = span ?? { from: offset, until: Math.max(this.#replica.log.startOffset, offset + 1) };
+      const error = new RemoteReadError(`read offset ${offset} of ${name}`, cause, { from, until });
+      if (cause instanceof DamagedObjectError) this.#onLost(span === undefined ? { from, until: from + 1 } : { from, until });
       const retryMs = environment.clock.monotonicMs() + (cause instanceof DamagedObjectError ? RETRY_DAMAGED_MS : RETRY_MS);
       this.#failures.set(offset, { error, retryMs });
       const [oldest] = this.#failures.keys();

@@ -40,7 +40,7 @@ export function openSource({ from, until }: SourceFlags, { env, terminal, signal
     store,
     codecs: host.codecs,
     async points() {
-      const newest = await choosePoint(store, untilMs, signal);
+      const newest = await choosePoint(store, { untilMs }, signal);
       const older = (await listPoints(store, signal)).filter(({ barrier }) => barrier < newest.barrier);
       return { all: [...older, newest], newest };
     },

@@ -5,7 +5,12 @@ export interface BackupStatus {
   readonly url: string;
   readonly lagMs: number;
   readonly problems: readonly pb.BackupProblem[];
+  readonly warnings: readonly string[];
+  readonly checkedMs: number;
+  readonly isWorking: boolean;
 }
+
+export type BackupAction = NonNullable<pb.AlterBackupCall["action"]["case"]>;
 
 /** What the active controller does about the backup during one leadership. */
 export interface ActiveBackup {
@@ -14,6 +19,11 @@ export interface ActiveBackup {
   onReport(nodeId: number, command: pb.ReportBackupCommand): void;
   /** Why an upload must not be committed now; null if it may. */
   whyRejectUpload(nodeId: number, generation: number, change: pb.RemoteLogChange): string | null;
+  /** Starts the work that an operator has asked for.
+   * @returns false if this controller has no store */
+  request(action: BackupAction): boolean;
+  /** The offsets of a partition for whose lack a new store was rejected. */
+  missingInNewStore(log: pb.RemoteLogRecord): readonly pb.OffsetRange[];
   onCommitted(index: number, changes: readonly Change[]): void;
   tick(nowMs: number): void;
   close(): void;

@@ -54,7 +54,7 @@ export class BackupBroker extends TestBroker {
       const { topicId, partition, leaderEpoch, endOffset } = cut;
       const version = (this.#uploaded(cut)?.version ?? 0) + 1;
       const upload = { version, manifest: undefined, endOffset, stableOffset: endOffset, lastEpoch: 0, sizeBytes: 10 * endOffset };
-      return { topicId, partition, leaderEpoch, upload, startOffset: 0, resetsStart: false, tiered };
+      return { topicId, partition, leaderEpoch, upload, startOffset: 0, resetsStart: false, tiered, damage: undefined, revivedPoint: 0 };
     });
     const value = { storeId: this.image.backup?.storeId ?? "", generation, uploadedBytes: 100, changes };
     const { reply } = await this.ask({ case: "changeRemoteLogs", value });

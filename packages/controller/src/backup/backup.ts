@@ -63,9 +63,27 @@ export class Backup {
         name: "ottla_backup_blocked",
         help: `1 for each partition or node that holds up the next restore point, at most ${MAX_LISTED_PROBLEMS}`,
         values: status.problems
+          .filter(({ offsets }) => offsets === undefined)
           .slice(0, MAX_LISTED_PROBLEMS)
           .map(({ topic, partition, nodeId }) => ({ labels: { topic, partition: label(partition), node: label(nodeId) }, value: 1 })),
       },
+      {
+        type: "gauge",
+        name: "ottla_backup_missing_offsets",
+        help: `The number of offsets in each range that cannot be read from the object store, at most ${MAX_LISTED_PROBLEMS} ranges`,
+        values: status.problems
+          .flatMap(({ topic, partition, offsets }) => {
+            if (offsets === undefined) return [];
+            const { from, until } = offsets;
+            return { labels: { topic, partition: label(partition), first: String(from), last: String(until - 1) }, value: until - from };
+          })
+          .slice(0, MAX_LISTED_PROBLEMS),
+      },
+      gauge(
+        "ottla_backup_warnings",
+        "Warnings in ottla backup status, such as a copy of the cluster that uses the store",
+        status.warnings.length,
+      ),
       counter("ottla_backup_points_total", "Restore points that this controller has made", this.#counts.points),
       counter(
         "ottla_backup_failed_attempts_total",

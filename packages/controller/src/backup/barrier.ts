@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import type { Change } from "@ottla/metadata";
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import type { FactSnapshot } from "../state/in-flight.ts";
 import type { State } from "../state/state.ts";
 import { BackupDelayedError, problem } from "./problems.ts";
@@ -19,7 +19,7 @@ interface AwaitedBroker {
   waitsFor: pb.BackupProblem | null;
 }
 
-/** Gathers the leaders' cuts at one committed barrier. */
+/** Gathers the leaders' cuts at one committed barrier: one of every partition, in the leader epoch of the barrier (B2). */
 export class Barrier {
   readonly number: number;
   readonly timeMs: number;
@@ -123,7 +123,13 @@ export class Barrier {
       this.#cuts.set(key, { cut, upload, tiered: remoteLog?.tiered ?? false });
     }
     this.#leaders.delete(nodeId);
-    if (this.#leaders.size === 0) this.#resolve(this.facts.partitions.flatMap((partition) => this.#cuts.get(keyOf(partition)) ?? []));
+    if (this.#leaders.size > 0) return;
+    const all = this.facts.partitions.flatMap((partition) => this.#cuts.get(keyOf(partition)) ?? []);
+    assert(
+      all.length === this.facts.partitions.length,
+      `barrier ${this.number} has ${all.length} cuts of ${this.facts.partitions.length} (B2)`,
+    );
+    this.#resolve(all);
   }
 
   #giveUp(...problems: pb.BackupProblem[]): void {

@@ -2,8 +2,9 @@ import { errorFields, type pb, ProtocolError, uuidFromBytes } from "@ottla/proto
 import type { Context } from "../commands/context.ts";
 import { findPartition } from "../topics/find-topic.ts";
 import { changeBackup } from "./commit.ts";
+import { damageAfter, hasStoreChecks, NO_DAMAGE } from "./remote-damage.ts";
 
-/** Commits the uploads of partition leaders, and the starts of their remote logs. */
+/** Commits the uploads of partition leaders (B7), the starts of their remote logs, and what they have found missing. */
 export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsCommand): pb.ChangeRemoteLogsReply {
   const outcomes = command.changes.map((change) => {
     try {
@@ -34,15 +35,23 @@ function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeR
     if (change.upload.version !== (before?.upload?.version ?? 0) + 1)
       throw refusal("INVALID_UPDATE_VERSION", "the upload does not build on the latest one");
     if (command.generation < state.backup.point) throw refusal("INVALID_UPDATE_VERSION", "its objects may have been collected as orphans");
+    if (change.revivedPoint > 0 && (change.revivedPoint < state.backup.floor || !hasStoreChecks(state)))
+      throw refusal("INVALID_UPDATE_VERSION", "the objects of its earlier manifest may have been collected");
     const why = backup?.whyRejectUpload(nodeId, command.generation, change) ?? null;
     if (why !== null) throw refusal("INVALID_UPDATE_VERSION", why);
   }
+  const startOffset = change.resetsStart ? change.startOffset : Math.max(change.startOffset, before?.startOffset ?? 0);
+  const hasChecks = hasStoreChecks(state);
   const value: pb.RemoteLogRecord = {
     topicId,
     partition,
     upload: change.upload ?? before?.upload,
-    startOffset: change.resetsStart ? change.startOffset : Math.max(change.startOffset, before?.startOffset ?? 0),
+    startOffset,
     tiered: change.tiered ?? before?.tiered ?? false,
+    uploadEpoch: hasChecks && change.upload !== undefined ? leaderEpoch : (before?.uploadEpoch ?? 0),
+    damage: hasChecks ? damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset) : undefined,
   };
   entry.write({ case: "remoteLog", value });
+  // The restore points since that one lack objects that are needed again, so a collection must not go by them (B10).
+  if (change.upload !== undefined && change.revivedPoint > 0) changeBackup(entry, ({ barrier }) => ({ minFloor: barrier + 1 }));
 }

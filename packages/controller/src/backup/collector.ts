@@ -1,12 +1,16 @@
 import { type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
-import type { pb } from "@ottla/protocol";
-import { collect, listPoints } from "@ottla/remote";
+import { assert, type pb } from "@ottla/protocol";
+import { collect, type Expiry, findFloor, lastExpired, listPoints, removePointsBefore } from "@ottla/remote";
+import type { NodeConfig } from "@ottla/settings";
 import type { Replica } from "../replica.ts";
 import { changeBackup, commit } from "./commit.ts";
+import type { StoreClaim } from "./store-claim.ts";
 
-/** A collection lists the whole store, so there are few of them. Objects stay up to this fraction of the retention longer. */
+/** A collection lists the whole store, so there are few of them. Objects stay up to twice this fraction of the retention longer. */
 const COLLECTIONS_PER_RETENTION = 7;
 const MAX_RETRY_MS = 600_000;
+/** A longer pause between two barriers than this fraction of the retention may be a clock that has jumped. */
+const PAUSES_PER_RETENTION = 4;
 
 export interface CollectorOptions {
   readonly host: Host;
@@ -14,66 +18,98 @@ export interface CollectorOptions {
   readonly store: ObjectStore;
   readonly replica: Replica;
   readonly retentionMs: number;
-  /** Whether the store is still this cluster's alone. */
-  checkClaim(): Promise<boolean>;
+  readonly claim: Pick<StoreClaim, "mayDelete" | "renew">;
 }
 
-/** Deletes expired restore points and their objects, in the background. */
+/**
+ * The barrier before which no restore point expires. A store on the node's own machine shares its clock, so a jump looks to both like a
+ * long pause. After either, the cluster has to run for as long as the pause seemed (B17).
+ */
+export function keepUntilBarrier(
+  { barrier, completeToMs, keepUntilBarrier: before }: pb.BackupRecord,
+  nowMs: number,
+  config: NodeConfig,
+): number {
+  const { remoteBackupIntervalMs: intervalMs, remoteBackupRetentionMs: retentionMs } = config;
+  const after = (ms: number): number => barrier + 1 + Math.ceil(ms / intervalMs);
+  const pauseMs = completeToMs === 0 ? 0 : nowMs - completeToMs - intervalMs;
+  return Math.min(Math.max(before, pauseMs > retentionMs / PAUSES_PER_RETENTION ? after(pauseMs) : 0), after(retentionMs));
+}
+
+/**
+ * Deletes expired restore points and their objects. The objects go one collection after their points, so that a restore that has just
+ * chosen the oldest point can finish.
+ */
 export class Collector {
   readonly #options: CollectorOptions;
-  #running: AbortController | null = null;
   #retryAtMs = 0;
 
   constructor(options: CollectorOptions) {
     this.#options = options;
   }
 
-  /** @param backup must be committed */
-  startIfDue(backup: pb.BackupRecord): void {
-    const { host, logger, store, retentionMs } = this.#options;
-    const everyMs = retentionMs / COLLECTIONS_PER_RETENTION;
+  /** @param backup must be committed, with a barrier that this controller has just completed */
+  isDue({ collectedMs, completeToMs }: pb.BackupRecord): boolean {
+    const { host, claim } = this.#options;
     // The wall clock may have been set back.
-    const isDue = backup.collectedMs === 0 || Math.abs(host.clock.wallMs() - backup.collectedMs) >= everyMs;
-    if (!isDue || this.#running !== null || host.clock.monotonicMs() < this.#retryAtMs) return;
-    const running = new AbortController();
-    this.#running = running;
-    void this.#collect(backup, running.signal)
-      .catch((error: unknown) => {
-        if (running.signal.aborted) return;
-        this.#retryAtMs = host.clock.monotonicMs() + Math.min(everyMs, MAX_RETRY_MS);
-        logger.warn({ error }, `Cannot delete expired restore points in ${store.url}, and will retry: ${messageOf(error)}`);
-      })
-      .finally(() => (this.#running = null));
+    return claim.mayDelete && host.clock.monotonicMs() >= this.#retryAtMs && Math.abs(completeToMs - collectedMs) >= this.#everyMs;
   }
 
-  stop(): void {
-    this.#running?.abort(new DOMException("The collection was stopped", "AbortError"));
+  onFailed(error: unknown): void {
+    const { host, logger, store } = this.#options;
+    this.#retryAtMs = host.clock.monotonicMs() + Math.min(this.#everyMs, MAX_RETRY_MS);
+    logger.warn({ error }, `Cannot delete expired restore points in ${store.url}, and will retry: ${messageOf(error)}`);
   }
 
-  async #collect(backup: pb.BackupRecord, signal: AbortSignal): Promise<void> {
-    const { host, logger, store, replica, retentionMs } = this.#options;
-    const nowMs = host.clock.wallMs();
-    if (backup.collectedMs !== 0 && !(await this.#hasExpiredPoint(backup, nowMs - retentionMs, signal)))
-      return void (await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ collectedMs: nowMs }))));
-    if (!(await this.#options.checkClaim())) return;
-    const result = await collect({ store, codecs: host.codecs, committedPoint: backup.point, nowMs, retentionMs }, signal);
-    await commit(replica.proposer, signal, (entry) =>
-      changeBackup(entry, ({ storedBytes }) => ({
-        collectedMs: nowMs,
-        oldestPointMs: result.oldestPointMs,
-        storedBytes: result.storedBytes + storedBytes - backup.storedBytes,
-      })),
+  async run(backup: pb.BackupRecord, signal: AbortSignal): Promise<void> {
+    const { host, store, claim, retentionMs } = this.#options;
+    const { floor, collectedFloor, minFloor, storeId, completeToMs: nowMs } = backup;
+    const expiry: Expiry = { committedPoint: backup.point, nowMs, storeNowMs: undefined, retentionMs };
+    const points = floor === backup.point || backup.barrier < backup.keepUntilBarrier ? [] : await listPoints(store, signal);
+    const mayRise = (points[lastExpired(points, expiry)]?.barrier ?? 0) >= Math.max(floor + 1, minFloor);
+    if (!mayRise && collectedFloor === floor) return void (await this.#change(signal, () => ({ collectedMs: nowMs })));
+
+    const storeNowMs = await claim.renew();
+    if (!claim.mayDelete) return;
+    if (collectedFloor < floor) await this.#collectObjects(backup, signal);
+    const next = mayRise ? await findFloor({ store, codecs: host.codecs, storeId }, points, { ...expiry, storeNowMs }, signal) : undefined;
+    const after = await this.#change(signal, (present) => {
+      // A repair or a take-over meanwhile has raised `minFloor`.
+      const rises = next !== undefined && next.barrier > present.floor && next.barrier >= present.minFloor;
+      return { collectedMs: nowMs, ...(rises && { floor: next.barrier, oldestPointMs: next.timeMs }) };
+    });
+    assert(
+      after.floor <= after.point || after.storeId !== storeId,
+      `the floor ${after.floor} is after the newest point ${after.point} (B10)`,
     );
-    const { deletedPoints, deletedObjects, deletedBytes } = result;
-    if (deletedPoints + deletedObjects > 0)
-      logger.info({ deletedPoints, deletedObjects, deletedBytes }, `Deleted expired restore points and unneeded objects in ${store.url}`);
+    if (after.floor <= floor) return;
+    const { deleted, deletedBytes } = await removePointsBefore(store, after.floor, signal);
+    if (deleted === 0) return;
+    await this.#change(signal, ({ storedBytes }) => ({ storedBytes: Math.max(storedBytes - deletedBytes, 0) }));
+    this.#options.logger.info({ deletedPoints: deleted }, `Deleted expired restore points in ${store.url}`);
   }
 
-  /** A point expires once its successor is older than the retention. */
-  async #hasExpiredPoint({ oldestPointMs, pointMs }: pb.BackupRecord, keepFromMs: number, signal: AbortSignal): Promise<boolean> {
-    if (oldestPointMs === pointMs || oldestPointMs > keepFromMs) return false;
-    const [oldest, next] = await listPoints(this.#options.store, signal);
-    // If the oldest point is gone, a collection was interrupted.
-    return oldest?.timeMs !== oldestPointMs || (next !== undefined && next.timeMs <= keepFromMs);
+  get #everyMs(): number {
+    return this.#options.retentionMs / COLLECTIONS_PER_RETENTION;
+  }
+
+  async #collectObjects(backup: pb.BackupRecord, signal: AbortSignal): Promise<void> {
+    const { host, logger, store } = this.#options;
+    const { floor, storeId } = backup;
+    // The last collection may have been interrupted. No point is left without its objects.
+    const points = await removePointsBefore(store, floor, signal);
+    const objects = await collect({ store, codecs: host.codecs, storeId }, floor, signal);
+    await this.#change(signal, ({ storedBytes }) => ({
+      collectedFloor: floor,
+      storedBytes: objects === null ? storedBytes : points.keptBytes + objects.keptBytes + Math.max(storedBytes - backup.storedBytes, 0),
+    }));
+    if (objects === null)
+      logger.warn({}, `Restore point ${floor} in ${store.url} is damaged, so no objects are deleted until it has expired`);
+    else if (objects.deleted > 0)
+      logger.info({ deletedObjects: objects.deleted, deletedBytes: objects.deletedBytes }, `Deleted unneeded objects in ${store.url}`);
+  }
+
+  #change(signal: AbortSignal, change: (before: pb.BackupRecord) => Partial<pb.BackupRecord>): Promise<pb.BackupRecord> {
+    return commit(this.#options.replica.proposer, signal, (entry) => changeBackup(entry, change));
   }
 }

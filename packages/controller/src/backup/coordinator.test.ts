@@ -49,7 +49,8 @@ describe("a restore point", () => {
     const { put } = cluster.stores.requests;
     await cluster.restart();
     await cluster.backedUp();
-    expect(cluster.stores.requests.put).toBe(put);
+    // The owner object of the new leadership.
+    expect(cluster.stores.requests.put).toBe(put + 1);
     expect(await cluster.status()).toMatchObject({ lagMs: 0, problems: [] });
   });
 
@@ -238,7 +239,7 @@ describe("collection", () => {
     expect(await cluster.status()).toMatchObject({ storedBytes, oldestPointMs: points[0]?.timeMs });
     const requests = { ...cluster.stores.requests };
     await cluster.pass(20_000);
-    expect(cluster.stores.requests).toEqual(requests);
+    expect(cluster.stores.requests).toEqual({ ...requests, list: expect.any(Number) });
   });
 
   test("delays no point while its requests hang", async () => {

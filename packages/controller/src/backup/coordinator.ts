@@ -1,6 +1,6 @@
 import { delay, type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
 import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
-import { assert, type pb } from "@ottla/protocol";
+import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { writePoint } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
@@ -9,20 +9,26 @@ import type { Replica } from "../replica.ts";
 import { sameDigest } from "../state/digest.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
-import type { ActiveBackup, BackupStatus } from "./active-backup.ts";
+import type { ActiveBackup, BackupAction, BackupStatus } from "./active-backup.ts";
 import { Barrier } from "./barrier.ts";
-import { Collector } from "./collector.ts";
+import { keepUntilBarrier } from "./collector.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
-import { BackupDelayedError, problem, StoreConflictError, summaryOf } from "./problems.ts";
+import { BackupDelayedError, IncompleteStoreError, problem, StoreConflictError, summaryOf } from "./problems.ts";
+import { hasStoreChecks } from "./remote-damage.ts";
 import { StoreClaim } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
+import { Upkeep } from "./upkeep.ts";
 
 // None of these times exceeds remote.backup.interval.ms.
 const FIRST_RETRY_MS = 1000;
 const MAX_RETRY_MS = 15_000;
 /** Routine delays are reported once a restore point is this late. */
 const REPORT_DELAY_AFTER_MS = 10_000;
+/** A store that was rejected as incomplete is read again for at most this fraction of the time. */
+const REJECTED_STORE_SHARE = 1 / 20;
+/** For this long after an operator's request, a blocked backup may be about to recover. */
+const REQUEST_PATIENCE_MS = 30_000;
 
 export interface CoordinatorOptions {
   readonly host: Host;
@@ -38,7 +44,7 @@ export class Coordinator implements ActiveBackup {
   readonly #options: CoordinatorOptions;
   readonly #leadership = new AbortController();
   readonly #claim: StoreClaim;
-  readonly #collector: Collector;
+  readonly #upkeep: Upkeep;
   readonly #unsaved: UnsavedChanges;
   /** False until the claim is checked, and again after any trouble with the store. */
   #hasClaim = false;
@@ -52,24 +58,60 @@ export class Coordinator implements ActiveBackup {
   #failure: unknown = null;
   #conflict: StoreConflictError | null = null;
   #loggedAsStuck = false;
+  /** Ends the pause before the next attempt. */
+  #wake = new AbortController();
+  /** An operator's request that the store be acquired again, until that has been tried. */
+  #reclaim: { readonly takesOver: boolean } | null = null;
+  #requestedMs = -Infinity;
 
   constructor(options: CoordinatorOptions) {
     const { host, logger, config, store, replica } = options;
     this.#options = options;
-    this.#claim = new StoreClaim(store, host.random, logger, replica, this.#leadership.signal);
-    const retentionMs = config.remoteBackupRetentionMs;
-    this.#collector = new Collector({ host, logger, store, replica, retentionMs, checkClaim: () => this.#checkClaim() });
+    const common = { host, logger, config, store, replica, signal: this.#leadership.signal };
+    this.#claim = new StoreClaim(common);
+    this.#upkeep = new Upkeep({
+      ...common,
+      claim: this.#claim,
+      onClaimLost: () => this.#reacquire(),
+      onPointNeeded: () => this.#wake.abort(),
+    });
     this.#unsaved = new UnsavedChanges(host.clock, replica.state.backup?.completeToMs || host.clock.wallMs());
     void this.#run();
   }
 
   status(): BackupStatus {
-    const { host, store } = this.#options;
+    const { host, store, replica } = this.#options;
     const problems = this.#problems();
     const { oldestMs } = this.#unsaved;
     const unsavedMs = oldestMs === null ? 0 : host.clock.wallMs() - oldestMs;
     // A broker that holds up the backup may be unable to report its changes too.
-    return { url: store.url, lagMs: Math.max(unsavedMs, problems.length === 0 ? 0 : Math.round(this.#lateMs())), problems };
+    const lagMs = Math.max(unsavedMs, problems.length === 0 ? 0 : Math.round(this.#lateMs()));
+    const mayProgress =
+      problems.length === 0 || (this.#conflict === null && host.clock.monotonicMs() < this.#requestedMs + REQUEST_PATIENCE_MS);
+    return {
+      url: store.url,
+      lagMs,
+      problems: this.#failure instanceof IncompleteStoreError ? problems : [...this.#upkeep.problems(), ...problems],
+      warnings: [...this.#claim.warnings(), ...this.#upkeep.warnings()],
+      checkedMs: this.#upkeep.checkedMs,
+      isWorking:
+        this.#reclaim !== null || (mayProgress && (this.#upkeep.isWorking || this.#failure !== null || replica.state.backup?.point === 0)),
+    };
+  }
+
+  request(action: BackupAction): true {
+    this.#requestedMs = this.#options.host.clock.monotonicMs();
+    if (action === "repair") this.#upkeep.requestRepair();
+    if (action === "takeOver" || !this.#hasClaim) {
+      this.#reclaim = { takesOver: action === "takeOver" || this.#reclaim?.takesOver === true };
+      this.#reacquire();
+    }
+    return true;
+  }
+
+  missingInNewStore({ topicId, partition }: pb.RemoteLogRecord): readonly pb.OffsetRange[] {
+    const missing = this.#conflict instanceof IncompleteStoreError ? this.#conflict.missing : [];
+    return missing.find(({ log }) => log.partition === partition && uuidFromBytes(log.topicId) === uuidFromBytes(topicId))?.ranges ?? [];
   }
 
   onReport(nodeId: number, { barrier, report }: pb.ReportBackupCommand): void {
@@ -80,6 +122,7 @@ export class Coordinator implements ActiveBackup {
   whyRejectUpload(nodeId: number, generation: number, change: pb.RemoteLogChange): string | null {
     // Whoever else uses the store would collect the objects as orphans.
     if (this.#conflict !== null) return this.#conflict.message;
+    if (this.#claim.isAtNewPlace) return "the new remote.storage.url of the active controller has not been checked yet";
     const barrier = this.#barrier;
     if (barrier === null || generation >= barrier.number || barrier.awaits(nodeId, change)) return null;
     return `its objects are older than barrier ${barrier.number} but not part of its restore point, so they would be collected`;
@@ -88,6 +131,7 @@ export class Coordinator implements ActiveBackup {
   onCommitted(index: number, changes: readonly Change[]): void {
     this.#unsaved.onCommitted(changes);
     this.#barrier?.onChanges(changes);
+    this.#upkeep.onCommitted(changes);
     if (index !== this.#proposed?.index) return;
     const { host, replica } = this.#options;
     this.#barrier = new Barrier({ ...this.#proposed, facts: replica.committedSnapshot(), clock: host.clock, state: replica.state });
@@ -96,6 +140,7 @@ export class Coordinator implements ActiveBackup {
 
   tick(nowMs: number): void {
     this.#barrier?.tick(nowMs);
+    if (this.#hasClaim) this.#upkeep.tick(nowMs);
     if (this.#loggedAsStuck || this.#conflict !== null) return;
     const problems = this.#problems();
     if (problems.length === 0) return;
@@ -106,7 +151,8 @@ export class Coordinator implements ActiveBackup {
   close(): void {
     this.#leadership.abort(new DOMException("Leadership of the controllers was lost", "AbortError"));
     this.#barrier?.abort(this.#leadership.signal.reason);
-    this.#collector.stop();
+    this.#upkeep.stop();
+    this.#wake.abort();
   }
 
   async #run(): Promise<void> {
@@ -117,6 +163,7 @@ export class Coordinator implements ActiveBackup {
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
       this.#dueMs ??= startedMs;
+      this.#wake = new AbortController();
       let pauseMs: number;
       try {
         this.#succeeded(await this.#attempt());
@@ -129,8 +176,9 @@ export class Coordinator implements ActiveBackup {
         // If the controllers cannot write now, the next attempt reports that.
         await this.#failed(error).catch(() => {});
         pauseMs = Math.min(FIRST_RETRY_MS * 2 ** failures++, MAX_RETRY_MS, intervalMs);
+        if (error instanceof IncompleteStoreError) pauseMs = Math.max(pauseMs, (clock.monotonicMs() - startedMs) / REJECTED_STORE_SHARE);
       }
-      await delay(clock, Math.max(pauseMs, 0), signal).catch(() => {});
+      await delay(clock, Math.max(pauseMs, 0), this.#wake.signal).catch(() => {});
     }
   }
 
@@ -140,18 +188,15 @@ export class Coordinator implements ActiveBackup {
     const { clusterId, state } = replica;
     if (clusterId === null) throw new BackupDelayedError([problem("The cluster has not been created yet")]);
     requireMetadataVersion(state, METADATA_VERSION_WITH_REMOTE_STORAGE, "Backups are supported");
-    if (!this.#hasClaim) {
-      await this.#claim.acquire(clusterId);
-      this.#hasClaim = true;
-      this.#conflict = null;
-      if (backupOf(state).point === 0) this.#unsaved.onBackupLost();
-    }
+    if (!this.#hasClaim || this.#reclaim !== null) await this.#acquire();
     try {
       const barrier = await this.#beginBarrier();
       const partitions = await barrier.cuts;
       const fingerprint = await fingerprintOf(host.clock, barrier.facts, partitions);
       const completed = { pending: false, completeToMs: barrier.timeMs };
-      if (sameDigest(fingerprint, backupOf(state).fingerprint)) return await this.#commit((entry) => changeBackup(entry, () => completed));
+      const { point, minFloor } = backupOf(state);
+      if (sameDigest(fingerprint, backupOf(state).fingerprint) && point >= minFloor)
+        return await this.#commit((entry) => changeBackup(entry, () => completed));
       const bytes = await this.#writePoint(clusterId, barrier, partitions);
       const backup = await this.#commit((entry) =>
         changeBackup(entry, ({ storedBytes, oldestPointMs }) => ({
@@ -171,11 +216,40 @@ export class Coordinator implements ActiveBackup {
     }
   }
 
+  async #acquire(): Promise<void> {
+    const reclaim = this.#reclaim;
+    try {
+      this.#upkeep.onAcquired(await this.#claim.acquire(reclaim?.takesOver === true));
+    } catch (error) {
+      // The status must have the outcome by the time that the request is no longer pending.
+      this.#failure = error;
+      throw error;
+    } finally {
+      if (this.#reclaim === reclaim) this.#reclaim = null;
+    }
+    this.#hasClaim = true;
+    if (this.#conflict !== null) this.#failure = null;
+    this.#conflict = null;
+    if (backupOf(this.#options.replica.state).point === 0) this.#unsaved.onBackupLost();
+  }
+
+  /** Ends the present attempt, and begins the next one by acquiring the store. */
+  #reacquire(): void {
+    this.#hasClaim = false;
+    this.#upkeep.stop();
+    this.#barrier?.abort(new BackupDelayedError([problem("The claim of the object store is being checked")]));
+    this.#wake.abort();
+  }
+
   async #beginBarrier(): Promise<Barrier> {
     const leaderless = await this.#commit((entry) => {
       const problems = leaderlessPartitions(entry.state);
       if (problems.length > 0) return problems;
-      const { barrier } = changeBackup(entry, (before) => ({ barrier: before.barrier + 1, pending: true }));
+      const { barrier } = changeBackup(entry, (before) => ({
+        barrier: before.barrier + 1,
+        pending: true,
+        keepUntilBarrier: hasStoreChecks(entry.state) ? keepUntilBarrier(before, entry.decidedAtMs, this.#options.config) : 0,
+      }));
       this.#proposed = { index: entry.index, number: barrier, timeMs: entry.decidedAtMs };
       return [];
     });
@@ -187,26 +261,17 @@ export class Coordinator implements ActiveBackup {
   /** @returns the size of the point */
   async #writePoint(clusterId: string, { number, timeMs, facts }: Barrier, partitions: pb.PointPartition[]): Promise<number> {
     const { host, store, replica } = this.#options;
-    if (!(await this.#checkClaim())) throw new Error(`The claim of this cluster has disappeared from ${store.url}`);
+    if (!(await this.#claim.check(true))) {
+      this.#reacquire();
+      throw new BackupDelayedError([problem(`The claim of this cluster in ${store.url} has changed`)]);
+    }
     // Only this loop changes the point, and it has waited for the commit.
-    const previous = backupOf(replica.state).point;
-    const point = { clusterId, barrier: number, timeMs, previous, facts: await factsForPoint(host.clock, facts), partitions };
+    const { point: previous, storeId, ownership } = backupOf(replica.state);
+    assert(previous < number, `the restore point ${number} would follow the point ${previous} (B17)`);
+    const names = { clusterId, storeId: ownership === undefined ? "" : storeId, barrier: number, timeMs, previous };
+    const point = { ...names, facts: await factsForPoint(host.clock, facts), partitions };
     this.#claim.beforeWritingPoint(number);
     return await writePoint(store, host.codecs, point, this.#leadership.signal, () => nextTurn(host.clock));
-  }
-
-  async #checkClaim(): Promise<boolean> {
-    const { clusterId } = this.#options.replica;
-    let held = false;
-    try {
-      held = clusterId !== null && (await this.#claim.check(clusterId));
-      return held;
-    } finally {
-      if (!held) {
-        this.#hasClaim = false;
-        this.#collector.stop();
-      }
-    }
   }
 
   #succeeded(backup: pb.BackupRecord): void {
@@ -217,7 +282,7 @@ export class Coordinator implements ActiveBackup {
     this.#loggedAsStuck = false;
     this.#failure = null;
     this.#dueMs = null;
-    if (this.#hasClaim) this.#collector.startIfDue(backup);
+    if (this.#hasClaim) this.#upkeep.onBarrierCompleted(backup);
   }
 
   async #failed(error: unknown): Promise<void> {
@@ -225,13 +290,18 @@ export class Coordinator implements ActiveBackup {
     this.#failure = error;
     if (replica.clusterId !== null) counts.failedAttempts++;
     if (!(error instanceof BackupDelayedError)) this.#hasClaim = false;
-    const newConflict = error instanceof StoreConflictError && this.#conflict === null;
-    if (error instanceof StoreConflictError) this.#conflict = error;
+    const newConflict = error instanceof StoreConflictError && this.#conflict?.message !== error.message;
+    if (error instanceof StoreConflictError) {
+      this.#conflict = error;
+      this.#upkeep.stop();
+    }
     if (!newConflict && replica.state.backup?.pending !== true) return;
     await this.#commit((entry) => {
       // The brokers may release what they keep for the barrier.
       if (entry.state.backup?.pending) changeBackup(entry, () => ({ pending: false }));
-      if (newConflict) writeEvent(entry, "backup", {}, error.message);
+      if (!newConflict) return;
+      if (entry.state.backup !== null && hasStoreChecks(entry.state)) changeBackup(entry, () => ({ suspended: true }));
+      writeEvent(entry, "backup", {}, error.message);
     });
     // Logged only now, because a controller that has lost its leadership would mistake the points of its successor for a conflict.
     if (newConflict) logger.error({}, error.message);
@@ -244,6 +314,7 @@ export class Coordinator implements ActiveBackup {
     const waitsFor = this.#barrier?.waitsFor ?? [];
     if (isLate && waitsFor.length > 0) return waitsFor;
     if (failure instanceof BackupDelayedError) return isLate ? failure.problems : [];
+    if (failure instanceof IncompleteStoreError) return failure.problems;
     return failure === null ? [] : [problem(messageOf(failure))];
   }
 

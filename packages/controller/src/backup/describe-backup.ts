@@ -1,6 +1,7 @@
 import type { pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { problem } from "./problems.ts";
+import { damageProblems } from "./remote-damage.ts";
 
 export const MAX_LISTED_PROBLEMS = 20;
 
@@ -17,7 +18,7 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
   }
   const status = backup?.status() ?? null;
   const unreadable = `The older records of ${tieredPartitions} tiered partitions cannot be read without remote.storage.url; set it again`;
-  const problems = status?.problems ?? (tieredPartitions === 0 ? [] : [problem(unreadable)]);
+  const problems = status?.problems ?? [...(tieredPartitions === 0 ? [] : [problem(unreadable)]), ...damageProblems(state)];
   return {
     enabled: status !== null,
     url: status?.url ?? "",
@@ -32,5 +33,8 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
     tieredPartitions,
     problems: problems.slice(0, MAX_LISTED_PROBLEMS),
     problemCount: problems.length,
+    warnings: [...(status?.warnings ?? [])],
+    checkedMs: status?.checkedMs ?? 0,
+    isWorking: status?.isWorking ?? false,
   };
 }

@@ -5,6 +5,7 @@ import type { ActiveBackup, BackupStatus } from "./active-backup.ts";
 import { MAX_SILENCE_MS } from "./barrier.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { problem } from "./problems.ts";
+import { damageProblems } from "./remote-damage.ts";
 
 export interface MissingUrlOptions {
   readonly clock: Clock;
@@ -35,7 +36,14 @@ export class MissingUrl implements ActiveBackup {
     const { clock, nodeId, replica } = this.#options;
     const { completeToMs } = backupOf(replica.state);
     const lagMs = completeToMs === 0 ? 0 : Math.max(clock.wallMs() - completeToMs, 0);
-    return { url: "", lagMs, problems: [problem(this.#reason(), { nodeId })] };
+    return {
+      url: "",
+      lagMs,
+      problems: [problem(this.#reason(), { nodeId }), ...damageProblems(replica.state)],
+      warnings: [],
+      checkedMs: 0,
+      isWorking: false,
+    };
   }
 
   onReport(nodeId: number): void {
@@ -48,6 +56,14 @@ export class MissingUrl implements ActiveBackup {
 
   whyRejectUpload(): null {
     return null;
+  }
+
+  request(): false {
+    return false;
+  }
+
+  missingInNewStore(): [] {
+    return [];
   }
 
   onCommitted(): void {}

@@ -1,7 +1,10 @@
 import type { pb } from "@ottla/protocol";
+import type { AuditFinding } from "@ottla/remote";
+
+export const USE_NEW_PREFIX = "give this cluster a new prefix in remote.storage.url";
 
 export function problem(reason: string, about: Partial<Omit<pb.BackupProblem, "reason">> = {}): pb.BackupProblem {
-  return { topic: "", partition: -1, nodeId: -1, ...about, reason };
+  return { topic: "", partition: -1, nodeId: -1, offsets: undefined, ...about, reason };
 }
 
 /** Describes problems for the log, by the first of them. */
@@ -26,5 +29,18 @@ export class BackupDelayedError extends Error {
 
 /** This cluster must not write to the object store. */
 export class StoreConflictError extends Error {
-  override readonly name = "StoreConflictError";
+  override readonly name: string = "StoreConflictError";
+}
+
+/** A new store lacks records of tiered partitions. */
+export class IncompleteStoreError extends StoreConflictError {
+  override readonly name = "IncompleteStoreError";
+  readonly problems: readonly pb.BackupProblem[];
+  readonly missing: readonly AuditFinding[];
+
+  constructor(message: string, problems: readonly pb.BackupProblem[], missing: readonly AuditFinding[]) {
+    super(message);
+    this.problems = problems;
+    this.missing = missing;
+  }
 }

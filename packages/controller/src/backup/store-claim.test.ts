@@ -60,7 +60,7 @@ test.each(["claims/", "points/"])("a lost response to a write of %s is no confli
     cluster.stores
       .bucket(URL)
       .keys()
-      .filter((key) => key.startsWith("claims/")),
+      .filter((key) => key.startsWith("claims/v1-")),
   ).toHaveLength(1);
 });
 
@@ -87,16 +87,6 @@ test("the backup starts again when the bucket has been emptied", async () => {
   expect((await cluster.events()).at(-1)).toContain("everything is uploaded again");
 });
 
-test("a cluster with tiered partitions does not move to a store that lacks their records", async () => {
-  const cluster = await withRecords();
-  await cluster.run(cluster.one.upload(cluster.one.cuts(), cluster.one.barrier, true));
-  await cluster.restart({ remoteStorageUrl: OTHER_URL });
-  await cluster.pass(5000);
-  const problems = [{ reason: expect.stringContaining("the records of 1 tiered partition") }];
-  expect(await cluster.status()).toMatchObject({ problems, tieredPartitions: 1, tieredBytes: 50 });
-  expect(cluster.stores.bucket(OTHER_URL).keys()).toEqual([]);
-});
-
 test("an old copy of the data directory does not write among the later points", async () => {
   const cluster = await withRecords();
   const copy = cluster.host.image();
@@ -108,7 +98,11 @@ test("an old copy of the data directory does not write among the later points", 
   await cluster.commitOffset(2);
   await cluster.pass(2 * INTERVAL_MS);
   expect((await cluster.status()).problems).toMatchObject([{ reason: expect.stringContaining("an old copy or a clone") }]);
-  expect(cluster.stores.bucket(URL).keys()).toEqual(keys);
+  const added = cluster.stores
+    .bucket(URL)
+    .keys()
+    .filter((key) => !keys.includes(key));
+  expect(added).toEqual([expect.stringMatching(/^claims\/rival-/)]);
 });
 
 test("the next active controller continues the backup", async () => {
@@ -116,11 +110,11 @@ test("the next active controller continues the backup", async () => {
   const leader = await cluster.leader();
   const bucket = leader.host.objectStores.shared.bucket(URL);
   await cluster.clock.advance(3000);
-  const keys = bucket.keys();
+  const keys = bucket.keys("points/");
   cluster.crash(leader.nodeId);
   await cluster.leader();
   await cluster.clock.advance(3000);
-  expect([keys.length, bucket.keys()]).toEqual([2, keys]);
+  expect([keys.length, bucket.keys("points/"), bucket.keys("claims/").length]).toEqual([1, keys, 2]);
   const { reply } = await (await ClusterBroker.join(cluster)).run({ case: "describeBackup", value: {} });
   expect(reply).toMatchObject({ value: { enabled: true, lagMs: 0, problems: [] } });
 });

@@ -1,117 +1,216 @@
-import type { Logger, ObjectStore, Random } from "@ottla/host";
-import { uuidFromBytes } from "@ottla/protocol";
-import { type Claim, listClaims, listPoints, writeClaim } from "@ottla/remote";
+import { type Host, Limiter, type Logger, type ObjectStore } from "@ottla/host";
+import { assert, pb, uuidFromBytes } from "@ottla/protocol";
+import { listOwnership, listPoints, type Ownership, writeOwner, writeRival } from "@ottla/remote";
+import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
 import type { Replica } from "../replica.ts";
-import type { State } from "../state/state.ts";
-import { commit } from "./commit.ts";
-import { StoreConflictError } from "./problems.ts";
+import { backupOf, changeBackup, commit } from "./commit.ts";
+import { StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
+import { hasStoreChecks } from "./remote-damage.ts";
+import { StoreAdoption } from "./store-adoption.ts";
+import { placeOf, type Survey, survey } from "./store-survey.ts";
 
-const USE_NEW_PREFIX = "give this cluster a new prefix in remote.storage.url";
+const MAX_WATCH_MS = 600_000;
+const WATCHES_PER_RETENTION = 4;
+/** A copy of the cluster that runs has looked at the store this often before anything is deleted. */
+const WATCHES_BEFORE_DELETING = 3;
+/** An owner object whose request seemed to fail may still appear. */
+const REMEMBERED_OWNERS = 16;
+const MAX_CLOCK_DIFFERENCE_MS = 300_000;
 
-/** Makes sure, for one leadership, that this cluster is the only one that writes to the object store. */
+export interface StoreClaimOptions {
+  readonly host: Host;
+  readonly logger: Logger;
+  readonly config: NodeConfig;
+  readonly store: ObjectStore;
+  readonly replica: Replica;
+  /** Aborts when the leadership ends. */
+  readonly signal: AbortSignal;
+}
+
+/** Makes sure, for one leadership, that this cluster is the only one that writes to the object store, and deletes there (B14). */
 export class StoreClaim {
-  readonly #store: ObjectStore;
-  readonly #random: Random;
-  readonly #logger: Logger;
-  readonly #replica: Replica;
-  readonly #signal: AbortSignal;
+  /** How often the store must be looked at, also in an idle cluster. */
+  readonly watchMs: number;
+  readonly #options: StoreClaimOptions;
+  readonly #place: number;
+  readonly #adoption: StoreAdoption;
+  /** A listing is compared with the state, so neither may change meanwhile. */
+  readonly #oneAtATime = new Limiter(1);
   /** This cluster has written no point at a later barrier, not even by a request that seemed to fail. */
   #ownPointsTo: number;
-  /** Kept for retries, so that a request whose response was lost leaves no second claim. */
-  #newStoreId: string | null = null;
+  /** The monotonic time from which deleting is allowed; null until this leadership has an owner object. */
+  #deletesFromMs: number | null = null;
+  #hasRival = false;
+  /** The store's clock minus the monotonic one; null if it agreed with the wall clock. */
+  #storeClockOffsetMs: number | null = null;
 
-  constructor(store: ObjectStore, random: Random, logger: Logger, replica: Replica, signal: AbortSignal) {
-    this.#store = store;
-    this.#random = random;
-    this.#logger = logger;
-    this.#replica = replica;
-    this.#signal = signal;
+  constructor(options: StoreClaimOptions) {
+    const { config, replica } = options;
+    this.watchMs = Math.min(MAX_WATCH_MS, Math.ceil(config.remoteBackupRetentionMs / WATCHES_PER_RETENTION));
+    this.#options = options;
+    this.#place = placeOf(config.remoteStorageUrl);
+    this.#adoption = new StoreAdoption(options);
     this.#ownPointsTo = replica.state.backup?.barrier ?? 0;
+  }
+
+  get mayDelete(): boolean {
+    return !this.#hasRival && this.#options.host.clock.monotonicMs() >= (this.#deletesFromMs ?? Infinity);
+  }
+
+  /** Whether remote.storage.url has changed, and the store has not been accepted yet. */
+  get isAtNewPlace(): boolean {
+    return (this.#options.replica.state.backup?.ownership?.place ?? this.#place) !== this.#place;
+  }
+
+  warnings(): string[] {
+    const { host, store, replica } = this.#options;
+    const warnings = this.#hasRival ? [rivalWarning(store.url)] : [];
+    if (replica.state.backup !== null && !hasStoreChecks(replica.state))
+      warnings.push("Expired restore points are not deleted, and damage is not repaired, until you run ottla feature upgrade");
+    const differenceMs = this.#storeClockOffsetMs === null ? 0 : host.clock.wallMs() - host.clock.monotonicMs() - this.#storeClockOffsetMs;
+    if (Math.abs(differenceMs) > MAX_CLOCK_DIFFERENCE_MS)
+      warnings.push(
+        `The clock of the active controller is ${Math.round(Math.abs(differenceMs) / 60_000)} minutes ${differenceMs > 0 ? "ahead of" : "behind"} that of ${store.url}, so the times of new restore points may be wrong; set the clocks right`,
+      );
+    return warnings;
   }
 
   beforeWritingPoint(barrier: number): void {
     this.#ownPointsTo = barrier;
   }
 
-  /** @returns false if the store does not have the claim that the BackupRecord names
+  /** @param withPoints whether to look for foreign restore points too, which takes a second request
+   * @returns false if the store must be acquired again
    * @throws StoreConflictError, ObjectStoreError */
-  async check(clusterId: string): Promise<boolean> {
-    return await this.#isHeld(await this.#listClaims(clusterId));
+  check(withPoints: boolean): Promise<boolean> {
+    return this.#oneAtATime.run(async () => {
+      const { listed, found } = await this.#look();
+      if (found.store !== "same" || found.hasForeignOwner || (withPoints && (await this.#hasLaterPoints()))) return false;
+      const { state } = this.#options.replica;
+      return !hasStoreChecks(state) || (this.#deletesFromMs !== null && this.#ownOwnerIn(listed) !== undefined);
+    });
   }
 
-  /** Claims the store unless this cluster has. In another store than before, the backup starts again.
+  /** Claims the store unless this cluster has.
+   * @param takesOver whether an operator has decided that a copy of this cluster has to give way
+   * @returns whether the store is another one than before, or was taken over
    * @throws StoreConflictError, ObjectStoreError */
-  async acquire(clusterId: string): Promise<void> {
-    const { state, proposer } = this.#replica;
-    const { url } = this.#store;
-    const claims = await this.#listClaims(clusterId);
-    if (await this.#isHeld(claims)) return;
-    const conflict = this.#tieredConflict(state);
-    if (conflict) throw conflict;
-    // This is a copy of the data directory from before the backup was turned on, if the claim has points.
-    if (claims.length > 0 && state.backup === null) await this.#rejectLaterPoints();
-    const storeId = claims[0]?.storeId ?? (await this.#writeClaim(clusterId));
-    const points = await listPoints(this.#store, this.#signal);
-    const again = state.backup === null ? "" : ", which does not have its earlier backup; everything is uploaded again";
-    const text = `The cluster is backed up to ${url}${again}`;
-    const outcome = await commit(proposer, this.#signal, (entry) => {
-      const lateConflict = this.#tieredConflict(entry.state);
-      if (lateConflict) return lateConflict;
-      const former = entry.state.backup;
-      const barrier = Math.max(former?.barrier ?? 0, points.at(-1)?.barrier ?? 0);
-      if (former !== null) entry.write({ case: "removeRemoteLogs", value: {} });
-      const nothing = { point: 0, pointMs: 0, fingerprint: new Uint8Array(0), completeToMs: 0, storedBytes: 0, collectedMs: 0 };
-      entry.write({ case: "backup", value: { storeId, barrier, pending: false, ...nothing, oldestPointMs: points[0]?.timeMs ?? 0 } });
-      writeEvent(entry, "backup", {}, text);
-      return barrier;
+  acquire(takesOver: boolean): Promise<boolean> {
+    return this.#oneAtATime.run(async () => {
+      const { replica, signal } = this.#options;
+      let { listed, found } = await this.#look();
+      if (listed.claims.length === 0) await this.#adoption.rejectBackupOfOther();
+      const isForeign = found.hasForeignOwner || (await this.#hasLaterPoints());
+      if (isForeign && !takesOver && found.store !== "copy") throw await this.#giveWay(listed);
+      const adopts = takesOver || found.store !== "same";
+      if (adopts) {
+        this.#deletesFromMs = null;
+        const overrules = takesOver || found.store === "copy";
+        this.#ownPointsTo = await this.#adoption.adopt({ listed, found, place: this.#place, overrules, watchMs: this.watchMs });
+        ({ listed, found } = await this.#look());
+      }
+      if (hasStoreChecks(replica.state) && (this.#deletesFromMs === null || this.#ownOwnerIn(listed) === undefined))
+        await this.#writeOwner(listed, found);
+      if (backupOf(replica.state).suspended)
+        await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: false })));
+      return adopts;
     });
-    if (outcome instanceof Error) throw outcome;
-    this.#ownPointsTo = outcome;
-    this.#logger.info({ event: "backup" }, text);
+  }
+
+  /** Writes a new owner object, which proves that no copy of the cluster has written one.
+   * @returns the time by the store's clock, if it has one
+   * @throws Error if the store must be acquired again; ObjectStoreError */
+  renew(): Promise<number | undefined> {
+    return this.#oneAtATime.run(async () => {
+      const { listed, found } = await this.#look();
+      if (await this.#hasLaterPoints()) throw this.#noLongerOwned();
+      return await this.#writeOwner(listed, found);
+    });
+  }
+
+  async #writeOwner(before: Ownership, found: Survey): Promise<number | undefined> {
+    const { host, store, replica, signal } = this.#options;
+    const { clock } = host;
+    if (found.store !== "same" || found.hasForeignOwner) throw this.#noLongerOwned();
+    const takenOverAt = replica.state.backup?.ownership?.takenOverAt ?? 0;
+    const owner = { number: found.lastNumber + 1, id: uuidFromBytes(host.random.uuid()), place: this.#place, takenOverAt };
+    // The id is committed first, so that no controller of this cluster takes the object for foreign.
+    const { ownership } = await commit(replica.proposer, signal, (entry) =>
+      changeBackup(entry, ({ storeId, ownership: known }) => {
+        const claimMs = before.claims.find((claim) => claim.storeId === storeId)?.modifiedMs ?? 0;
+        const former = known ?? pb.StoreOwnership.create({ place: this.#place, claimMs });
+        const ids = former.ids.filter(
+          (id, at) => at > former.ids.length - REMEMBERED_OWNERS || before.owners.some((each) => each.id === id),
+        );
+        const watchMs = this.mayDelete ? this.watchMs : Math.max(former.watchMs, this.watchMs);
+        return { ownership: { ...former, number: owner.number, ids: [...ids, owner.id], watchMs } };
+      }),
+    );
+    assert(ownership !== undefined, "an owner object was committed without its record (B14)");
+    await writeOwner(store, owner, signal);
+    const after = await this.#look();
+    const written = this.#ownOwnerIn(after.listed);
+    if (written === undefined || after.found.hasForeignOwner) throw this.#noLongerOwned();
+    this.#deletesFromMs ??= clock.monotonicMs() + WATCHES_BEFORE_DELETING * ownership.watchMs;
+    const { modifiedMs } = written;
+    const differs = modifiedMs !== undefined && Math.abs(modifiedMs - clock.wallMs()) > MAX_CLOCK_DIFFERENCE_MS;
+    this.#storeClockOffsetMs = differs ? modifiedMs - clock.monotonicMs() : null;
+    // No restore point waits for this. Credentials that may not delete still give a backup, and the collection reports them.
+    const replaced = before.owners.map(({ key }) => key);
+    if (replaced.length > 0) void store.remove(replaced, signal).catch(() => {});
+    return modifiedMs;
+  }
+
+  /** Asks the copy of the cluster that owns the store to delete nothing. */
+  async #giveWay({ rivals }: Ownership): Promise<StoreConflictError> {
+    const { store, replica, signal } = this.#options;
+    const { backup } = replica.state;
+    const rival = { number: backup?.ownership?.number ?? 0, id: backup?.ownership?.ids.at(-1) ?? "0".repeat(32) };
+    if (backup !== null && !rivals.some(({ number, id }) => number === rival.number && id === rival.id)) {
+      // A controller that has lost its leadership takes its successor for a copy, but it cannot commit.
+      await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: hasStoreChecks(entry.state) })));
+      // A copy may have credentials that only read. The next attempt tries again.
+      await writeRival(store, rival, signal).catch(() => {});
+    }
+    return new StoreConflictError(
+      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. To make it the owner, run ottla backup take-over; otherwise ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics`,
+    );
   }
 
   /** This cluster can have several claims, if a former active controller was writing one too. */
-  async #listClaims(clusterId: string): Promise<Claim[]> {
-    const claims = await listClaims(this.#store, this.#signal);
-    const other = claims.find((claim) => claim.clusterId !== clusterId);
-    if (other === undefined) return claims;
-    throw new StoreConflictError(
-      `Cannot back up cluster ${clusterId} to ${this.#store.url}: cluster ${other.clusterId} has claimed it; ${USE_NEW_PREFIX}`,
-    );
+  async #look(): Promise<{ readonly listed: Ownership; readonly found: Survey }> {
+    const { logger, store, replica, signal } = this.#options;
+    const listed = await listOwnership(store, signal);
+    this.#adoption.rejectClaimOfOther(listed);
+    const found = survey(listed, replica.state.backup, this.#place);
+    const hasRival = found.hasRival && found.store === "same" && !found.hasForeignOwner;
+    const isNews = hasRival && !this.#hasRival;
+    this.#hasRival = hasRival;
+    if (isNews) {
+      await commit(replica.proposer, signal, (entry) => writeEvent(entry, "backup", {}, rivalWarning(store.url)));
+      logger.error({}, rivalWarning(store.url));
+    }
+    return { listed, found };
   }
 
-  async #isHeld(claims: readonly Claim[]): Promise<boolean> {
-    if (!claims.some(({ storeId }) => storeId === this.#replica.state.backup?.storeId)) return false;
-    await this.#rejectLaterPoints();
-    return true;
+  #ownOwnerIn({ owners }: Ownership): Ownership["owners"][number] | undefined {
+    const id = this.#options.replica.state.backup?.ownership?.ids.at(-1);
+    return owners.find((owner) => owner.id === id);
   }
 
-  async #rejectLaterPoints(): Promise<void> {
-    const listed = await listPoints(this.#store, this.#signal, this.#ownPointsTo);
+  async #hasLaterPoints(): Promise<boolean> {
+    const { store, signal } = this.#options;
+    const listed = await listPoints(store, signal, this.#ownPointsTo);
     // A point may have been written during the listing.
-    const newest = listed.findLast(({ barrier }) => barrier > this.#ownPointsTo);
-    if (newest === undefined) return;
-    throw new StoreConflictError(
-      `Cannot back up to ${this.#store.url}: it has a restore point (number ${newest.barrier}) that these controllers did not make, so their data directories are an old copy or a clone; ${USE_NEW_PREFIX}`,
-    );
+    return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }
 
-  async #writeClaim(clusterId: string): Promise<string> {
-    const storeId = (this.#newStoreId ??= uuidFromBytes(this.#random.uuid()));
-    await writeClaim(this.#store, { clusterId, storeId }, this.#signal);
-    // Of two clusters that claim the store at the same time, at least one sees the other here. The other does before its first point.
-    await this.#listClaims(clusterId);
-    // A store that is emptied later must get another id.
-    this.#newStoreId = null;
-    return storeId;
+  #noLongerOwned(): Error {
+    return new Error(`The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
   }
+}
 
-  #tieredConflict({ remoteLogs }: State): StoreConflictError | null {
-    const count = [...remoteLogs.all()].filter(({ tiered }) => tiered).length;
-    if (count === 0) return null;
-    return new StoreConflictError(
-      `Cannot back up to ${this.#store.url}: it is not the object store that has the records of ${count} tiered ${count === 1 ? "partition" : "partitions"}; set remote.storage.url to the previous store, or copy all of its objects to this one`,
-    );
-  }
+function rivalWarning(url: string): string {
+  return `A copy of this cluster was started with ${url}, so nothing is deleted there. Stop the copy or give it a prefix of its own, and then run ottla backup take-over on the cluster that is to keep the store`;
 }

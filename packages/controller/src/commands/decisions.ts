@@ -43,6 +43,7 @@ import { describeTransactions } from "../transactions/describe-transactions.ts";
 import { abortTransaction, endTransaction } from "../transactions/end-transaction.ts";
 import { reportBackup } from "../backup/report-backup.ts";
 import { describeBackup } from "../backup/describe-backup.ts";
+import { alterBackup } from "../backup/alter-backup.ts";
 import { changeRemoteLogs } from "../backup/change-remote-logs.ts";
 import { findOutcomes } from "../transactions/find-outcomes.ts";
 import { initProducer } from "../transactions/init-producer.ts";
@@ -115,6 +116,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   changeRemoteLogs,
   reportBackup,
   describeBackup,
+  alterBackup,
 };
 
 /** Checks the requester's permission and runs the command's handler.

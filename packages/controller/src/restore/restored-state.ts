@@ -240,7 +240,8 @@ export class RestoredState {
     });
     for (const { cut, upload, tiered } of this.partitions) {
       const { topicId, partition, startOffset } = cut;
-      if (tiered && upload !== undefined) entry.write({ case: "remoteLog", value: { topicId, partition, upload, startOffset, tiered } });
+      if (tiered && upload !== undefined)
+        entry.write({ case: "remoteLog", value: pb.RemoteLogRecord.create({ topicId, partition, upload, startOffset, tiered }) });
     }
   }
 }

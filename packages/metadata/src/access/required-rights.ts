@@ -71,6 +71,7 @@ export const requiredRights = {
   describeTraffic: { cluster: "describe" },
   describeEvents: { cluster: "describe" },
   describeBackup: { cluster: "describe" },
+  alterBackup: { cluster: "alter" },
   // For GET /metrics.
   readMetrics: { cluster: "describe" },
   listReassignments: { cluster: "describe", apis: ["ListPartitionReassignments"] },

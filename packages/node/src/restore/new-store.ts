@@ -2,7 +2,7 @@
 
 import type { ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
-import { blobReader, blobsOfUpload, DamagedObjectError, forEachConcurrently, listClaims } from "@ottla/remote";
+import { blobReader, blobsOfUpload, DamagedObjectError, forEachConcurrently, listOwnership } from "@ottla/remote";
 import { overlapOf } from "./overlap.ts";
 
 const PARTITIONS_AT_ONCE = 32;
@@ -18,7 +18,7 @@ export async function checkNewStore(store: ObjectStore, source: ObjectStore, clu
   if (overlap === "same") reject("it is the backup that is being restored");
   if (overlap === "inside") reject(`it is inside the backup ${source.url}`);
   if (overlap === "around") reject(`it contains the backup ${source.url}`);
-  const claims = await listClaims(store, signal);
+  const { claims } = await listOwnership(store, signal);
   const foreign = claims.find((claim) => claim.clusterId !== clusterId);
   if (foreign !== undefined) reject(`it belongs to cluster ${foreign.clusterId}`);
   if (claims.length === 0) for await (const { key } of store.list("", "", signal)) reject(`it is not empty (${key})`);

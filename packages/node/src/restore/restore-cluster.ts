@@ -3,7 +3,18 @@ import { restoreLogs } from "@ottla/broker";
 import { newClusterId, type RestoredPartition, RestoredState } from "@ottla/controller";
 import { type Address, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
 import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
-import { blobReader, choosePoint, openObjectStore, outcomesAt, readPoint, retryingStore, writeClaim } from "@ottla/remote";
+import {
+  blobReader,
+  choosePoint,
+  type MissingOffsets,
+  openObjectStore,
+  outcomesAt,
+  readPoint,
+  retryingStore,
+  Salvage,
+  sharedStoreWarnings,
+  writeClaim,
+} from "@ottla/remote";
 import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
 import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
 import { writeMetaProperties } from "../meta-properties.ts";
@@ -27,6 +38,10 @@ export interface RestoreOptions {
   readonly brokers?: readonly number[] | undefined;
   /** Restores the newest restore point at or before this time; by default the newest of all. */
   readonly untilMs?: number | undefined;
+  /** Restores the restore point with this number instead. */
+  readonly point?: number | undefined;
+  /** Leaves out the records whose objects are missing or damaged, instead of failing. To find them, it downloads everything twice. */
+  readonly acceptLoss?: boolean | undefined;
   /** An empty store for the new cluster. Tiered records are copied there instead of to the disk. */
   readonly remoteStorageUrl?: string | undefined;
   /** The node's settings, for the defaults of topics and the limits of the disk. */
@@ -61,6 +76,8 @@ export interface RestoredCluster {
   readonly bytes: number;
   /** The size of the objects that were copied to `remoteStorageUrl`. */
   readonly tieredBytes: number;
+  /** With `acceptLoss`: the offsets that have no records, because the backup has lost them. */
+  readonly missing: readonly MissingOffsets[];
   /** What differs from the source, or will once the node runs. */
   readonly warnings: readonly string[];
 }
@@ -75,6 +92,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
   const { signal = new AbortController().signal, config = loadNodeConfig({}).config } = options;
   for (const [role, ids] of Object.entries({ voters, brokers }))
     if (!ids.includes(nodeId)) throw new Error(`Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);
+  if (options.untilMs !== undefined && options.point !== undefined) throw new Error("Cannot restore: give untilMs or point, not both");
   const stores: ObjectStore[] = [];
   const open = (url: string): ObjectStore | null => {
     const store = openObjectStore(host, url);
@@ -98,7 +116,7 @@ type Resolved = RestoreOptions & Required<Pick<RestoreOptions, "host" | "logger"
 /** One attempt. It checks all that it can before it writes anything. */
 class Restore {
   readonly #options: Resolved;
-  readonly #source: ObjectStore;
+  #source: ObjectStore;
   /** The store of the new cluster. */
   readonly #store: ObjectStore | null;
 
@@ -114,8 +132,10 @@ class Restore {
       throw new Error(`Cannot restore into ${dataDir}: it is inside the backup ${this.#source.url}; give a directory outside of it`);
     const earlier = await readUnfinishedRestore(host.disk, dataDir);
     if (earlier !== null) this.#checkSameOptions(earlier);
-    const point = await this.#readPoint(earlier);
+    const stored = await this.#readPoint(earlier);
     if (this.#store !== null) await checkNewStore(this.#store, this.#source, earlier?.clusterId ?? null, signal);
+    const storeWarnings = await sharedStoreWarnings(this.#source, signal);
+    const { point, missing } = this.#options.acceptLoss === true ? await this.#salvage(stored) : { point: stored, missing: [] };
     const state = new RestoredState(host, point, this.#options);
     const logs = await planLogs(state.partitions, (each) => this.#staysTiered(each), config, blobReader(this.#source, signal), signal);
     const bytes = logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -134,11 +154,18 @@ class Restore {
         partitions: logs.length,
         bytes,
         tieredBytes,
-        warnings: [...state.warnings, ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])])],
+        missing,
+        warnings: [...storeWarnings, ...state.warnings, ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])])],
       };
     } finally {
       await lock.release();
     }
+  }
+
+  #salvage(point: pb.RestorePoint): ReturnType<Salvage["point"]> {
+    const salvage = new Salvage(this.#source, this.#options.host, this.#options.signal);
+    this.#source = salvage.store;
+    return salvage.point(point);
   }
 
   #staysTiered({ tiered, upload }: RestoredPartition): boolean {
@@ -160,15 +187,16 @@ class Restore {
 
   /** An attempt that continues another keeps its point, even if the source has made newer ones. */
   async #readPoint(earlier: UnfinishedRestore | null): Promise<pb.RestorePoint> {
-    const { host, untilMs, signal } = this.#options;
-    if (earlier === null) return await readPoint(this.#source, host.codecs, await choosePoint(this.#source, untilMs, signal), signal);
+    const { host, untilMs, point: number, signal } = this.#options;
+    const choose = (): ReturnType<typeof choosePoint> => choosePoint(this.#source, { untilMs, number }, signal);
+    if (earlier === null) return await readPoint(this.#source, host.codecs, await choose(), signal);
     // oxlint-disable-next-line no-restricted-globals -- it only formats a stored time
     const time = new Date(earlier.timeMs).toISOString();
     const point = await readPoint(this.#source, host.codecs, earlier, signal).catch((error: unknown) => {
       if (!(error instanceof ObjectStoreError) || error.kind !== "missing") throw error;
       throw this.#cannotContinue(`its restore point of ${time} has been deleted`, "remove the directory to start again");
     });
-    if (untilMs !== undefined && (await choosePoint(this.#source, untilMs, signal)).barrier !== earlier.barrier)
+    if ((untilMs ?? number) !== undefined && (await choose()).barrier !== earlier.barrier)
       throw this.#cannotContinue(`it is of another restore point, that of ${time}`);
     return point;
   }

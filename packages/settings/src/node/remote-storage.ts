@@ -36,6 +36,16 @@ export const remoteStorageSettings = {
     min: 1000,
     doc: "How far back the cluster can be restored. Deleted records and topics stay in the object store for this long.",
   }),
+  remoteBackupCheckIntervalMs: long({
+    default: 6 * 3_600_000,
+    min: 1000,
+    doc: "How often the cluster checks that the object store has every object of its partitions. It also checks when a controller becomes the active one.",
+  }),
+  remoteBackupCheckBytes: long({
+    default: 64 * MiB,
+    min: 0,
+    doc: "How many bytes of records each check downloads, chosen at random, to find objects that are damaged rather than missing.",
+  }),
   remoteStorageObjectBytes: int({
     default: 8 * MiB,
     min: 1024,

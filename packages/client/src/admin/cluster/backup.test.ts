@@ -25,11 +25,14 @@ test("missing points and the missing subjects of a problem are null, but partiti
   const problems = [
     { topic: "", partition: -1, nodeId: -1, reason: "denied" },
     { topic: "orders", partition: 0, nodeId: 0, reason: "slow" },
-  ];
+  ].map((each) => pb.BackupProblem.create(each));
   expect(await described({ problems, problemCount: 2 })).toMatchObject({
     newestPointMs: null,
     oldestPointMs: null,
-    problems: [{ topic: null, partition: null, nodeId: null, reason: "denied" }, problems[1]],
+    problems: [
+      { topic: null, partition: null, nodeId: null, reason: "denied" },
+      { topic: "orders", partition: 0, nodeId: 0, reason: "slow" },
+    ],
   });
 });
 

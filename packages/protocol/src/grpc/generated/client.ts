@@ -906,6 +906,7 @@ export interface CallRequest {
     | { case: "groupLagHistory"; value: GroupLagHistoryCall }
     | { case: "describeTraffic"; value: DescribeTrafficCall }
     | { case: "describeBackup"; value: DescribeBackupCall }
+    | { case: "alterBackup"; value: AlterBackupCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1061,6 +1062,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 450:
           m.call = { case: "describeBackup", value: r.message(DescribeBackupCall, "CallRequest.describeBackup") };
           break;
+        case 458:
+          m.call = { case: "alterBackup", value: r.message(AlterBackupCall, "CallRequest.alterBackup") };
+          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1209,6 +1213,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "describeBackup":
         w.message(m.call.value, DescribeBackupCall, "CallRequest.describeBackup").tag(450);
         break;
+      case "alterBackup":
+        w.message(m.call.value, AlterBackupCall, "CallRequest.alterBackup").tag(458);
+        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1270,6 +1277,7 @@ export interface CallResponse {
     | { case: "groupLagHistory"; value: GroupLagHistoryAnswer }
     | { case: "describeTraffic"; value: DescribeTrafficAnswer }
     | { case: "describeBackup"; value: DescribeBackupAnswer }
+    | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1431,6 +1439,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 450:
           m.answer = { case: "describeBackup", value: r.message(DescribeBackupAnswer, "CallResponse.describeBackup") };
           break;
+        case 458:
+          m.answer = { case: "alterBackup", value: r.message(AlterBackupAnswer, "CallResponse.alterBackup") };
+          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1578,6 +1589,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "describeBackup":
         w.message(m.answer.value, DescribeBackupAnswer, "CallResponse.describeBackup").tag(450);
+        break;
+      case "alterBackup":
+        w.message(m.answer.value, AlterBackupAnswer, "CallResponse.alterBackup").tag(458);
         break;
       case undefined:
     }
@@ -5489,12 +5503,18 @@ export interface DescribeBackupAnswer {
   /** The part of `remote_log_bytes` that belongs to tiered partitions, and their number. */
   tieredBytes: number;
   tieredPartitions: number;
-  /** What keeps the next restore point from being made: at most 20 of `problem_count`. Empty while the backup works. */
+  /** What keeps the next restore point from being made, or the newest from being restored: at most 20 of `problem_count`. Empty while the backup works. */
   problems: BackupProblem[];
   problemCount: number;
+  /** Sentences about what needs an operator although the backup works, such as a second cluster that uses the store. */
+  warnings: string[];
+  /** When the active controller last finished a check of the store. */
+  checkedMs: number;
+  /** Whether a check, a repair or a take-over is under way. */
+  isWorking: boolean;
 }
 export const DescribeBackupAnswer: MessageType<DescribeBackupAnswer> = messageType<DescribeBackupAnswer>({
-  empty: () => ({ enabled: false, url: "", intervalMs: 0, retentionMs: 0, newestPointMs: 0, oldestPointMs: 0, lagMs: 0, storedBytes: 0, remoteLogBytes: 0, tieredBytes: 0, tieredPartitions: 0, problems: [], problemCount: 0 }),
+  empty: () => ({ enabled: false, url: "", intervalMs: 0, retentionMs: 0, newestPointMs: 0, oldestPointMs: 0, lagMs: 0, storedBytes: 0, remoteLogBytes: 0, tieredBytes: 0, tieredPartitions: 0, problems: [], problemCount: 0, warnings: [], checkedMs: 0, isWorking: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeBackupAnswer");
@@ -5538,12 +5558,24 @@ export const DescribeBackupAnswer: MessageType<DescribeBackupAnswer> = messageTy
         case 104:
           m.problemCount = r.uint32("DescribeBackupAnswer.problemCount");
           break;
+        case 114:
+          r.push(m.warnings, r.string("DescribeBackupAnswer.warnings"), "DescribeBackupAnswer.warnings");
+          break;
+        case 120:
+          m.checkedMs = r.uint64("DescribeBackupAnswer.checkedMs");
+          break;
+        case 128:
+          m.isWorking = r.bool("DescribeBackupAnswer.isWorking");
+          break;
         default:
           r.skip(tag, "DescribeBackupAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.isWorking) w.bool(m.isWorking).tag(128);
+    if (m.checkedMs !== 0) w.uint64(m.checkedMs, "DescribeBackupAnswer.checkedMs").tag(120);
+    w.strings(m.warnings, 114);
     if (m.problemCount !== 0) w.uint32(m.problemCount, "DescribeBackupAnswer.problemCount").tag(104);
     w.messages(m.problems, BackupProblem, 98, "DescribeBackupAnswer.problems");
     if (m.tieredPartitions !== 0) w.uint32(m.tieredPartitions, "DescribeBackupAnswer.tieredPartitions").tag(88);
@@ -5567,9 +5599,11 @@ export interface BackupProblem {
   nodeId: number;
   /** A sentence for the operator. */
   reason: string;
+  /** Present if the store lacks records of the partition. `reason` names them too. */
+  offsets: OffsetRange | undefined;
 }
 export const BackupProblem: MessageType<BackupProblem> = messageType<BackupProblem>({
-  empty: () => ({ topic: "", partition: 0, nodeId: 0, reason: "" }),
+  empty: () => ({ topic: "", partition: 0, nodeId: 0, reason: "", offsets: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("BackupProblem");
@@ -5586,16 +5620,116 @@ export const BackupProblem: MessageType<BackupProblem> = messageType<BackupProbl
         case 34:
           m.reason = r.string("BackupProblem.reason");
           break;
+        case 42:
+          m.offsets = r.message(OffsetRange, "BackupProblem.offsets");
+          break;
         default:
           r.skip(tag, "BackupProblem");
       }
     }
   },
   write: (w, m) => {
+    if (m.offsets !== undefined) w.message(m.offsets, OffsetRange, "BackupProblem.offsets").tag(42);
     if (m.reason !== "") w.string(m.reason).tag(34);
     if (m.nodeId !== 0) w.sint32(m.nodeId, "BackupProblem.nodeId").tag(24);
     if (m.partition !== 0) w.sint32(m.partition, "BackupProblem.partition").tag(16);
     if (m.topic !== "") w.string(m.topic).tag(10);
+  },
+});
+
+/** Starts work on the backup. It goes on after the answer, for as long as DescribeBackupAnswer has `is_working`. */
+export interface AlterBackupCall {
+  action:
+    | { case: "repair"; value: boolean }
+    | { case: "takeOver"; value: boolean }
+    | { case: "acceptLoss"; value: AcceptBackupLoss }
+    | { case: undefined };
+}
+export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBackupCall>({
+  empty: () => ({ action: { case: undefined } }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("AlterBackupCall");
+      switch (tag) {
+        case 8:
+          m.action = { case: "repair", value: r.bool("AlterBackupCall.repair") };
+          break;
+        case 16:
+          m.action = { case: "takeOver", value: r.bool("AlterBackupCall.takeOver") };
+          break;
+        case 26:
+          m.action = { case: "acceptLoss", value: r.message(AcceptBackupLoss, "AlterBackupCall.acceptLoss") };
+          break;
+        default:
+          r.skip(tag, "AlterBackupCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    switch (m.action.case) {
+      case "repair":
+        w.bool(m.action.value).tag(8);
+        break;
+      case "takeOver":
+        w.bool(m.action.value).tag(16);
+        break;
+      case "acceptLoss":
+        w.message(m.action.value, AcceptBackupLoss, "AlterBackupCall.acceptLoss").tag(26);
+        break;
+      case undefined:
+    }
+  },
+});
+
+/** Gives up the offsets of a topic that the status lists as missing. Records that the store or the leader still has are kept. */
+export interface AcceptBackupLoss {
+  topic: string;
+  /** Absent for all partitions. */
+  partition: number | undefined;
+}
+export const AcceptBackupLoss: MessageType<AcceptBackupLoss> = messageType<AcceptBackupLoss>({
+  empty: () => ({ topic: "", partition: undefined }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("AcceptBackupLoss");
+      switch (tag) {
+        case 10:
+          m.topic = r.string("AcceptBackupLoss.topic");
+          break;
+        case 16:
+          m.partition = r.uint32("AcceptBackupLoss.partition");
+          break;
+        default:
+          r.skip(tag, "AcceptBackupLoss");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.partition !== undefined) w.uint32(m.partition, "AcceptBackupLoss.partition").tag(16);
+    if (m.topic !== "") w.string(m.topic).tag(10);
+  },
+});
+
+export interface AlterBackupAnswer {
+  /** For `accept_loss`: the partitions and offsets that may be dropped. Empty if none is missing. */
+  givenUp: BackupProblem[];
+}
+export const AlterBackupAnswer: MessageType<AlterBackupAnswer> = messageType<AlterBackupAnswer>({
+  empty: () => ({ givenUp: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("AlterBackupAnswer");
+      switch (tag) {
+        case 10:
+          r.push(m.givenUp, r.message(BackupProblem, "AlterBackupAnswer.givenUp"), "AlterBackupAnswer.givenUp");
+          break;
+        default:
+          r.skip(tag, "AlterBackupAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.givenUp, BackupProblem, 10, "AlterBackupAnswer.givenUp");
   },
 });
 

@@ -270,9 +270,11 @@ export interface RestorePoint {
   facts: MetadataRecord[];
   /** One for each partition in `facts`. */
   partitions: PointPartition[];
+  /** That of the writer's claim, which changes with each take-over. Empty below metadata.version 13. */
+  storeId: string;
 }
 export const RestorePoint: MessageType<RestorePoint> = messageType<RestorePoint>({
-  empty: () => ({ clusterId: "", barrier: 0, timeMs: 0, previous: 0, facts: [], partitions: [] }),
+  empty: () => ({ clusterId: "", barrier: 0, timeMs: 0, previous: 0, facts: [], partitions: [], storeId: "" }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("RestorePoint");
@@ -295,12 +297,16 @@ export const RestorePoint: MessageType<RestorePoint> = messageType<RestorePoint>
         case 50:
           r.push(m.partitions, r.message(PointPartition, "RestorePoint.partitions"), "RestorePoint.partitions");
           break;
+        case 58:
+          m.storeId = r.string("RestorePoint.storeId");
+          break;
         default:
           r.skip(tag, "RestorePoint");
       }
     }
   },
   write: (w, m) => {
+    if (m.storeId !== "") w.string(m.storeId).tag(58);
     w.messages(m.partitions, PointPartition, 50, "RestorePoint.partitions");
     w.messages(m.facts, MetadataRecord, 42, "RestorePoint.facts");
     if (m.previous !== 0) w.uint64(m.previous, "RestorePoint.previous").tag(32);

@@ -1,0 +1,75 @@
+import type { Log } from "@ottla/log";
+import { batches, type pb } from "@ottla/protocol";
+import { type BlobReader, extentsFrom, readManifest } from "@ottla/remote";
+import type { Replica } from "../partition/replica.ts";
+import type { DownloadedExtent, Downloads } from "../restore/downloads.ts";
+import { ExtentAppender } from "../restore/extent-appender.ts";
+import { continuesLog } from "./divergence.ts";
+
+export interface RefillSource {
+  /** That of the remote log, or what is left of it. */
+  readonly upload: pb.RemoteUpload | undefined;
+  readonly read: BlobReader;
+  readonly downloads: Downloads;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Makes a log continue its remote log. It keeps the batches on which the two agree, and drops others only once it has downloaded what
+ * replaces them. After an error or a crash, another call goes on from there.
+ * @throws errors of the log and of the store
+ */
+export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, source: RefillSource): Promise<void> {
+  const { log, producers, environment } = replica;
+  const { upload, read, downloads, signal } = source;
+  const { startOffset, tiered } = remote;
+  const common = { log, producers, clock: environment.clock, from: startOffset };
+  if (upload === undefined || startOffset >= upload.endOffset)
+    return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).reset(startOffset);
+
+  const { log: chain } = await readManifest(read, upload);
+  const appender = new ExtentAppender({ ...common, until: upload.endOffset, tombstonesRemovedTo: chain.tombstonesRemovedTo });
+  // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
+  const neededFrom = tiered ? Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1)) : startOffset;
+  const differing = log.endOffset > neededFrom ? await firstDiffering(read, chain, Math.max(startOffset, log.startOffset), log) : undefined;
+  // Compaction makes batches of its own in each copy, and the log may have records whose tombstones the remote log no longer has.
+  const keepsLog =
+    differing !== undefined && (differing.blob === undefined || differing.baseOffset >= Math.max(log.sparseTo, chain.tombstonesRemovedTo));
+  const from = keepsLog ? Math.max(differing.baseOffset, startOffset, log.startOffset) : neededFrom;
+  if (!keepsLog && log.endOffset > neededFrom) for await (const _ of downloads.inOrder(read, extentsFrom(read, chain.extents, from)));
+
+  let isFirst = true;
+  for await (const each of downloads.inOrder(read, extentsFrom(read, chain.extents, from))) {
+    signal.throwIfAborted();
+    if (replica.refusesWrites) throw log.failure ?? new Error("its disk is full");
+    // What is left of a damaged remote log may not have the epoch of its end.
+    const lastEpoch = each.extent.endOffset === upload.endOffset ? (remote.upload?.lastEpoch ?? -1) : each.extent.lastEpoch;
+    const downloaded = { ...each, extent: { ...each.extent, lastEpoch } };
+    const agreedTo = !isFirst ? log.endOffset : keepsLog ? agreementWith(downloaded, log) : -1;
+    if (agreedTo < log.endOffset && agreedTo <= log.startOffset) await appender.reset(keepsLog ? agreedTo : downloaded.extent.baseOffset);
+    else if (agreedTo < log.endOffset) await appender.truncateTo(agreedTo);
+    isFirst = false;
+    await appender.append(downloaded);
+  }
+  // The first batch may begin below the start.
+  if (log.startOffset < startOffset) {
+    await producers.save();
+    await log.deleteRecordsTo(startOffset);
+  }
+  await log.flush();
+}
+
+async function firstDiffering(read: BlobReader, chain: pb.ExtentChain, from: number, log: Log): Promise<pb.Extent | undefined> {
+  const differs = (extent: pb.Extent): boolean => !continuesLog(extent, log) || extent.endOffset === chain.endOffset;
+  return (await extentsFrom(read, chain.extents, from, differs).next()).value ?? undefined;
+}
+
+/** The offset up to which a log has the batches of an extent. One offset in one epoch is the same record everywhere (P1). */
+function agreementWith({ extent, bytes }: DownloadedExtent, log: Log): number {
+  for (const { header } of batches(bytes)) {
+    if (header.lastOffset < log.startOffset) continue;
+    if (header.lastOffset >= log.endOffset || log.epochAt(header.lastOffset) !== header.leaderEpoch)
+      return Math.min(header.baseOffset, log.endOffset);
+  }
+  return extent.endOffset > log.endOffset || continuesLog(extent, log) ? log.endOffset : extent.endOffset - 1;
+}

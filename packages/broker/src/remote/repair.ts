@@ -1,0 +1,136 @@
+// Replaces the objects of a remote log that are missing or damaged, from the leader's log (B16).
+
+import { type pb, shellQuote } from "@ottla/protocol";
+import {
+  type EarlierManifests,
+  emptyChain,
+  formatRange,
+  type LocalCopy,
+  type Manifest,
+  mendChain,
+  type Ranges,
+  unionOf,
+  without,
+} from "@ottla/remote";
+import { type ChainContext, writeBlobs } from "./chain-writer.ts";
+import { readExtent } from "./new-extent.ts";
+import type { UploadGoal } from "./partition-upload.ts";
+
+/** As many as a round uploads of one partition. */
+const EXTENTS_PER_ROUND = 16;
+
+/** What a leader knows of the manifest that the controllers have committed. */
+export interface KnownManifest {
+  /** Null if its object is lost, and the leader does not remember it. */
+  readonly manifest: Manifest | null;
+  readonly isLost: boolean;
+}
+
+export interface Repair {
+  /** What the next upload builds on. Null if none is possible without losing records. */
+  readonly manifest: Manifest | null;
+  /** Whether it has to be uploaded even if there are no new records. */
+  readonly isChanged: boolean;
+  readonly report: pb.DamageReport | undefined;
+  readonly revivedPoint: number;
+}
+
+export function suspectsOf({ leader, remote, startOffset }: UploadGoal): Ranges {
+  // A pending cut can need records that retention has deleted since. They would seem lost.
+  return remote?.tiered === false && startOffset < leader.replica.log.startOffset ? [] : (remote?.damage?.suspect ?? []);
+}
+
+/** @param earlier null below the metadata.version that lets a manifest refer to dropped objects again
+ * @throws errors of the log and of the store */
+export async function repair(
+  goal: UploadGoal,
+  known: KnownManifest,
+  context: ChainContext,
+  earlier: EarlierManifests | null,
+): Promise<Repair> {
+  const { manifest, isLost } = known;
+  if (manifest === null) return await replaceManifest(goal, context, earlier);
+  const suspect = suspectsOf(goal);
+  if (suspect.length === 0) return { manifest, isChanged: isLost, report: undefined, revivedPoint: 0 };
+  const { chain, isChanged, examinedTo, lost } = await mend(goal, manifest.log, suspect, EXTENTS_PER_ROUND, context);
+  // The log has all records, but compaction has changed their batches.
+  if (lost.length > 0 && goal.remote?.tiered === false) return startingFrom(emptyChain, goal, 0);
+  const examined = without(suspect, [{ from: examinedTo, until: Infinity }]);
+  return {
+    manifest: isChanged ? { log: chain, replacement: undefined } : manifest,
+    isChanged: isChanged || isLost,
+    report: { examined, lost, suspect: [] },
+    revivedPoint: 0,
+  };
+}
+
+/** Why nothing can be uploaded for a {@link Repair} without a manifest. */
+export function lostManifestError({ leader }: UploadGoal): Error {
+  const command = `ottla backup repair --accept-loss --topic ${shellQuote(leader.replica.topicName)}`;
+  return new Error(`its manifest is missing from the object store. Put it back and run ottla backup repair, or run ${command}`);
+}
+
+async function replaceManifest(goal: UploadGoal, context: ChainContext, earlier: EarlierManifests | null): Promise<Repair> {
+  const { remote, startOffset } = goal;
+  const { topicId, index } = goal.leader.replica;
+  const { suspect = [], lost: knownLost = [] } = remote?.damage ?? {};
+  const blocked = { manifest: null, isChanged: false, report: undefined, revivedPoint: 0 };
+  if (remote?.upload === undefined || earlier === null) return remote?.tiered === true ? blocked : startingFrom(emptyChain, goal, 0);
+  if (remote.tiered && suspect.length === 0 && knownLost.length > 0) return blocked;
+  const recovered = await earlier.recover(topicId, index, remote.upload, startOffset);
+  if (!remote.tiered) return startingFrom(recovered.known, goal, recovered.barrier);
+  // Replicas may be deleting what was uploaded, so a tiered remote log must not become shorter, not even for a while.
+  const unknown = unionOf([{ from: recovered.known.endOffset, until: remote.upload.endOffset }]);
+  const { chain, lost } = await mend(goal, recovered.chain, unknown, Infinity, context);
+  if (lost.length > 0) return { ...blocked, report: { examined: unionOf(suspect, lost), lost, suspect: [] } };
+  // What the earlier manifest refers to is examined in the next round.
+  const report = {
+    examined: unionOf(unknown, without(suspect, [{ from: startOffset, until: recovered.known.endOffset }])),
+    lost: [],
+    suspect: [],
+  };
+  return { manifest: { log: chain, replacement: undefined }, isChanged: true, report, revivedPoint: recovered.barrier };
+}
+
+/** The regular uploads continue from the end of `chain`. */
+function startingFrom(chain: pb.ExtentChain, { remote }: UploadGoal, revivedPoint: number): Repair {
+  const { suspect = [], lost = [] } = remote?.damage ?? {};
+  const report = { examined: unionOf(suspect, lost), lost: [], suspect: [] };
+  return { manifest: { log: chain, replacement: undefined }, isChanged: true, report, revivedPoint };
+}
+
+async function mend(
+  goal: UploadGoal,
+  chain: pb.ExtentChain,
+  suspect: Ranges,
+  maxExtents: number,
+  context: ChainContext,
+): ReturnType<typeof mendChain> {
+  const { remote, leader } = goal;
+  const { read, startOffset } = context;
+  const givenUp = remote?.tiered === true ? (remote.damage?.givenUp ?? []) : [];
+  const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => writeBlobs(context, blobs);
+  const mended = await mendChain(chain, { read, startOffset, suspect, givenUp, maxExtents, copy: localCopy(context), write });
+  const { name, environment } = leader.replica;
+  const { dropped } = mended;
+  if (dropped.length > 0)
+    environment.logger.error(
+      { partition: name, dropped },
+      `Dropping ${dropped.map(formatRange).join(", ")} of ${name}, which an operator gave up`,
+    );
+  return mended;
+}
+
+function localCopy({ log, startOffset, objectBytes, clock }: ChainContext): LocalCopy {
+  const localStart = (): number => Math.max(log.startOffset, log.sparseTo);
+  return {
+    startOffset: localStart(),
+    firstEpoch: log.epochAt(localStart()) ?? 0,
+    async read(range) {
+      const extent = await readExtent(log, range, objectBytes, clock.wallMs());
+      if (extent === null || Math.max(range.from, startOffset) < localStart())
+        throw new Error(`its records from offset ${range.from} on were deleted or compacted before they were uploaded again`);
+      return extent;
+    },
+  };
+}

@@ -1,0 +1,63 @@
+import type { Clock } from "@ottla/host";
+import type { Log } from "@ottla/log";
+import { assert, batches } from "@ottla/protocol";
+import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
+import type { DownloadedExtent } from "./downloads.ts";
+
+export interface AppenderOptions {
+  readonly log: Log;
+  readonly producers: ProducerStateManager;
+  readonly clock: Clock;
+  /** No batch that ends below `from`, or begins at `until` or later, is appended. */
+  readonly from: number;
+  readonly until: number;
+  /** That of the chain of extents. */
+  readonly tombstonesRemovedTo: number;
+}
+
+/** Continues a log with the batches of extents, at their offsets and in their epochs. */
+export class ExtentAppender {
+  readonly #options: AppenderOptions;
+
+  constructor(options: AppenderOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves once the batches that the log lacked are written. */
+  async append({ extent, bytes }: DownloadedExtent): Promise<void> {
+    const { log, producers, clock, from, until } = this.#options;
+    const nowMs = clock.wallMs();
+    for (const { header, bytes: batch } of batches(bytes)) {
+      if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
+      if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
+      log.replicate(batch, header);
+      producers.replay(header, batch, nowMs);
+    }
+    const end = Math.min(extent.endOffset, until);
+    if (end > log.endOffset) await this.#skipTo(end, extent.lastEpoch);
+    assert(log.endOffset >= end, `log ${log.name} ends at ${log.endOffset} after an extent that ends at ${end} (B13)`);
+    await log.whenWritten(log.endOffset);
+  }
+
+  /** Empties the log, and begins it at `offset`. */
+  async reset(offset: number): Promise<void> {
+    const { log, producers, clock, until } = this.#options;
+    const tombstonesRemovedTo = Math.min(this.#options.tombstonesRemovedTo, until);
+    if (log.startOffset === offset && log.endOffset === offset && log.tombstonesRemovedTo === tombstonesRemovedTo) return;
+    await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
+  }
+
+  truncateTo(offset: number): Promise<void> {
+    const { log, producers, clock } = this.#options;
+    return producers.reloadAfter(clock.wallMs(), () => log.truncateTo(offset));
+  }
+
+  /** Offsets without batches are deleted, or were given up by an operator.
+   * @param lastEpoch that of the last of them, by which a leader recognizes its remote log; -1 if it does not matter */
+  async #skipTo(until: number, lastEpoch: number): Promise<void> {
+    const { log } = this.#options;
+    if (log.sizeBytes === 0) return await this.reset(until);
+    const epochs = lastEpoch > log.lastBatchEpoch ? [{ epoch: lastEpoch, startOffset: until - 1 }] : [];
+    await log.skipTo({ from: log.endOffset, until, epochs, accepted: true });
+  }
+}

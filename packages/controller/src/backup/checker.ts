@@ -1,0 +1,184 @@
+import { type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
+import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
+import type { NodeConfig } from "@ottla/settings";
+import type { Replica } from "../replica.ts";
+import { backupOf, changeBackup, commit } from "./commit.ts";
+import { problem, summaryOf } from "./problems.ts";
+import { damageProblems, hasStoreChecks, missingProblems, writeSuspect } from "./remote-damage.ts";
+
+const MAX_RETRY_MS = 600_000;
+/** So many partitions are marked in one entry of the log. */
+const PARTITIONS_PER_ENTRY = 1000;
+
+/** How much of the records a check downloads: none, remote.backup.check.bytes, or all. */
+type Depth = "listing" | "sample" | "everything";
+
+export interface CheckerOptions {
+  readonly host: Host;
+  readonly logger: Logger;
+  readonly config: NodeConfig;
+  readonly store: ObjectStore;
+  readonly replica: Replica;
+  /** Called when only a new restore point is missing for an intact backup. */
+  onPointNeeded(): void;
+}
+
+/**
+ * Checks that the store has the newest restore point and all that the partitions need, and has the leaders replace what it lacks (B16).
+ * After their repairs it checks again, so that the status rests on the store and not on their word.
+ */
+export class Checker {
+  /** When the last check ended, by the wall clock; 0 before the first. */
+  checkedMs = 0;
+  /** Why the last check failed; null if it did not. */
+  failure: string | null = null;
+  readonly #options: CheckerOptions;
+  /** By the monotonic clock, like `#recheckMs`. */
+  #dueMs = 0;
+  #recheckMs = 0;
+  /** The checks in a row that have failed, or have found something new. */
+  #setbacks = 0;
+  /** Operators' requests for a check that downloads everything: how many were made, and how many are done. */
+  readonly #requests = { made: 0, done: 0 };
+  /** What the last check has found that was not known to be lost. */
+  #unconfirmed: AuditFinding[] = [];
+  /** Whether a leader has repaired something since the last check began. The same object may have had more. */
+  #isOutdated = false;
+  /** The newest restore point, if it cannot be read; else 0. */
+  #lostPoint = 0;
+
+  constructor(options: CheckerOptions) {
+    this.#options = options;
+  }
+
+  /** Whether an operator who has asked for a repair should wait for more. */
+  get isWorking(): boolean {
+    return this.#isRequested || this.#hasSuspects || (this.#needsRecheck && this.#setbacks <= 1);
+  }
+
+  /** @param downloadsAll whether the next check reads every record */
+  request(downloadsAll: boolean): void {
+    this.#dueMs = 0;
+    this.#setbacks = 0;
+    if (downloadsAll) this.#requests.made++;
+  }
+
+  onRepaired(): void {
+    this.#isOutdated = true;
+  }
+
+  isDue(nowMs: number): boolean {
+    return nowMs >= this.#dueMs || this.#isRequested || (this.#needsRecheck && nowMs >= this.#recheckMs && !this.#hasSuspects);
+  }
+
+  problems(): pb.BackupProblem[] {
+    const { state } = this.#options.replica;
+    const advice = hasStoreChecks(state)
+      ? "it is checked again after the leader's repair. If this stays, make sure that all nodes have the same remote.storage.url"
+      : "run ottla feature upgrade, so that the leader can upload again what it has";
+    const unconfirmed = this.#hasSuspects ? [] : this.#unconfirmed;
+    const isPointLost = this.#lostPoint !== 0 && this.#lostPoint === state.backup?.point;
+    return [
+      ...damageProblems(state),
+      ...unconfirmed.flatMap(({ log, ranges }) => missingProblems(state, log, ranges, () => advice)),
+      ...(isPointLost ? [problem("The newest restore point is missing or damaged; a new one is being made")] : []),
+    ];
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { host, config } = this.#options;
+    const { clock } = host;
+    const { made, done } = this.#requests;
+    const isRegular = clock.monotonicMs() >= this.#dueMs;
+    await this.#check(made > done ? "everything" : isRegular ? "sample" : "listing", signal);
+    signal.throwIfAborted();
+    if (isRegular) this.#dueMs = clock.monotonicMs() + config.remoteBackupCheckIntervalMs;
+    if (this.#unconfirmed.length === 0) this.#setbacks = 0;
+    else this.#recheckMs = clock.monotonicMs() + this.#nextPauseMs() - config.remoteBackupIntervalMs;
+    this.#requests.done = made;
+    this.checkedMs = clock.wallMs();
+    this.failure = null;
+  }
+
+  onFailed(error: unknown): void {
+    const { host, logger, store } = this.#options;
+    this.#dueMs = host.clock.monotonicMs() + Math.min(this.#nextPauseMs(), MAX_RETRY_MS);
+    this.#recheckMs = this.#dueMs;
+    this.#requests.done = this.#requests.made;
+    const failure = `Cannot check the objects in ${store.url}, and will retry: ${messageOf(error)}`;
+    if (this.failure === null) logger.warn({ error }, failure);
+    this.failure = failure;
+  }
+
+  #nextPauseMs(): number {
+    const { config } = this.#options;
+    return Math.min(config.remoteBackupIntervalMs * 2 ** this.#setbacks++, config.remoteBackupCheckIntervalMs);
+  }
+
+  get #needsRecheck(): boolean {
+    return this.#isOutdated || this.#unconfirmed.length > 0;
+  }
+
+  get #isRequested(): boolean {
+    return this.#requests.made > this.#requests.done;
+  }
+
+  get #hasSuspects(): boolean {
+    for (const { damage } of this.#options.replica.state.remoteLogs.all())
+      if (damage !== undefined && damage.suspect.length > 0) return true;
+    return false;
+  }
+
+  async #check(depth: Depth, signal: AbortSignal): Promise<void> {
+    const { host, logger, config, store, replica } = this.#options;
+    const { state, proposer } = replica;
+    await this.#checkPoint(signal);
+    const logs = [...state.remoteLogs.all()];
+    this.#isOutdated = false;
+    const sampleBytes = { listing: 0, sample: config.remoteBackupCheckBytes, everything: Infinity }[depth];
+    const findings = await audit({ store, random: host.random, logs, sampleBytes }, signal);
+    const found = new Map(findings.map((finding) => [finding.log, finding]));
+    const suspects = logs.flatMap((log) => {
+      const ranges = suspectsOf(log, found.get(log), depth);
+      return ranges.length === 0 ? [] : { log, ranges };
+    });
+    for (let at = 0; at < suspects.length && hasStoreChecks(state); at += PARTITIONS_PER_ENTRY)
+      await commit(proposer, signal, (entry) => {
+        for (const { log, ranges } of suspects.slice(at, at + PARTITIONS_PER_ENTRY)) writeSuspect(entry, log, ranges, false);
+      });
+    const hadFindings = this.#unconfirmed.length > 0;
+    this.#unconfirmed = findings.filter(isNews);
+    const news = this.#unconfirmed.flatMap(({ log, ranges }) =>
+      missingProblems(state, log, ranges, () => "objects are missing or damaged"),
+    );
+    if (news.length > 0) logger.error({}, `The backup in ${store.url} is damaged: ${summaryOf(news)}`);
+    else if (hadFindings) this.#options.onPointNeeded();
+  }
+
+  async #checkPoint(signal: AbortSignal): Promise<void> {
+    const { host, logger, store, replica } = this.#options;
+    const { point, pointMs } = backupOf(replica.state);
+    if (point === 0 || (await unlessLost(readPoint(store, host.codecs, { barrier: point, timeMs: pointMs }, signal))) !== null) return;
+    logger.error({}, `The newest restore point in ${store.url} is missing or damaged; a new one is being made`);
+    this.#lostPoint = point;
+    await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ fingerprint: new Uint8Array(0) })));
+    this.#options.onPointNeeded();
+  }
+}
+
+function isNews({ log, isManifestLost, ranges }: AuditFinding): boolean {
+  // A leader that cannot replace a manifest reports only the offsets that no earlier manifest has.
+  return isManifestLost ? (log.damage?.lost ?? []).length === 0 : without(ranges, log.damage?.lost ?? []).length > 0;
+}
+
+/** What the leader should read: what is missing, and what was lost and may be back. */
+function suspectsOf(log: pb.RemoteLogRecord, finding: AuditFinding | undefined, depth: Depth): pb.OffsetRange[] {
+  const lost = log.damage?.lost ?? [];
+  const missing = finding?.ranges ?? [];
+  const again = depth === "everything" ? lost : depth === "sample" ? without(lost, missing) : [];
+  if (finding === undefined || !isNews(finding)) return again;
+  // Any suspect offset makes it read the manifest. With all of them it would download the whole log.
+  const end = Math.max(log.upload?.endOffset ?? 0, 1);
+  return [...again, ...(finding.isManifestLost ? [{ from: end - 1, until: end }] : without(missing, lost))];
+}

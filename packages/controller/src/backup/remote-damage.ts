@@ -1,0 +1,87 @@
+// What the controllers record about the offsets whose objects are missing or damaged.
+
+import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
+import { type pb, shellQuote, uuidFromBytes } from "@ottla/protocol";
+import { coarsened, covers, formatRange, type Ranges, unionOf, without } from "@ottla/remote";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
+import type { PendingEntry } from "../state/pending-entry.ts";
+import type { State } from "../state/state.ts";
+import { problem } from "./problems.ts";
+
+/** Beyond this, ranges also cover intact offsets between them. That is safe, because a leader drops only what it cannot read. */
+const MAX_RANGES = 32;
+
+export const NO_DAMAGE: pb.RemoteDamage = { suspect: [], lost: [], givenUp: [] };
+
+/** Whether the records of ownership and damage may be written. */
+export function hasStoreChecks(state: State): boolean {
+  return metadataVersionOf(state) >= METADATA_VERSION_WITH_STORE_CHECKS;
+}
+
+/** The damage after a leader's report, and after the log's start has risen. */
+export function damageAfter(
+  before: pb.RemoteDamage,
+  report: pb.DamageReport | undefined,
+  startOffset: number,
+): pb.RemoteDamage | undefined {
+  const { examined = [], lost: found = [], suspect = [] } = report ?? {};
+  const lost = unionOf(without(before.lost, examined), found);
+  const deleted = [{ from: 0, until: startOffset }];
+  // The leader may have the rest of a range that retention has shortened. And an operator may have given one up during the examination.
+  const again = [
+    ...lost.filter(({ from, until }) => from < startOffset && startOffset < until),
+    ...found.filter((range) => covers(before.givenUp, range)),
+  ];
+  return bounded({
+    suspect: unionOf(without(before.suspect, examined), suspect, again),
+    lost: without(lost, deleted),
+    givenUp: without(without(before.givenUp, without(examined, found)), deleted),
+  });
+}
+
+/** Makes the leader of a partition read these offsets.
+ * @param isGivenUp whether it may drop those that it cannot replace */
+export function writeSuspect(entry: PendingEntry, { topicId, partition }: pb.RemoteLogRecord, ranges: Ranges, isGivenUp: boolean): void {
+  const log = entry.state.remoteLogs.get(uuidFromBytes(topicId), partition);
+  if (log === undefined || ranges.length === 0) return;
+  const { suspect, lost, givenUp } = log.damage ?? NO_DAMAGE;
+  const damage = bounded({ suspect: unionOf(suspect, ranges), lost, givenUp: isGivenUp ? unionOf(givenUp, ranges) : givenUp });
+  entry.write({ case: "remoteLog", value: { ...log, damage } });
+}
+
+function bounded({ suspect, lost, givenUp }: pb.RemoteDamage): pb.RemoteDamage | undefined {
+  if (suspect.length + lost.length + givenUp.length === 0) return undefined;
+  return { suspect: coarsened(suspect, MAX_RANGES), lost: coarsened(lost, MAX_RANGES), givenUp: coarsened(givenUp, MAX_RANGES) };
+}
+
+/** One problem for each range.
+ * @param advice what happens next, given the topic's name */
+export function missingProblems(
+  state: State,
+  log: pb.RemoteLogRecord,
+  ranges: Ranges,
+  advice: (topic: string) => string,
+): pb.BackupProblem[] {
+  const topic = state.topics.get(uuidFromBytes(log.topicId))?.name;
+  if (topic === undefined) return [];
+  return ranges.map((offsets) =>
+    problem(`Cannot read ${formatRange(offsets)} from the object store: ${advice(topic)}`, { topic, partition: log.partition, offsets }),
+  );
+}
+
+export function giveUpCommand(topic: string): string {
+  return `ottla backup repair --accept-loss --topic ${shellQuote(topic)}`;
+}
+
+/** The problems of all recorded damage, the lost offsets first. */
+export function damageProblems(state: State): pb.BackupProblem[] {
+  const damaged = [...state.remoteLogs.all()].flatMap((log) => (log.damage === undefined ? [] : { log, ...log.damage }));
+  const lostAdvice = (topic: string): string =>
+    `the leader lacks the records too. Put the objects back and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
+  return [
+    ...damaged.flatMap(({ log, lost }) => missingProblems(state, log, lost, lostAdvice)),
+    ...damaged.flatMap(({ log, suspect, lost }) =>
+      missingProblems(state, log, without(suspect, lost), () => "the leader is uploading again what it has"),
+    ),
+  ];
+}

@@ -1,0 +1,158 @@
+import { pb, uuidFromBytes } from "@ottla/protocol";
+import {
+  audit,
+  type AuditFinding,
+  listOwnership,
+  listPoints,
+  LOGS,
+  type Ownership,
+  PACKS,
+  readPoint,
+  unlessLost,
+  without,
+  writeClaim,
+} from "@ottla/remote";
+import { writeEvent } from "../cluster/events.ts";
+import type { PendingEntry } from "../state/pending-entry.ts";
+import { commit } from "./commit.ts";
+import { IncompleteStoreError, problem, StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
+import { giveUpCommand, hasStoreChecks, missingProblems } from "./remote-damage.ts";
+import type { StoreClaimOptions } from "./store-claim.ts";
+import type { Survey } from "./store-survey.ts";
+
+export interface Adoption {
+  readonly listed: Ownership;
+  readonly found: Survey;
+  readonly place: number;
+  readonly watchMs: number;
+  /** Whether the owners and rivals in the store no longer count. */
+  readonly overrules: boolean;
+}
+
+/**
+ * Makes a store the cluster's own: its first one, another one, or one that it takes over. The claim gets a new id, so that brokers that
+ * still have the former URL cannot commit uploads.
+ */
+export class StoreAdoption {
+  readonly #options: StoreClaimOptions;
+  /** Kept for retries, so that a request whose response was lost leaves no second claim. */
+  #newStoreId: string | null = null;
+
+  constructor(options: StoreClaimOptions) {
+    this.#options = options;
+  }
+
+  /** @throws StoreConflictError */
+  rejectClaimOfOther({ claims }: Ownership): void {
+    const other = claims.find(({ clusterId }) => clusterId !== this.#options.replica.clusterId);
+    if (other !== undefined) throw this.#conflict(`cluster ${other.clusterId} has claimed it; ${USE_NEW_PREFIX}`);
+  }
+
+  /** For a store without claims: some tools leave out empty objects when they copy.
+   * @throws StoreConflictError, ObjectStoreError */
+  async rejectBackupOfOther(): Promise<void> {
+    const { host, store, replica, signal } = this.#options;
+    const newest = (await listPoints(store, signal)).at(-1);
+    const point = newest && (await unlessLost(readPoint(store, host.codecs, newest, signal)));
+    if (point && point.clusterId !== replica.clusterId)
+      throw this.#conflict(`it has the backup of cluster ${point.clusterId}; ${USE_NEW_PREFIX}`);
+  }
+
+  /** @returns the barrier from which the backup continues
+   * @throws StoreConflictError, ObjectStoreError */
+  async adopt(adoption: Adoption): Promise<number> {
+    const { host, logger, store, replica, signal } = this.#options;
+    const { listed, found, overrules } = adoption;
+    const { state, proposer } = replica;
+    const logs = [...state.remoteLogs.all()];
+    const findings = found.store === "same" ? [] : await audit({ store, random: host.random, logs, sampleBytes: 0 }, signal);
+    this.#requireTiered(findings);
+    const manifests = logs.filter(({ upload }) => upload?.manifest !== undefined).length;
+    const hasManifests = findings.filter(({ isManifestLost }) => isManifestLost).length < manifests;
+    const points = await listPoints(store, signal);
+    const isUnknown = listed.claims.length + listed.owners.length + points.length === 0 && !hasManifests;
+    if (isUnknown && !overrules) await this.#rejectUnknownObjects();
+    const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
+
+    const claim = await this.#writeClaim();
+    const outcome = await commit(proposer, signal, (entry) => {
+      const former = entry.state.backup;
+      const startsAgain = former !== null && !continues && ![...entry.state.remoteLogs.all()].some(({ tiered }) => tiered);
+      if (startsAgain) entry.write({ case: "removeRemoteLogs", value: {} });
+      const barrier = Math.max(former?.barrier ?? 0, points.at(-1)?.barrier ?? 0);
+      const value = pb.BackupRecord.create({
+        storeId: claim.storeId,
+        barrier,
+        oldestPointMs: points[0]?.timeMs ?? 0,
+        storedBytes: startsAgain ? 0 : (former?.storedBytes ?? 0),
+        ...(hasStoreChecks(entry.state) && {
+          minFloor: barrier + 1,
+          ownership: ownershipAfter(entry, adoption, claim.modifiedMs, barrier),
+        }),
+      });
+      entry.write({ case: "backup", value });
+      const how = found.store === "same" ? ", which it has taken over" : startsAgain ? AGAIN : "";
+      const text = `The cluster is backed up to ${store.url}${how}`;
+      writeEvent(entry, "backup", {}, text);
+      return { barrier, text };
+    });
+    // A store that is emptied later must get another id.
+    this.#newStoreId = null;
+    logger.info({ event: "backup" }, outcome.text);
+    // A claim that stays does no harm until the next adoption.
+    const replaced = listed.claims.filter(({ storeId }) => storeId !== claim.storeId).map(({ key }) => key);
+    if (replaced.length > 0) void store.remove(replaced, signal).catch(() => {});
+    return outcome.barrier;
+  }
+
+  /** Only the store has the older records of tiered partitions (B16). */
+  #requireTiered(findings: readonly AuditFinding[]): void {
+    const { store, replica } = this.#options;
+    const missing = findings
+      .map((finding) => ({ ...finding, ranges: without(finding.ranges, finding.log.damage?.givenUp ?? []) }))
+      .filter(({ log, ranges }) => log.tiered && ranges.length > 0);
+    if (missing.length === 0) return;
+    const partitions = `${missing.length} tiered ${missing.length === 1 ? "partition" : "partitions"}`;
+    const reason = `Cannot back up to ${store.url}: it lacks records of ${partitions}; set remote.storage.url to the previous store, or copy all of its objects to this one`;
+    const advice = (topic: string): string => `if no store has them any more, give them up with ${giveUpCommand(topic)}`;
+    const problems = missing.flatMap(({ log, ranges }) => missingProblems(replica.state, log, ranges, advice));
+    throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
+  }
+
+  /** They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans. */
+  async #rejectUnknownObjects(): Promise<void> {
+    const { store, signal } = this.#options;
+    for (const prefix of [LOGS, PACKS])
+      for await (const { key } of store.list(prefix, "", signal))
+        throw this.#conflict(
+          `it has objects of an unknown cluster, such as ${key}; ${USE_NEW_PREFIX}, or let them be deleted with ottla backup take-over`,
+        );
+  }
+
+  async #writeClaim(): Promise<Ownership["claims"][number]> {
+    const { host, store, replica, signal } = this.#options;
+    const storeId = (this.#newStoreId ??= uuidFromBytes(host.random.uuid()));
+    await writeClaim(store, { clusterId: replica.clusterId ?? "", storeId }, signal);
+    // Of two clusters that claim the store at the same time, at least one sees the other here. The other does before its first point.
+    const listed = await listOwnership(store, signal);
+    this.rejectClaimOfOther(listed);
+    const claim = listed.claims.find((each) => each.storeId === storeId);
+    if (claim === undefined)
+      throw new Error(`Cannot use ${store.url}: it does not list an object that was just written; use a store that does`);
+    return claim;
+  }
+
+  #conflict(why: string): StoreConflictError {
+    const { store, replica } = this.#options;
+    return new StoreConflictError(`Cannot back up cluster ${replica.clusterId} to ${store.url}: ${why}`);
+  }
+}
+
+const AGAIN = ", which does not have its earlier backup; everything is uploaded again";
+
+function ownershipAfter({ state }: PendingEntry, adoption: Adoption, claimMs: number | undefined, barrier: number): pb.StoreOwnership {
+  const { found, place, watchMs, overrules } = adoption;
+  const former = state.backup?.ownership ?? pb.StoreOwnership.create({ watchMs });
+  const overruled = { number: found.lastNumber, takenOverAt: found.lastNumber + 1, foreignTo: barrier };
+  return { ...former, place, claimMs: claimMs ?? 0, ...(overrules && overruled) };
+}

@@ -1,0 +1,131 @@
+import { messageOf } from "@ottla/host";
+import type { Change } from "@ottla/metadata";
+import type { pb } from "@ottla/protocol";
+import { BackgroundJob } from "./background-job.ts";
+import { Checker } from "./checker.ts";
+import { Collector } from "./collector.ts";
+import { backupOf } from "./commit.ts";
+import { problem, StoreConflictError } from "./problems.ts";
+import type { StoreClaim, StoreClaimOptions } from "./store-claim.ts";
+
+export interface UpkeepOptions extends StoreClaimOptions {
+  readonly claim: StoreClaim;
+  onClaimLost(): void;
+  /** Called when the next restore point should not wait for its interval. */
+  onPointNeeded(): void;
+}
+
+/** The work on an acquired store that no restore point waits for: it is watched for copies of the cluster, checked, and collected. */
+export class Upkeep {
+  readonly #options: UpkeepOptions;
+  readonly #checker: Checker;
+  readonly #collector: Collector;
+  /** A job of its own, because a copy of the cluster counts on being noticed soon. */
+  readonly #watch = new BackgroundJob();
+  /** These two never run together: a check would miss the objects that a collection removes. */
+  readonly #check = new BackgroundJob();
+  readonly #collection = new BackgroundJob();
+  #watchDueMs = 0;
+  #watchFailure: string | null = null;
+  /** Restore points up to this barrier lack a repair; null once there is a later one. */
+  #repairedAt: number | null = null;
+
+  constructor(options: UpkeepOptions) {
+    this.#options = options;
+    this.#checker = new Checker({ ...options, onPointNeeded: () => this.#onRepaired() });
+    this.#collector = new Collector({ ...options, retentionMs: options.config.remoteBackupRetentionMs });
+  }
+
+  get checkedMs(): number {
+    return this.#checker.checkedMs;
+  }
+
+  get isWorking(): boolean {
+    return this.#checker.isWorking || this.#repairedAt !== null;
+  }
+
+  /** Why the newest restore point cannot be restored whole. */
+  problems(): pb.BackupProblem[] {
+    const problems = this.#checker.problems();
+    if (problems.length > 0 || this.#repairedAt === null) return problems;
+    return [problem("Objects were missing, and have been replaced; the next restore point is intact again")];
+  }
+
+  warnings(): string[] {
+    const failure = this.#checker.failure ?? this.#watchFailure;
+    return failure === null ? [] : [failure];
+  }
+
+  requestRepair(): void {
+    this.#checker.request(true);
+  }
+
+  /** @param isNew whether it is another store than before, or was taken over */
+  onAcquired(isNew: boolean): void {
+    const { host, claim } = this.#options;
+    this.#watchDueMs = host.clock.monotonicMs() + claim.watchMs;
+    this.#watchFailure = null;
+    if (isNew) this.#checker.request(false);
+  }
+
+  onCommitted(changes: readonly Change[]): void {
+    if (!changes.some(isRepair)) return;
+    this.#checker.onRepaired();
+    this.#onRepaired();
+  }
+
+  onBarrierCompleted(backup: pb.BackupRecord): void {
+    if (backup.barrier > (this.#repairedAt ?? 0)) this.#repairedAt = null;
+    if (this.#check.isRunning || !this.#collector.isDue(backup)) return;
+    this.#collection.start(
+      (signal) => this.#collector.run(backup, signal),
+      (error) => this.#collector.onFailed(error),
+    );
+  }
+
+  /** Call this only while the store is acquired. */
+  tick(nowMs: number): void {
+    if (nowMs >= this.#watchDueMs)
+      this.#watch.start(
+        () => this.#look(nowMs),
+        (error) => this.#onWatchFailed(error),
+      );
+    if (this.#collection.isRunning || this.#check.isRunning || !this.#checker.isDue(nowMs)) return;
+    this.#check.start(
+      (signal) => this.#checker.run(signal),
+      (error) => this.#checker.onFailed(error),
+    );
+  }
+
+  stop(): void {
+    this.#check.stop();
+    this.#collection.stop();
+  }
+
+  async #look(nowMs: number): Promise<void> {
+    const { claim, signal } = this.#options;
+    this.#watchDueMs = nowMs + claim.watchMs;
+    const isHeld = await claim.check(false);
+    this.#watchFailure = null;
+    if (!isHeld && !signal.aborted) this.#options.onClaimLost();
+    else if (!claim.mayDelete) this.#collection.stop();
+  }
+
+  #onWatchFailed(error: unknown): void {
+    if (error instanceof StoreConflictError) return this.#options.onClaimLost();
+    this.#watchFailure = `Cannot look at the object store, and will retry: ${messageOf(error)}`;
+  }
+
+  #onRepaired(): void {
+    this.#repairedAt = backupOf(this.#options.replica.state).barrier;
+    this.#options.onPointNeeded();
+  }
+}
+
+/** Whether a leader has replaced objects, or a lost manifest by an earlier one. */
+function isRepair({ before, after }: Change): boolean {
+  if (before?.case === "backup" && after?.case === "backup")
+    return before.value.storeId === after.value.storeId && before.value.minFloor !== after.value.minFloor;
+  if (before?.case !== "remoteLog" || after?.case !== "remoteLog") return false;
+  return (before.value.damage?.suspect.length ?? 0) > 0 && after.value.upload?.version !== before.value.upload?.version;
+}

@@ -1,0 +1,85 @@
+// What a manifest says about batches, and about the extents in a page.
+
+import { assert, batches, type pb, readEndMarker } from "@ottla/protocol";
+
+/** The batches of an extent that is not stored yet. */
+export interface NewExtent {
+  readonly bytes: Uint8Array;
+  /** Lacks only the references. */
+  readonly extent: pb.Extent;
+  readonly aborted: pb.AbortedRange[];
+  /** The transactions that are open at its end. */
+  readonly openAtEnd: pb.TransactionStart[];
+}
+
+/** A range of offsets, and the transactions that are open at its start. */
+export interface ExtentRange extends Readonly<pb.OffsetRange> {
+  readonly open: pb.TransactionStart[];
+}
+
+/**
+ * The transactions are followed in the batches themselves. A replica's own state would not do: it knows nothing of a transaction's records
+ * below the start of its log.
+ */
+export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch: number, nowMs: number): NewExtent {
+  const firstOffsets = new Map(range.open.map(({ producerId, firstOffset }) => [producerId, firstOffset]));
+  const aborted: pb.AbortedRange[] = [];
+  let baseOffset = range.from;
+  let maxTimestamp = -1;
+  let abortedFrom: number | undefined;
+  for (const { header, bytes: batch } of batches(bytes)) {
+    const { producerId } = header;
+    baseOffset = Math.min(baseOffset, header.baseOffset);
+    maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
+    const firstOffset = firstOffsets.get(producerId);
+    if (!header.isControl) {
+      if (header.isTransactional && firstOffset === undefined) firstOffsets.set(producerId, header.baseOffset);
+      continue;
+    }
+    const marker = readEndMarker(header, batch);
+    if (marker === null || firstOffset === undefined) continue;
+    firstOffsets.delete(producerId);
+    if (marker.committed) continue;
+    aborted.push({ producerId, firstOffset, endOffset: header.baseOffset });
+    abortedFrom = Math.min(abortedFrom ?? firstOffset, firstOffset);
+  }
+  const extent: pb.Extent = {
+    level: 0,
+    blob: undefined,
+    baseOffset,
+    endOffset: range.until,
+    sizeBytes: bytes.length,
+    maxTimestamp,
+    newestMs: maxTimestamp >= 0 ? maxTimestamp : nowMs,
+    lastEpoch,
+    abortedFrom,
+    aborted: undefined,
+    open: range.open,
+  };
+  return { bytes, extent, aborted, openAtEnd: Array.from(firstOffsets, ([producerId, firstOffset]) => ({ producerId, firstOffset })) };
+}
+
+/** The extent that stands for a page of others. */
+export function describePage(extents: readonly pb.Extent[], level: number, blob: pb.BlobRef | undefined): pb.Extent {
+  const [first, last] = [extents[0], extents.at(-1)];
+  assert(first !== undefined && last !== undefined, `a page of level ${level} has no extents`);
+  const abortedFrom = Math.min(...extents.map((each) => each.abortedFrom ?? Infinity));
+  return {
+    level,
+    blob,
+    baseOffset: first.baseOffset,
+    endOffset: last.endOffset,
+    sizeBytes: extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    maxTimestamp: Math.max(...extents.map(({ maxTimestamp }) => maxTimestamp)),
+    newestMs: Math.max(...extents.map(({ newestMs }) => newestMs)),
+    lastEpoch: last.lastEpoch,
+    abortedFrom: abortedFrom === Infinity ? undefined : abortedFrom,
+    aborted: undefined,
+    open: [],
+  };
+}
+
+/** The offset below which all transactions of a chain have ended. */
+export function stableOffsetOf({ open, endOffset }: Pick<pb.ExtentChain, "open" | "endOffset">): number {
+  return open.reduce((least, { firstOffset }) => Math.min(least, firstOffset), endOffset);
+}

@@ -1,0 +1,174 @@
+// Replaces the extents of a chain whose objects are missing or damaged (ADR 0026).
+
+import { assert, encodeEndMarker, pb, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
+import { type BlobReader, unlessLost } from "./blobs.ts";
+import { describeExtent, describePage, type ExtentRange, type NewExtent } from "./describe-extent.ts";
+import { extentsFrom, readPage } from "./extents.ts";
+import { covers, overlaps, type Ranges, unionOf } from "./ranges.ts";
+
+/** Another copy of a partition's newest records. */
+export interface LocalCopy {
+  readonly startOffset: number;
+  /** The leader epoch at `startOffset`. */
+  readonly firstEpoch: number;
+  /** One extent from the start of the range. */
+  read(range: ExtentRange): Promise<NewExtent>;
+}
+
+export interface MendOptions {
+  readonly read: BlobReader;
+  /** That of the remote log. */
+  readonly startOffset: number;
+  /** The extents with these offsets are read. */
+  readonly suspect: Ranges;
+  /** An extent with only these offsets is dropped if there is no copy of it. */
+  readonly givenUp: Ranges;
+  /** No further extent is read after this many. */
+  readonly maxExtents: number;
+  readonly copy: LocalCopy | null;
+  /** Stores blobs in one object. */
+  write(blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]>;
+}
+
+export interface Mended {
+  readonly chain: pb.ExtentChain;
+  readonly isChanged: boolean;
+  /** The suspect offsets below this one were read. */
+  readonly examinedTo: number;
+  /** The chain still refers to their objects, which may come back. */
+  readonly lost: pb.OffsetRange[];
+  /** The chain has no records for them any more. */
+  readonly dropped: pb.OffsetRange[];
+}
+
+/** @throws ObjectStoreError if the store fails; the errors of `copy` and `write` */
+export async function mendChain(chain: pb.ExtentChain, options: MendOptions): Promise<Mended> {
+  return await new Mender(chain, options).run();
+}
+
+/** Stores an extent that is not empty with the list of its aborted transactions. */
+export async function writeExtent({ bytes, extent, aborted }: NewExtent, write: MendOptions["write"]): Promise<pb.Extent> {
+  const blobs = aborted.length === 0 ? [bytes] : [bytes, pb.AbortedTransactions.encode({ transactions: aborted })];
+  const [blob, abortedBlob] = await write(blobs);
+  return { ...extent, blob, aborted: abortedBlob };
+}
+
+class Mender {
+  readonly #chain: pb.ExtentChain;
+  readonly #options: MendOptions;
+  readonly #lost: pb.OffsetRange[] = [];
+  readonly #dropped: pb.OffsetRange[] = [];
+  #examinedCount = 0;
+  #examinedTo = Infinity;
+  /** Where the last replacement ends. */
+  #replacedTo: Pick<pb.ExtentChain, "endOffset" | "open"> | null = null;
+
+  constructor(chain: pb.ExtentChain, options: MendOptions) {
+    this.#chain = chain;
+    this.#options = options;
+  }
+
+  async run(): Promise<Mended> {
+    const extents = await this.#mendAll(this.#chain.extents);
+    const replacedTo = this.#replacedTo;
+    const open = replacedTo?.endOffset === this.#chain.endOffset ? replacedTo.open : this.#chain.open;
+    return {
+      chain: { ...this.#chain, extents, open },
+      isChanged: replacedTo !== null,
+      examinedTo: this.#examinedTo,
+      lost: unionOf(this.#lost),
+      dropped: unionOf(this.#dropped),
+    };
+  }
+
+  async #mendAll(extents: readonly pb.Extent[]): Promise<pb.Extent[]> {
+    const mended: pb.Extent[] = [];
+    for (const extent of extents) mended.push(...(await this.#mend(extent)));
+    return mended;
+  }
+
+  async #mend(extent: pb.Extent): Promise<pb.Extent[]> {
+    const { read, startOffset, suspect, maxExtents, write } = this.#options;
+    const range = { from: Math.max(extent.baseOffset, startOffset), until: extent.endOffset };
+    if (range.from >= range.until || !overlaps(suspect, range)) return [extent];
+    if (this.#examinedCount >= maxExtents) {
+      this.#examinedTo = Math.min(this.#examinedTo, range.from);
+      return [extent];
+    }
+    if (extent.level === 0) {
+      this.#examinedCount++;
+      const isIntact = (await unlessLost(read(extent.blob).then(() => read(extent.aborted)))) !== null;
+      return isIntact ? [extent] : ((await this.#replace(extent, range)) ?? [extent]);
+    }
+    const before = await unlessLost(readPage(read, extent));
+    const extents = before === null ? await this.#replace(extent, range) : await this.#mendAll(before);
+    if (extents === null || extents.every((each, at) => each === before?.[at])) return [extent];
+    const [blob] = await write([pb.ExtentPage.encode({ extents })]);
+    return [describePage(extents, extent.level, blob)];
+  }
+
+  /** @returns extents of level 0, or null if records would be lost that were not given up */
+  async #replace(lost: pb.Extent, needed: pb.OffsetRange): Promise<pb.Extent[] | null> {
+    const { copy, givenUp, write } = this.#options;
+    const copyFrom = Math.min(copy?.startOffset ?? Infinity, needed.until);
+    const lacksRecords = needed.from < copyFrom;
+    if (lacksRecords && !covers(givenUp, needed)) {
+      this.#lost.push(needed);
+      return null;
+    }
+    const extents: pb.Extent[] = [];
+    let end = { endOffset: lost.baseOffset, open: await this.#openBefore(lost) };
+    const add = async (next: NewExtent): Promise<void> => {
+      extents.push(next.bytes.length === 0 ? next.extent : await writeExtent(next, write));
+      end = { endOffset: next.extent.endOffset, open: next.openAtEnd };
+    };
+    if (lacksRecords) {
+      this.#dropped.push({ from: needed.from, until: copyFrom });
+      const epoch = copy !== null && copyFrom < needed.until ? copy.firstEpoch : lost.lastEpoch;
+      await add(gapIn(lost, { from: lost.baseOffset, until: copyFrom, open: end.open }, await this.#openAfter(lost), epoch));
+    }
+    while (copy !== null && end.endOffset < needed.until)
+      await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));
+    assert(end.endOffset === lost.endOffset, `an extent that ends at ${lost.endOffset} was replaced up to ${end.endOffset} (B15)`);
+    this.#replacedTo = end;
+    return extents;
+  }
+
+  async #openBefore({ level, baseOffset, open }: pb.Extent): Promise<pb.TransactionStart[]> {
+    if (this.#replacedTo?.endOffset === baseOffset) return this.#replacedTo.open;
+    if (level === 0) return open;
+    // The summary of a page does not have them.
+    const previous = baseOffset > this.#options.startOffset ? await this.#extentAt(baseOffset - 1) : null;
+    if (previous === null) return [];
+    const bytes = await unlessLost(this.#options.read(previous.blob));
+    const range = { from: previous.baseOffset, until: baseOffset, open: previous.open };
+    return bytes === null ? previous.open : describeExtent(bytes, range, previous.lastEpoch, 0).openAtEnd;
+  }
+
+  /** @returns null if they are not known */
+  async #openAfter({ endOffset }: pb.Extent): Promise<pb.TransactionStart[] | null> {
+    return endOffset === this.#chain.endOffset ? this.#chain.open : ((await this.#extentAt(endOffset))?.open ?? null);
+  }
+
+  async #extentAt(offset: number): Promise<pb.Extent | null> {
+    return (await unlessLost(extentsFrom(this.#options.read, this.#chain.extents, offset).next()))?.value ?? null;
+  }
+}
+
+/**
+ * An extent without records for offsets that are given up. The markers of earlier transactions were among them, so it gets new ones: a
+ * producer's next marker would otherwise decide two transactions. One that may have been aborted is aborted.
+ */
+function gapIn(lost: pb.Extent, range: ExtentRange, openAfter: readonly pb.TransactionStart[] | null, epoch: number): NewExtent {
+  const ended = range.open
+    .filter(({ firstOffset }) => openAfter?.some((each) => each.firstOffset === firstOffset) !== true)
+    .slice(0, range.until - range.from);
+  const markers = ended.map(({ producerId, firstOffset }, at) => {
+    const committed = openAfter !== null && firstOffset < (lost.abortedFrom ?? Infinity);
+    const marker = encodeEndMarker({ committed, number: 0 }, { producerId, producerEpoch: 0, timestamp: lost.newestMs });
+    setBaseOffset(marker, range.until - ended.length + at);
+    setLeaderEpoch(marker, Math.max(epoch, 0));
+    return marker;
+  });
+  return describeExtent(Buffer.concat(markers), range, markers.length === 0 ? -1 : Math.max(epoch, 0), lost.newestMs);
+}

@@ -1,0 +1,109 @@
+import type { Codecs, ObjectStore, Random } from "@ottla/host";
+import { crc32c, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { blobReader, unlessLost } from "./blobs.ts";
+import { forEachConcurrently } from "./concurrently.ts";
+import { stableOffsetOf } from "./describe-extent.ts";
+import { EarlierManifests } from "./earlier-manifests.ts";
+import { readManifest, sizeFrom } from "./extents.ts";
+import { newDataKey, PACKS } from "./keys.ts";
+import { mendChain } from "./mend.ts";
+import { topicsOf } from "./point-topics.ts";
+import { cutOf } from "./points.ts";
+
+const PARTITIONS_AT_ONCE = 8;
+const EVERYTHING = [{ from: 0, until: Infinity }];
+
+/** Offsets of which a backup has lost the records. */
+export interface MissingOffsets {
+  readonly topic: string;
+  readonly partition: number;
+  readonly fromOffset: number;
+  /** Exclusive. */
+  readonly untilOffset: number;
+}
+
+/**
+ * A view of a damaged backup in which all that is left can be read: offsets whose objects are lost have no records. The new manifests and
+ * pages are only in memory, and the backup is not changed. To find what is lost, it downloads every record once.
+ */
+export class Salvage {
+  /** The backup with the objects that the salvaged uploads refer to. */
+  readonly store: ObjectStore;
+  readonly #objects = new Map<string, Uint8Array>();
+  readonly #earlier: EarlierManifests;
+  readonly #random: Random;
+  readonly #signal: AbortSignal;
+
+  constructor(source: ObjectStore, { codecs, random }: { readonly codecs: Codecs; readonly random: Random }, signal: AbortSignal) {
+    this.#earlier = new EarlierManifests(source, codecs, 0, signal);
+    this.#random = random;
+    this.#signal = signal;
+    this.store = {
+      url: source.url,
+      get: async (key, range, stop) => {
+        const bytes = this.#objects.get(key);
+        if (bytes === undefined) return await source.get(key, range, stop);
+        return range === null ? bytes.slice() : bytes.slice(range.position, range.position + range.length);
+      },
+      list: (prefix, after, stop) => source.list(prefix, after, stop),
+      put: () => Promise.reject(new Error("A backup that is being salvaged is only read")),
+      remove: () => Promise.reject(new Error("A backup that is being salvaged is only read")),
+      close: () => source.close(),
+    };
+  }
+
+  /** @param isWanted the other topics are left as they are
+   * @throws ObjectStoreError if the store fails */
+  async point(
+    point: pb.RestorePoint,
+    isWanted: (topic: string) => boolean = () => true,
+  ): Promise<{ readonly point: pb.RestorePoint; readonly missing: MissingOffsets[] }> {
+    const partitions = topicsOf(point).flatMap(({ name, partitions: all }) =>
+      all.flatMap(({ stored }) => (stored !== undefined && isWanted(name) ? { topic: name, stored, dropped: [] as pb.OffsetRange[] } : [])),
+    );
+    const salvaged = new Map<pb.PointPartition, pb.PointPartition>();
+    await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ stored, dropped }) => {
+      if (stored.upload === undefined) return;
+      const { topicId, partition, startOffset } = cutOf(stored);
+      const result = await this.partition(uuidFromBytes(topicId), partition, stored.upload, startOffset);
+      salvaged.set(stored, { ...stored, upload: result.upload });
+      dropped.push(...result.dropped);
+    });
+    return {
+      point: { ...point, partitions: point.partitions.map((each) => salvaged.get(each) ?? each) },
+      missing: partitions.flatMap(({ topic, stored, dropped }) =>
+        dropped.map(({ from, until }) => ({ topic, partition: cutOf(stored).partition, fromOffset: from, untilOffset: until })),
+      ),
+    };
+  }
+
+  /** @throws ObjectStoreError if the store fails */
+  async partition(
+    topicId: Uuid,
+    partition: number,
+    upload: pb.RemoteUpload,
+    startOffset: number,
+  ): Promise<{ readonly upload: pb.RemoteUpload; readonly dropped: pb.OffsetRange[] }> {
+    const read = blobReader(this.store, this.#signal);
+    const manifest = await unlessLost(readManifest(read, upload));
+    const before = manifest?.log ?? (await this.#earlier.recover(topicId, partition, upload, startOffset)).chain;
+    const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => Promise.resolve(blobs.map((bytes) => this.#keep(bytes)));
+    const all = { suspect: EVERYTHING, givenUp: EVERYTHING, maxExtents: Infinity };
+    const { chain, isChanged, dropped } = await mendChain(before, { read, startOffset, ...all, copy: null, write });
+    if (!isChanged && manifest !== null && manifest.replacement === undefined) return { upload, dropped };
+    const salvaged: pb.RemoteUpload = {
+      ...upload,
+      manifest: this.#keep(pb.Manifest.encode({ log: chain, replacement: undefined })),
+      stableOffset: stableOffsetOf(chain),
+      lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1,
+      sizeBytes: await sizeFrom(read, chain.extents, startOffset),
+    };
+    return { upload: salvaged, dropped };
+  }
+
+  #keep(bytes: Uint8Array): pb.BlobRef {
+    const key = newDataKey(PACKS, 0, this.#random);
+    this.#objects.set(key, new Uint8Array(bytes));
+    return { key, position: 0, length: bytes.length, crc: crc32c(bytes) };
+  }
+}
