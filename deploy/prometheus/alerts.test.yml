@@ -25,6 +25,7 @@ tests:
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 31536000x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 65x400 }
+      - { series: 'ottla_backup_warnings{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
       - { expr: "count(ALERTS)", eval_time: 90m }
@@ -53,12 +54,14 @@ tests:
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 2x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
+      - { series: 'ottla_backup_warnings{instance="a:9094"}', values: 1x400 }
+      - { series: 'ottla_backup_missing_offsets{instance="a:9094",topic="clicks",partition="3",first="5",last="9"}', values: 5x400 }
       - { series: 'ottla_backup_interval_seconds{instance="a:9094"}', values: 60x400 }
     promql_expr_test:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 17 }]
+        exp_samples: [{ labels: "{}", value: 19 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m
@@ -85,6 +88,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: "The backup is 10m 0s behind; `ottla backup status` says why" }
+      - alertname: OttlaBackupDamaged
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: critical, topic: clicks, partition: "3", first: "5", last: "9" }
+            exp_annotations: { summary: "Offsets 5 to 9 of clicks-3 cannot be read from the object store; `ottla backup status` says what to do" }
 
   - name: the backup's alert names what blocks it, and lasts when that changes
     interval: 15s

@@ -114,6 +114,23 @@ groups:
             {{- else if .Labels.node }}, blocked by node {{ .Labels.node }}{{ end }}
             {{- end }}{{ end }}; `ottla backup status` says why
 
+      # The cluster replaces what it can within minutes.
+      - alert: OttlaBackupDamaged
+        expr: max by (topic, partition, first, last) (ottla_backup_missing_offsets)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Offsets {{ $labels.first }} to {{ $labels.last }} of {{ $labels.topic }}-{{ $labels.partition }} cannot be read from the
+            object store; `ottla backup status` says what to do
+
+      - alert: OttlaBackupNeedsAttention
+        expr: max by () (ottla_backup_warnings) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup has a warning, such as a copy of the cluster that uses its store; see `ottla backup status`"
+
       - alert: OttlaTieringBehind
         expr: ottla_tiered_overdue_partitions > 0
         for: 15m

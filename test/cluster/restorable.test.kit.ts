@@ -8,7 +8,7 @@ const DATA = "/data";
 const DOWN_MS = 2_000;
 
 /** The files of a data directory by path; null for a directory. */
-type Copy = Map<string, Uint8Array | null>;
+export type Copy = Map<string, Uint8Array | null>;
 
 /**
  * A cluster in virtual time that is backed up and restored as the manual describes: stop the nodes, copy their data directories, start
@@ -98,7 +98,7 @@ export async function restorable(size = 1) {
   };
 }
 
-async function copyOf(disk: Disk, directory: string, copy: Copy): Promise<Copy> {
+export async function copyOf(disk: Disk, directory: string, copy: Copy): Promise<Copy> {
   copy.set(directory, null);
   for (const name of await disk.list(directory)) {
     const path = `${directory}/${name}`;
@@ -114,7 +114,7 @@ async function copyOf(disk: Disk, directory: string, copy: Copy): Promise<Copy> 
   return copy;
 }
 
-async function putBack(disk: Disk, copy: Copy): Promise<void> {
+export async function putBack(disk: Disk, copy: Copy): Promise<void> {
   for (const [path, bytes] of copy)
     if (bytes === null) await disk.makeDirectory(path);
     else {

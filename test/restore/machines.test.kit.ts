@@ -2,6 +2,7 @@ import { Ottla } from "@ottla/client";
 import { type Logger, memoryHost, type MemoryHost, MemoryObjectStores, silentLogger } from "@ottla/host";
 import { Node, restoreCluster, type RestoreOptions, type Settings } from "@ottla/node";
 import { listenersOf } from "../cluster/protocol.test.kit.ts";
+import { type Copy, copyOf, putBack } from "../cluster/restorable.test.kit.ts";
 
 export const SOURCE = "memory://source";
 
@@ -60,6 +61,24 @@ export class Machines {
     host.crash();
     this.#nodes.delete(nodeId);
     this.#hosts.set(nodeId, host.restart());
+  }
+
+  async stop(nodeId: number): Promise<void> {
+    await this.clock.run(this.#nodes.get(nodeId)?.close() ?? Promise.resolve());
+    this.crash(nodeId);
+  }
+
+  /** The data directory of a node that is stopped. */
+  copy(nodeId: number): Promise<Copy> {
+    return this.clock.run(copyOf(this.host(nodeId).disk, "/data", new Map()));
+  }
+
+  /** Replaces a node's machine by an empty one, or by one with a copy of a data directory. */
+  async replace(nodeId: number, copy: Copy = new Map()): Promise<void> {
+    this.#hosts.get(nodeId)?.kill();
+    this.#hosts.delete(nodeId);
+    this.#nodes.delete(nodeId);
+    await this.clock.run(putBack(this.host(nodeId).disk, copy));
   }
 
   /** Replaces every node's machine by an empty one. */

@@ -8,8 +8,8 @@ const CONNECT_TIMEOUT_MS = 5_000;
 /**
  * Connects a command to its first node. Until that succeeds, `logger` collects the error of each bootstrap address, and prints them once
  * all addresses have failed. Afterwards `logger` prints errors that no call reports, such as a failed final commit. It also reports, once,
- * that a consumer group waits for an open transaction (UNSTABLE_OFFSET_COMMIT). The caller passes `logger` to the Ottla client, and that
- * client to `connect`.
+ * that a consumer group waits for an open transaction (UNSTABLE_OFFSET_COMMIT), and that a broker cannot read records. The caller passes
+ * `logger` to the Ottla client, and that client to `connect`.
  */
 export function initialConnection({ bootstrap, timeoutMs, context: { terminal, signal } }: ClusterOptions): {
   readonly logger: Logger;
@@ -21,11 +21,16 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
   let connecting = true;
   let anyRetriable = false;
   let waitReported = false;
+  let storageErrorReported = false;
   const warn = (fields: { broker?: string; error?: string; retriable?: boolean; code?: string }, message: string): void => {
     const { broker, error, retriable, code } = fields;
     if (code === "UNSTABLE_OFFSET_COMMIT" && !waitReported) {
       waitReported = true;
       terminal.error(`Waiting: ${message}\n`);
+    }
+    if (code === "KAFKA_STORAGE_ERROR" && !storageErrorReported) {
+      storageErrorReported = true;
+      terminal.error(`Waiting: ${error ?? message}\n`);
     }
     if (!connecting || broker === undefined || error === undefined || failures.has(broker)) return;
     failures.set(broker, error);

@@ -1,5 +1,5 @@
 import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } from "@ottla/client";
-import { messageOf } from "@ottla/host";
+import { messageOf, nodeHost } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import {
   blobReader,
@@ -7,10 +7,12 @@ import {
   cutOf,
   findTopic,
   forEachConcurrently,
+  type MissingOffsets,
   outcomesAt,
   type PointName,
   type PointTopic,
   readPoint,
+  Salvage,
   topicsOf,
 } from "@ottla/remote";
 import type { CommandContext } from "../invocation.ts";
@@ -31,8 +33,10 @@ export interface TopicRestore {
   /** The name in the backup, and the new one. */
   readonly topic: string;
   readonly as: string;
-  /** Whether the user has chosen a time. Otherwise an unfinished restore continues with its point, even if there are newer ones. */
+  /** Whether the user has chosen a point. Otherwise an unfinished restore continues with its point, even if there are newer ones. */
   readonly hasUntil: boolean;
+  /** Whether records whose objects are lost are left out. */
+  readonly acceptLoss: boolean;
   readonly context: CommandContext;
 }
 
@@ -47,6 +51,8 @@ export interface RestoredTopic {
   readonly changedConfigs: readonly ChangedConfig[];
   /** The last restore point of an earlier topic with the same name, if one was found. */
   readonly earlierTopicMs: number | null;
+  /** By the offsets of the backup. */
+  readonly missing: readonly MissingOffsets[];
 }
 
 /** Copies the committed records of a topic from a restore point into a new topic, or continues an unfinished copy. */
@@ -62,7 +68,9 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
   if (exists && unfinished === null) throw refuse("that topic exists");
 
   const { name, earlierTopicMs } = await choose(restore, unfinished?.origin, refuse);
-  const point = await readPoint(source.store, source.codecs, name, signal);
+  const stored = await readPoint(source.store, source.codecs, name, signal);
+  const salvage = restore.acceptLoss ? new Salvage(source.store, nodeHost(), signal) : null;
+  const { point, missing } = (await salvage?.point(stored, (each) => each === restore.topic)) ?? { point: stored, missing: [] };
   const topic = topicsOf(point).find((each) => each.name === restore.topic);
   if (topic === undefined || (unfinished !== null && unfinished.origin.clusterId !== point.clusterId))
     throw refuse("that topic is an unfinished restore from another backup");
@@ -82,7 +90,8 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
 
   let records: number;
   try {
-    records = await copyTopic(restore, point, topic, unfinished?.checkpoints ?? [], (checkpoint) => checkpoints.save(origin, checkpoint));
+    const copy = { ...restore, source: { ...source, store: salvage?.store ?? source.store } };
+    records = await copyTopic(copy, point, topic, unfinished?.checkpoints ?? [], (checkpoint) => checkpoints.save(origin, checkpoint));
   } catch (error) {
     if (error instanceof ForeignRecordsError) {
       await checkpoints.remove();
@@ -108,6 +117,7 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     records,
     changedConfigs: configs.changed,
     earlierTopicMs,
+    missing,
   };
 }
 

@@ -1,7 +1,7 @@
 import { uuidToText } from "@ottla/protocol";
 import { type PointName, readPoint, topicsOf } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { type BackupSource, openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { type BackupSource, openSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import type { CommandContext } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
@@ -14,7 +14,8 @@ interface ListFlags extends SourceFlags {
 }
 
 const help = `
-It reads only the object store, and needs no cluster. A restore point is written only if something has changed.
+It reads only the object store, and needs no cluster. A restore point is written only if something has changed, so the
+numbers have gaps. They give the order; the times are those of the controllers' clocks.
 
 Columns of --topics:
   OFFSETS  from start to end, over all partitions; compaction and transactions leave fewer records than that
@@ -28,6 +29,7 @@ export function backupListCommand(context: CommandContext): Command {
   return withSourceOptions(new Command("list"))
     .description("the restore points of a backup, newest first, or the topics of one")
     .option("--until <time>", "only points at or before this time, such as 2026-03-01T02:00Z")
+    .addOption(pointOption())
     .addOption(new Option("--limit <count>", "how many points to show").default("20").conflicts("topics"))
     .option("--topics", "show the topics of the newest of these points", false)
     .addHelpText("after", help)
@@ -38,8 +40,8 @@ export function backupListCommand(context: CommandContext): Command {
       if (flags.topics) return await listTopics(source, newest, flags.json, context);
       await printItems(context.terminal, flags.json, all.slice(-limit).toReversed(), {
         emptyMessage: "",
-        columns: [{ title: "RESTORE POINT" }, { title: "AGE", align: "right" }],
-        row: ({ timeMs }) => [isoTime(timeMs), formatAge(Math.max(0, Date.now() - timeMs))],
+        columns: [{ title: "RESTORE POINT" }, { title: "AGE", align: "right" }, { title: "NUMBER", align: "right" }],
+        row: ({ timeMs, barrier }) => [isoTime(timeMs), formatAge(Math.max(0, Date.now() - timeMs)), barrier],
       });
       const [oldest = newest] = all;
       if (all.length > limit)

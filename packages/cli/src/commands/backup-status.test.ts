@@ -21,14 +21,17 @@ const working: BackupDescription = {
   tieredPartitions: 0,
   problems: [],
   problemCount: 0,
+  warnings: [],
+  checkedMs: nowMs - 3_600_000,
+  working: false,
 };
 const blocked: BackupDescription = {
   ...working,
   behind: true,
   lagMs: 600_000,
   problems: [
-    { topic: "orders", partition: 0, nodeId: null, reason: "It has no leader\u001b[2J" },
-    { topic: null, partition: null, nodeId: 2, reason: "Access denied" },
+    { topic: "orders", partition: 0, nodeId: null, reason: "It has no leader\u001b[2J", offsets: null },
+    { topic: null, partition: null, nodeId: 2, reason: "Access denied", offsets: null },
   ],
   problemCount: 25,
 };
@@ -57,6 +60,7 @@ test("a working backup is shown with its points and its size", () => {
       not backed up  nothing
       newest point   2026-03-01T01:59:40.000Z (20.0 s ago)
       oldest point   2026-02-27T02:00:00.000Z (2 d 0 h ago)
+      last check     2026-03-01T01:00:00.000Z (1 h 0 min ago)
       schedule       every 1 min 0 s if something has changed, kept for 7 d 0 h
       size           3.0 MiB in the store, for 2.0 MiB of current records
     "
@@ -76,7 +80,7 @@ test("a backup that was turned off tells its last point, and how to turn it on",
 });
 
 test("a backup that was turned off tells that tiered records cannot be read", () => {
-  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read" }];
+  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read", offsets: null }];
   expect(backupStatusText({ ...working, enabled: false, problems, problemCount: 1 }, nowMs)).toContain("The older records cannot be read");
 });
 
@@ -98,7 +102,7 @@ test("a cluster whose backup is behind needs attention, but stays healthy so tha
 });
 
 test("a cluster with tiered records and no object store needs attention", () => {
-  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read" }];
+  const problems = [{ topic: null, partition: null, nodeId: null, reason: "The older records cannot be read", offsets: null }];
   expect(clusterStatus({ ...working, enabled: false, behind: true, problems, problemCount: 1 }).text).toContain(
     "Needs attention\nThe backup is off (The older records cannot be read)",
   );
@@ -107,4 +111,14 @@ test("a cluster with tiered records and no object store needs attention", () => 
 test("a backup that works or is off does not change the cluster's status", () => {
   expect(clusterStatus(working)).toEqual(clusterStatus(null));
   expect(clusterStatus({ ...working, enabled: false })).toEqual(clusterStatus(null));
+});
+
+test("a backup that lacks records is called damaged, and a warning asks for attention", () => {
+  const problems = [{ topic: "clicks", partition: 3, nodeId: null, reason: "Cannot read offsets 5 to 9", offsets: { from: 5, until: 10 } }];
+  expect(clusterStatus({ ...working, behind: true, problems, problemCount: 1 }).text).toContain(
+    "Needs attention\nThe backup is damaged (clicks-3: Cannot read offsets 5 to 9)",
+  );
+  const shared = { ...working, warnings: ["A copy of this cluster was started"] };
+  expect(clusterStatus(shared).text).toContain("Needs attention\nA copy of this cluster was started\n");
+  expect(backupStatusText(shared, nowMs)).toMatch(/^The backup is up to date, but needs attention\n.*\nWarning: A copy of this/s);
 });

@@ -9,7 +9,7 @@ import { alignColumns, table } from "../output/table.ts";
 export function backupStatusCommand(context: CommandContext): Command {
   return new Command("status")
     .description("the newest restore point, what is not backed up and why, and the size of the backup")
-    .option("--exit-code", "exit with 1 if the backup is off, is behind or has no restore point yet; for scripts", false)
+    .option("--exit-code", "exit with 1 if the backup is off, behind or damaged, or has no restore point yet; for scripts", false)
     .action(async (options: ClusterFlags & { exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
@@ -28,7 +28,7 @@ export function backupStatusText(backup: BackupDescription, nowMs: number): stri
     return [
       headlineOf(backup),
       ...(newestPointMs === null ? [] : [`Its last restore point is from ${time(newestPointMs)}`]),
-      ...backup.problems.map(({ reason }) => reason),
+      ...backup.problems.map((problem) => escapeControlCharacters(problemText(problem))),
       "To turn it on, start every node with the same remote.storage.url, for example:",
       "  ottla start --remote-storage-url s3://backups/shop",
       "  ottla start --remote-storage-url file:///mnt/backups",
@@ -39,27 +39,34 @@ export function backupStatusText(backup: BackupDescription, nowMs: number): stri
     ["not backed up", lagMs === 0 ? "nothing" : `the changes of the last ${formatAge(lagMs)}`],
     ["newest point", time(newestPointMs)],
     ["oldest point", time(oldestPointMs)],
+    ["last check", time(backup.checkedMs)],
     ["schedule", `every ${formatAge(intervalMs)} if something has changed, kept for ${formatAge(retentionMs)}`],
     ["size", `${formatBytes(storedBytes)} in the store, for ${formatBytes(remoteLogBytes)} of current records`],
     ...(tieredPartitions === 0 ? [] : [["tiered", `${formatBytes(backup.tieredBytes)} in ${counted(tieredPartitions, "partition")}`]]),
   ]);
-  return `${[headlineOf(backup), ...facts.map((line) => `  ${line}`)].join("\n")}\n${problemTable(backup)}`;
+  const warnings = backup.warnings.map((warning) => `Warning: ${escapeControlCharacters(warning)}`);
+  return `${[headlineOf(backup), ...facts.map((line) => `  ${line}`), ...warnings].join("\n")}\n${problemTable(backup)}`;
 }
 
-/** The line for `ottla cluster status`, if the backup needs attention. */
+/** The lines for `ottla cluster status`, if the backup needs attention. */
 export function backupNotice(backup: BackupDescription | undefined): string[] {
-  if (!backup?.behind) return [];
+  if (backup === undefined) return [];
   const [first] = backup.problems;
-  const subject = first && (partitionName(first) ?? (first.nodeId === null ? null : `node ${first.nodeId}`));
-  const cause = first ? ` (${subject === null ? "" : `${subject}: `}${first.reason})` : "";
-  return [`${headlineOf(backup)}${escapeControlCharacters(cause)}: see ottla backup status\n`];
+  const behind = `${headlineOf(backup)}${first ? ` (${problemText(first)})` : ""}: see ottla backup status`;
+  return [...(backup.behind ? [behind] : []), ...backup.warnings].map((line) => `${escapeControlCharacters(line)}\n`);
 }
 
-function headlineOf({ enabled, behind, lagMs, newestPointMs }: BackupDescription): string {
+function headlineOf({ enabled, behind, lagMs, newestPointMs, problems, warnings }: BackupDescription): string {
   if (!enabled) return "The backup is off";
+  if (problems.some(({ offsets }) => offsets !== null)) return "The backup is damaged";
   if (newestPointMs === null) return "The backup has no restore point yet";
-  if (!behind) return "The backup is up to date";
+  if (!behind) return warnings.length === 0 ? "The backup is up to date" : "The backup is up to date, but needs attention";
   return lagMs === 0 ? "The backup is blocked" : `The backup is ${formatAge(lagMs)} behind`;
+}
+
+function problemText(problem: BackupProblem): string {
+  const subject = partitionName(problem) ?? (problem.nodeId === null ? null : `node ${problem.nodeId}`);
+  return subject === null ? problem.reason : `${subject}: ${problem.reason}`;
 }
 
 function partitionName({ topic, partition }: BackupProblem): string | null {

@@ -1,6 +1,6 @@
 import { type VerificationProblem, type PointName, type Verification, verify } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { openSource, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { openSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
@@ -23,7 +23,8 @@ export function backupVerifyCommand(context: CommandContext): Command {
   return withSourceOptions(new Command("verify"))
     .description("read the newest restore point back from the object store, and check it")
     .option("--until <time>", "the newest point at or before this time, such as 2026-03-01T02:00Z")
-    .addOption(new Option("--all", "every restore point; what they share is read once").default(false).conflicts("until"))
+    .addOption(pointOption())
+    .addOption(new Option("--all", "every restore point; what they share is read once").default(false).conflicts(["until", "point"]))
     .addHelpText("after", help)
     .action(async (flags: SourceFlags & { all: boolean; json: boolean }) => {
       const { terminal, signal } = context;
@@ -56,6 +57,7 @@ function report(result: Verification, newest: PointName): string {
     ...(hasMoreProblems ? [`Only the first ${formatCount(problems.length)} problems are listed`] : []),
     `${subject} ${verdict} (${formatBytes(bytes)} of records read)`,
     ...(expiredPoints === 0 ? [] : [`Not counted: ${counted(expiredPoints, "point")} that expired meanwhile`]),
+    ...(damagedPoints > 0 ? ["If the cluster still runs, ottla backup repair uploads again what its brokers have"] : []),
     ...(damagedPoints > 0 && isSingle ? ["To find an intact one, run this command with --all"] : []),
     ...(damagedPoints > 0 && newestIntactMs !== null ? [`The newest intact one is ${isoTime(newestIntactMs)}`] : []),
     "",

@@ -209,7 +209,7 @@ test("only the newest restore points are listed", async () => {
   await node.ottla.producer().send("listed", { value: "1" });
   await backedUp("listed", 1);
   const { output, errors } = await run("backup", "list", "--from", from, "--limit", "1");
-  expect(output).toMatch(/^RESTORE POINT +AGE\n20\S+Z .*\n$/);
+  expect(output).toMatch(/^RESTORE POINT +AGE +NUMBER\n20\S+Z .*\n$/);
   expect(errors).toMatch(/^and \d+ older points?, back to 20/);
 });
 

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert, shellQuote } from "@ottla/protocol";
-import { httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
+import { httpApiScope, type LoadedConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
+import { backupLine } from "../backup/banner.ts";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";
 import { DEFAULT_BOOTSTRAP } from "../connection/resolve-connection.ts";
@@ -17,7 +18,6 @@ import { type ClusterStatus, StatusPoller } from "../local-cluster/live-status.t
 import { nodeConfig } from "../node-config.ts";
 import { commandVariables, securityOf } from "../security-flags.ts";
 import { parseSettingFlags } from "../setting-flags.ts";
-import { backupLine } from "./start.ts";
 
 const defaultNodes = 3;
 const maxNodes = 50;
@@ -120,7 +120,10 @@ async function run(options: Options, plans: ReturnType<typeof planNodes>, loaded
     await terminal.write(
       `${JSON.stringify({ event: "ready", pid: process.pid, bootstrap: bootstrap.split(","), kafka, http, startMs })}\n`,
     );
-  else await terminal.write(welcome(options, { bootstrap, kafka, consoleUrl }, loaded.config, startMs, commandVariables(context.env)));
+  else {
+    const backup = await backupLine(loaded.config, bootstrap.split(","), signal);
+    await terminal.write(welcome(options, { bootstrap, kafka, consoleUrl }, backup, startMs, commandVariables(context.env)));
+  }
   if (terminal.interactive && !options.json) await watch(screen, cluster, bootstrap.split(","), isHttps, context);
   else await untilAborted(signal);
   live = false;
@@ -179,7 +182,7 @@ async function watch(
 function welcome(
   { dataDir, basePort }: Options,
   { bootstrap, kafka, consoleUrl }: { bootstrap: string; kafka: readonly string[]; consoleUrl: string | null },
-  config: NodeConfig,
+  backup: readonly string[],
   startMs: number,
   variables: readonly string[],
 ): string {
@@ -194,7 +197,7 @@ function welcome(
       ? []
       : [`  console    ${consoleUrl} in a browser; HTTP API below /api`, `  schemas    ${consoleUrl}/registry (schema.registry.url)`]),
     `  data       ${dataDir} (node-1, node-1.log, …)`,
-    ...backupLine(config),
+    ...backup,
     ...(basePort === "9092" ? [] : [`  first port ${basePort}`]),
     "",
     `Next, in another terminal${variables.length === 0 ? "" : `, with ${variables.join(", ")} as here`}:`,

@@ -1,5 +1,6 @@
 import { shellQuote } from "@ottla/protocol";
 import { checkTopicName } from "@ottla/settings";
+import { missingLines } from "../backup/missing.ts";
 import type { RestoredTopic } from "../backup/restore-topic.ts";
 import { openSource, type SourceFlags } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
@@ -11,6 +12,7 @@ import { alignColumns } from "../output/table.ts";
 export interface RestoreTopicFlags extends ClusterFlags, SourceFlags {
   readonly topic: string;
   readonly as?: string | undefined;
+  readonly acceptLoss: boolean;
 }
 
 export const restoreTopicHelp = `
@@ -29,7 +31,7 @@ export async function runRestoreTopic(flags: RestoreTopicFlags, context: Command
   // It loads the client, which other commands do without.
   const { restoreTopic } = await import("../backup/restore-topic.ts");
   const restored = await withClient(cluster, (ottla) =>
-    restoreTopic({ ottla, source, topic, as, hasUntil: flags.until !== undefined, context }),
+    restoreTopic({ ottla, source, topic, as, hasUntil: (flags.until ?? flags.point) !== undefined, acceptLoss: flags.acceptLoss, context }),
   );
   await (cluster.json ? showJson(context.terminal, restored) : context.terminal.write(report(restored)));
 }
@@ -44,6 +46,7 @@ function report({
   records,
   changedConfigs,
   earlierTopicMs,
+  missing,
 }: RestoredTopic): string {
   const changes = changedConfigs.map(({ name, was, value, reason }) => [
     `${name}=${value ?? "(default)"}`,
@@ -54,6 +57,7 @@ function report({
     `${resumed ? "Finished restoring" : "Restored"} ${topic} as ${as} from the restore point ${isoTime(point.timeMs)}`,
     `${counted(records, "record")} in ${counted(partitions, "partition")}, replication factor ${replicationFactor}`,
     "Offsets are renumbered from 0 in each partition, and no group's offsets are restored",
+    ...missingLines(missing),
     ...(changes.length === 0 ? [] : [`Changed settings (ottla topic alter ${as} --set NAME=VALUE sets them):`]),
     ...alignColumns(changes).map((line) => `  ${line}`),
     ...(earlierTopicMs === null

@@ -1,13 +1,14 @@
-import { ObjectStoreError } from "@ottla/host";
-import { DamagedObjectError } from "@ottla/remote";
+import { isLost } from "@ottla/remote";
 import { Command } from "commander";
+import { pointChoice, pointOption } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
 import { parseTime } from "../groups/times.ts";
 import { type ClusterFlags, type CommandContext, withClusterOptions } from "../invocation.ts";
 import { type ClusterRestoreOptions, restoreIntoDirectory } from "../restore/restore-cluster.ts";
 import { restoreTopicHelp, runRestoreTopic } from "./restore-topic.ts";
 
-interface Options extends Omit<ClusterRestoreOptions, "untilMs">, ClusterFlags {
+interface Options extends Omit<ClusterRestoreOptions, "choice">, ClusterFlags {
+  readonly point?: string;
   readonly until?: string;
   readonly topic?: string;
   readonly as?: string;
@@ -15,7 +16,7 @@ interface Options extends Omit<ClusterRestoreOptions, "untilMs">, ClusterFlags {
 
 /** The options for a whole cluster, and those for both uses. All others go with --topic. */
 const CLUSTER_OPTIONS: readonly string[] = ["--data-dir", "--brokers", "--remote-storage-url", "--config"];
-const SHARED_OPTIONS: readonly string[] = ["--from", "--until", "--json"];
+const SHARED_OPTIONS: readonly string[] = ["--from", "--until", "--point", "--accept-loss", "--json"];
 
 export function restoreCommand(context: CommandContext): Command {
   const command = new Command("restore")
@@ -23,6 +24,12 @@ export function restoreCommand(context: CommandContext): Command {
     .argument("[settings...]", "the settings with which the node will be started: --node-id, --controller-quorum-voters")
     .requiredOption("--from <url>", "the remote.storage.url of the cluster that was backed up; it is only read")
     .option("--until <time>", "take the newest restore point at or before this time, such as 2026-03-01T02:00Z; default: the newest")
+    .addOption(pointOption())
+    .option(
+      "--accept-loss",
+      "leave out the records whose objects are missing or damaged, and list their offsets; downloads all twice",
+      false,
+    )
     .option("--data-dir <path>", "an empty directory, or that of an unfinished restore to continue it; default: data.dir")
     .option("--brokers <ids>", "the node ids of the new cluster's brokers, such as 1,2,3; default: those of the voters")
     .option("--remote-storage-url <url>", "a new, empty prefix for the new cluster: tiered records are copied there instead of to the disk")
@@ -46,11 +53,11 @@ export function restoreCommand(context: CommandContext): Command {
       if (until !== undefined) context.terminal.error(`Looking for the newest restore point at or before ${until.interpretation}\n`);
       try {
         if (topic !== undefined) await runRestoreTopic({ ...options, topic }, context);
-        else await restoreIntoDirectory(settings, { ...options, untilMs: until?.timestamp }, context);
+        else await restoreIntoDirectory(settings, { ...options, choice: pointChoice(options) }, context);
       } catch (error) {
         if (isDamage(error))
           context.terminal.error(
-            "The backup is damaged. Find an intact restore point with ottla backup verify --all, and choose it with --until.\n",
+            `The backup is damaged. ${options.acceptLoss ? "Find" : "Add --accept-loss to restore all that is left, or find"} an intact restore point with ottla backup verify --all, and choose it with --until.\n`,
           );
         throw error;
       }
@@ -58,7 +65,7 @@ export function restoreCommand(context: CommandContext): Command {
 }
 
 function isDamage(error: unknown): boolean {
-  if (error instanceof DamagedObjectError || (error instanceof ObjectStoreError && error.kind === "missing")) return true;
+  if (isLost(error)) return true;
   return error instanceof Error && isDamage(error.cause);
 }
 

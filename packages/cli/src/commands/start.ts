@@ -3,6 +3,7 @@ import type { Node } from "@ottla/node";
 import { shellQuote, version } from "@ottla/protocol";
 import { clientAuthOf, configOfListener, httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
+import { backupLine } from "../backup/banner.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { createTopics } from "../kafka-emulation/environment/create-topics.ts";
 import { kafkaReadyLine, translateKafkaEnvironment } from "../kafka-emulation/environment/kafka-environment.ts";
@@ -89,7 +90,7 @@ async function announce(
   elapsedMs: number,
   json: boolean,
   environment: Readonly<Record<string, string>>,
-  { terminal }: CommandContext,
+  { terminal, signal }: CommandContext,
 ): Promise<void> {
   const { config } = loaded;
   const http = node.httpAddress;
@@ -114,7 +115,7 @@ async function announce(
         : []),
       ...(node.schemaRegistry === null ? [] : [`  schemas    ${node.schemaRegistry} (schema.registry.url)`]),
       `  data       ${node.dataDirectory}`,
-      ...backupLine(config),
+      ...(await backupLine(config, node.bootstrap, signal)),
       "",
       ...nextSteps(bootstrap, config, environment),
       "",
@@ -122,12 +123,6 @@ async function announce(
       "",
     ].join("\n"),
   );
-}
-
-/** The line of the banner that names the object store, if there is one. */
-export function backupLine({ remoteStorageUrl, remoteBackupIntervalMs }: NodeConfig): string[] {
-  if (remoteStorageUrl === "") return [];
-  return [`  backup     ${remoteStorageUrl}, every ${remoteBackupIntervalMs / 1000} s (ottla backup status)`];
 }
 
 /** A hint that names the `security.protocol` for Kafka's clients; empty for PLAINTEXT, or if the listeners use different protocols. */

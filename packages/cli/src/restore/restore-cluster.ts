@@ -2,7 +2,9 @@ import { resolve } from "node:path";
 import { silentLogger } from "@ottla/host";
 import type { RestoredCluster } from "@ottla/node";
 import { shellQuote } from "@ottla/protocol";
+import type { PointChoice } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
+import { missingLines } from "../backup/missing.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";
@@ -14,7 +16,8 @@ import { RestoreProgressLine } from "./progress.ts";
 
 export interface ClusterRestoreOptions {
   readonly from: string;
-  readonly untilMs: number | undefined;
+  readonly choice: PointChoice;
+  readonly acceptLoss: boolean;
   readonly dataDir?: string;
   readonly config?: string;
   readonly brokers?: string;
@@ -29,7 +32,7 @@ export async function restoreIntoDirectory(
   context: CommandContext,
 ): Promise<void> {
   const { terminal, env, signal } = context;
-  const { from, untilMs, remoteStorageUrl } = options;
+  const { from, choice, acceptLoss, remoteStorageUrl } = options;
   const flags = { ...(options.dataDir !== undefined && { "data.dir": options.dataDir }), ...parseSettingFlags(settings) };
   const { config, entries } = await nodeConfig(flags, options.config, env);
   const { nodeId, processRoles, controllerQuorumVoters } = config;
@@ -50,7 +53,9 @@ export async function restoreIntoDirectory(
     const warn = (_: object, text: string): void => progress.note(`Warning: ${text}`);
     restored = await restoreCluster({
       from,
-      untilMs,
+      untilMs: choice.untilMs,
+      point: choice.number,
+      acceptLoss,
       remoteStorageUrl,
       config,
       nodeId,
@@ -79,6 +84,7 @@ function summary(restored: RestoredCluster, { nodeId, dataDir }: NodeConfig, { r
     `  data       ${formatBytes(bytes)} in ${resolve(dataDir)}, for node ${nodeId}`,
     ...(tieredBytes === 0 ? [] : [`  tiered     ${formatBytes(tieredBytes)} in ${remoteStorageUrl}`]),
     `  cluster    ${clusterId} (the source was ${sourceClusterId})`,
+    ...missingLines(restored.missing),
   ];
 }
 

@@ -20,6 +20,7 @@ import { deleteUsers, listUsers, setPasswords } from "./access/users.ts";
 import { callLimits, type CallOptions } from "./call-options.ts";
 import type {
   BackupDescription,
+  BackupProblem,
   BrokerTraffic,
   ClusterDescription,
   ClusterEvent,
@@ -34,7 +35,7 @@ import type {
   QuorumMember,
   Reassignment,
 } from "./cluster/api.ts";
-import { describeBackup } from "./cluster/backup.ts";
+import { alterBackup, describeBackup } from "./cluster/backup.ts";
 import { describeCluster, describeEvents, updateFeature } from "./cluster/cluster.ts";
 import { drainUntilDone } from "./cluster/drain.ts";
 import { healthOf } from "./cluster/health-summary.ts";
@@ -433,6 +434,27 @@ export class Admin {
    * @throws ProtocolError UNSUPPORTED_VERSION on Kafka, and on nodes that are too old for backups */
   async describeBackup(options: CallOptions = {}): Promise<BackupDescription> {
     return await describeBackup(this.#cluster, callLimits(options));
+  }
+
+  /** Starts a check of every object in the store, after which the leaders upload again what is missing or damaged. The work goes on while
+   * {@link describeBackup} has `working`. */
+  async repairBackup(options: CallOptions = {}): Promise<void> {
+    await alterBackup(this.#cluster, "repairBackup", { case: "repair", value: true }, callLimits(options));
+  }
+
+  /** Starts to make this cluster the owner of a store that a copy of it has used too. The copy's restore points and objects then expire. */
+  async takeOverBackup(options: CallOptions = {}): Promise<void> {
+    await alterBackup(this.#cluster, "takeOverBackup", { case: "takeOver", value: true }, callLimits(options));
+  }
+
+  /** Gives up the offsets of a topic that {@link describeBackup} lists as lost, so that consumers skip them. Records that turn out to be in
+   * the store or on the leader's disk are kept.
+   * @returns those offsets */
+  async acceptBackupLoss(
+    { topic, partition }: { readonly topic: string; readonly partition?: number | undefined },
+    options: CallOptions = {},
+  ): Promise<BackupProblem[]> {
+    return await alterBackup(this.#cluster, "acceptBackupLoss", { case: "acceptLoss", value: { topic, partition } }, callLimits(options));
   }
 
   /** Returns the events of the cluster, oldest first. The cluster keeps about a thousand.

@@ -85,7 +85,8 @@ export function reactionToFetchError(
     if (fetchState.storageErrorsSinceMs === null) {
       fetchState.storageErrorsSinceMs = nowMs;
       const { topic, partition: number, fetchOffset: offset } = partition;
-      logger.warn({ topic: topic.name, partition: number, offset, error: why }, "the broker cannot read the partition; trying again");
+      const fields = { topic: topic.name, partition: number, offset, code: error, error: why };
+      logger.warn(fields, "the broker cannot read the partition; trying again");
     }
     const retryMs = isKafka ? KAFKA_RETRY_MS : STORAGE_RETRY_MS;
     if (nowMs - fetchState.storageErrorsSinceMs < retryMs) return "retry";

@@ -7,12 +7,13 @@ import { linkTo } from "../route.ts";
 const PROBLEMS_NAMED = 5;
 
 export function Backup({ backup }: { backup: BackupDescription }): JSX.Element {
-  const { url, lagMs, newestPointMs, oldestPointMs, storedBytes, tieredBytes, tieredPartitions } = backup;
+  const { url, lagMs, newestPointMs, oldestPointMs, checkedMs, storedBytes, tieredBytes, tieredPartitions } = backup;
   const facts = [
     ["Object store", url],
     ["Not backed up", lagMs === 0 ? "nothing" : `the last ${durationText(lagMs)}`],
     ["Newest restore point", newestPointMs === null ? "none yet" : timeText(newestPointMs)],
     ["Oldest restore point", oldestPointMs === null ? "" : timeText(oldestPointMs)],
+    ["Last check", checkedMs === null ? "" : timeText(checkedMs)],
     ["Size", bytes(storedBytes)],
     ["Tiered", tieredPartitions === 0 ? "" : `${bytes(tieredBytes)} in ${plural(tieredPartitions, "partition")}`],
   ].filter(([, value]) => value !== "");
@@ -35,9 +36,10 @@ export function Backup({ backup }: { backup: BackupDescription }): JSX.Element {
 /** An item for the list of the cluster's warnings. */
 export function BackupWarning({ backup: { lagMs, problems, problemCount } }: { backup: BackupDescription }): JSX.Element {
   const named = problems.slice(0, PROBLEMS_NAMED);
+  const delay = lagMs === 0 ? "blocked" : `${durationText(lagMs)} behind`;
   return (
     <li>
-      The backup is {lagMs === 0 ? "blocked" : `${durationText(lagMs)} behind`}
+      The backup is {problems.some(({ offsets }) => offsets) ? "damaged" : delay}
       {named.length === 0 ? null : (
         <ul>
           {named.map((problem, at) => (

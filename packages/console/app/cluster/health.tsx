@@ -10,7 +10,9 @@ const approximately = new Intl.NumberFormat("en", { notation: "compact", compact
  * @param records an estimate, if there is one */
 export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
   const { headline, troubles, longTransactions, endingCertificates, backup, missingRights, underWay } = health;
-  const hasWarnings = troubles.length + longTransactions.length + endingCertificates.length > 0 || backup?.behind === true;
+  const backupWarnings = backup?.warnings ?? [];
+  const hasWarnings =
+    troubles.length + longTransactions.length + endingCertificates.length + backupWarnings.length > 0 || backup?.behind === true;
   const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
     <div class={hasWarnings ? "health bad verdict" : "health good verdict"}>
@@ -34,6 +36,9 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
             <li>They also wait for {count(longTransactions.length - TRANSACTIONS_NAMED)} more</li>
           ) : null}
           {backup?.behind ? <BackupWarning backup={backup} /> : null}
+          {backupWarnings.map((warning) => (
+            <li key={warning}>{warning}</li>
+          ))}
           {endingCertificates.map(({ nodeId, endsMs }) => (
             <li key={nodeId}>
               The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}

@@ -1,6 +1,7 @@
 import type { NewTopic } from "@ottla/client";
 import { type Logger, messageOf } from "@ottla/host";
-import { initialUsers, type NodeConfig, speaksTls } from "@ottla/settings";
+import type { NodeConfig } from "@ottla/settings";
+import { ownClient } from "../../own-client.ts";
 
 /** How long the brokers that a topic needs may take to start. */
 const CREATE_TIMEOUT_MS = 120_000;
@@ -16,11 +17,8 @@ export async function createTopics(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  const { Ottla } = await import("@ottla/client");
-  const [user] = config.grpcSecurityProtocol.startsWith("SASL") ? initialUsers(config.saslInitialUsers) : [];
-  const tls = speaksTls(config.grpcSecurityProtocol) ? { tls: true } : {};
   try {
-    await using ottla = new Ottla({ bootstrap, protocol: "grpc", clientId: "ottla-create-topics", logger: false, ...user, ...tls });
+    await using ottla = await ownClient(config, bootstrap, "ottla-create-topics");
     const created = await ottla.admin().createTopics(topics, { ifNotExists: true, timeoutMs: CREATE_TIMEOUT_MS, signal });
     logger.info(
       {},

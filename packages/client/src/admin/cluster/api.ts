@@ -189,17 +189,25 @@ export interface BackupDescription {
   /** The part of `remoteLogBytes` that belongs to tiered partitions. */
   readonly tieredBytes: number;
   readonly tieredPartitions: number;
-  /** What blocks the next restore point: at most 20 of `problemCount`. */
+  /** What blocks the next restore point, or keeps the newest from being restored whole: at most 20 of `problemCount`. */
   readonly problems: readonly BackupProblem[];
   readonly problemCount: number;
+  /** What needs an operator although the backup works, such as a copy of the cluster that uses the same store. */
+  readonly warnings: readonly string[];
+  /** When the active controller last finished checking the store's objects; null if it has not yet. */
+  readonly checkedMs: number | null;
+  /** Whether a repair or a take-over is under way. */
+  readonly working: boolean;
 }
 
-/** Something that blocks the backup. Its topic, partition and node are null if it does not concern a particular one. */
+/** Something that blocks the backup, or that it lacks. Its topic, partition and node are null if it does not concern a particular one. */
 export interface BackupProblem {
   readonly topic: string | null;
   readonly partition: number | null;
   readonly nodeId: number | null;
   readonly reason: string;
+  /** The offsets that cannot be read from the store, with `until` exclusive; null for another kind of problem. */
+  readonly offsets: { readonly from: number; readonly until: number } | null;
 }
 
 /** The verdict on a cluster, with its reasons. */
@@ -208,7 +216,7 @@ export interface ClusterSummary {
   readonly healthy: boolean | null;
   /**
    * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers or the {@link backup} is
-   * behind, although the cluster itself is `healthy`.
+   * behind or has warnings, although the cluster itself is `healthy`.
    */
   readonly headline: string;
   readonly topics: number;

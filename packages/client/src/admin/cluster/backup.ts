@@ -1,7 +1,7 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requireGrpc } from "../require-grpc.ts";
-import type { BackupDescription } from "./api.ts";
+import type { BackupDescription, BackupProblem } from "./api.ts";
 
 /** A change waits for up to one interval, and its upload may take another. With a short interval an upload gets at least this long. */
 const MIN_UPLOAD_MS = 30_000;
@@ -19,18 +19,43 @@ export async function describeBackup(cluster: Cluster, limits: CallLimits): Prom
   }
 }
 
-function toBackupDescription(answer: pb.DescribeBackupAnswer): BackupDescription {
-  const { enabled, intervalMs, lagMs, newestPointMs, oldestPointMs, problems, problemCount } = answer;
+/** @param name that of the method of `Admin`
+ * @returns the offsets that were given up */
+export async function alterBackup(
+  cluster: Cluster,
+  name: string,
+  action: pb.AlterBackupCall["action"],
+  limits: CallLimits,
+): Promise<BackupProblem[]> {
+  await requireGrpc(cluster, name, limits);
+  try {
+    return (await cluster.call("alterBackup", { case: "alterBackup", value: { action } }, limits)).givenUp.map(toProblem);
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_REQUEST") throw cause;
+    const why = "a node runs an Ottla that cannot repair or take over a backup; upgrade all nodes";
+    throw new ProtocolError("UNSUPPORTED_VERSION", `Cannot alter the backup: ${why}`, { cause });
+  }
+}
+
+function toBackupDescription({ isWorking, ...answer }: pb.DescribeBackupAnswer): BackupDescription {
+  const { enabled, intervalMs, lagMs, newestPointMs, oldestPointMs, problems, problemCount, checkedMs } = answer;
   return {
     ...answer,
     behind: problemCount > 0 || (enabled && lagMs > intervalMs + Math.max(intervalMs, MIN_UPLOAD_MS)),
     newestPointMs: newestPointMs === 0 ? null : newestPointMs,
     oldestPointMs: oldestPointMs === 0 ? null : oldestPointMs,
-    problems: problems.map(({ topic, partition, nodeId, reason }) => ({
-      topic: topic === "" ? null : topic,
-      partition: partition < 0 ? null : partition,
-      nodeId: nodeId < 0 ? null : nodeId,
-      reason,
-    })),
+    problems: problems.map(toProblem),
+    checkedMs: checkedMs === 0 ? null : checkedMs,
+    working: isWorking,
+  };
+}
+
+function toProblem({ topic, partition, nodeId, reason, offsets }: pb.BackupProblem): BackupProblem {
+  return {
+    topic: topic === "" ? null : topic,
+    partition: partition < 0 ? null : partition,
+    nodeId: nodeId < 0 ? null : nodeId,
+    reason,
+    offsets: offsets ?? null,
   };
 }

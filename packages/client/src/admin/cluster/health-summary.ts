@@ -50,7 +50,7 @@ export function summarizeCluster(
   return {
     healthy,
     // A backup that is behind leaves the cluster healthy: a rolling restart waits for health, and may be what fixes the backup.
-    headline: headlineOf(healthy, longTransactions.length > 0 || backup?.behind === true),
+    headline: headlineOf(healthy, longTransactions.length > 0 || backup?.behind === true || (backup?.warnings.length ?? 0) > 0),
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline,

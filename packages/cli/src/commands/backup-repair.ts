@@ -1,0 +1,92 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Admin, BackupProblem } from "@ottla/client";
+import { escapeControlCharacters } from "@ottla/protocol";
+import { Command } from "commander";
+import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
+import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { showJson } from "../output/show.ts";
+import { backupStatusText } from "./backup-status.ts";
+
+const POLL_MS = 250;
+
+interface RepairFlags extends ClusterFlags {
+  readonly acceptLoss: boolean;
+  readonly topic?: string;
+  readonly partition?: string;
+}
+
+const repairHelp = `
+The active controller downloads everything that the partitions have in the store, and the leaders upload again what is missing or damaged.
+The command waits for that, and exits with 1 if something is still missing. Ctrl-C ends only the wait.
+
+--accept-loss gives up the offsets of a topic that ottla backup status lists as lost. Consumers then skip them. Records that turn out to be
+in the store or on the leader's disk are kept.
+
+Examples:
+  ottla backup repair
+  ottla backup repair --accept-loss --topic clicks`;
+
+const takeOverHelp = `
+When a copy of a cluster's data directories is started with the same remote.storage.url, neither of the two deletes anything in the store,
+and at most one writes there. Run this against the cluster that is to keep the store. The other's restore points expire after
+remote.backup.retention.ms, and the records of its tiered topics may then become unreadable.`;
+
+export function backupRepairCommand(context: CommandContext): Command {
+  return new Command("repair")
+    .description("check every object of the backup now, and upload again what the brokers still have")
+    .option("--accept-loss", "give up the records of --topic that neither the store nor the leader has", false)
+    .option("--topic <name>", "the topic for --accept-loss")
+    .option("--partition <number>", "only this partition of the topic")
+    .addHelpText("after", repairHelp)
+    .action(async (flags: RepairFlags) => {
+      const { acceptLoss, topic } = flags;
+      if (acceptLoss && topic === undefined) throw new UsageError("--accept-loss needs --topic; ottla backup status lists what is missing");
+      if (!acceptLoss && (topic ?? flags.partition) !== undefined) throw new UsageError("--topic and --partition need --accept-loss");
+      const partition = flags.partition === undefined ? undefined : parseWholeNumber("--partition", flags.partition, 0, 2 ** 31 - 1);
+      const { signal, terminal } = context;
+      await runAndWait(flags, context, async (admin) => {
+        if (topic === undefined) return await admin.repairBackup({ signal }).then(() => undefined);
+        const givenUp = await admin.acceptBackupLoss({ topic, partition }, { signal });
+        const lines =
+          givenUp.length === 0 ? [`No offsets of ${topic} are listed as lost, so nothing was given up`] : givenUp.map(givenUpLine);
+        if (!flags.json) await terminal.write(lines.map((line) => `${escapeControlCharacters(line)}\n`).join(""));
+        return { givenUp };
+      });
+    });
+}
+
+export function backupTakeOverCommand(context: CommandContext): Command {
+  return new Command("take-over")
+    .description("make this cluster the owner of an object store that a copy of it has used too")
+    .addHelpText("after", takeOverHelp)
+    .action((flags: ClusterFlags) =>
+      runAndWait(flags, context, (admin) => admin.takeOverBackup({ signal: context.signal }).then(() => undefined)),
+    );
+}
+
+function givenUpLine({ topic, partition, reason }: BackupProblem): string {
+  return `${topic}-${partition}: ${reason}`;
+}
+
+/** Prints the status once the work has ended.
+ * @param start returns what the JSON output has besides the status */
+async function runAndWait(
+  flags: ClusterFlags,
+  context: CommandContext,
+  start: (admin: Admin) => Promise<object | undefined>,
+): Promise<void> {
+  const { terminal, signal } = context;
+  await withClient(clusterOptions(flags, context), async (ottla) => {
+    const admin = ottla.admin();
+    const outcome = await start(admin);
+    let backup = await admin.describeBackup({ signal });
+    if (backup.working && !flags.json) terminal.error("Waiting for the cluster; ottla backup status shows the progress\n");
+    while (backup.working) {
+      await sleep(POLL_MS, undefined, { signal });
+      backup = await admin.describeBackup({ signal });
+    }
+    await (flags.json ? showJson(terminal, { ...backup, ...outcome }) : terminal.write(backupStatusText(backup, Date.now())));
+    if (backup.problemCount > 0) throw new ExitWithCode(exitCodes.failed);
+  });
+}

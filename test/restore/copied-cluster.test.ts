@@ -1,0 +1,174 @@
+import { expect, test } from "vitest";
+import { Operated, records, RETENTION_MS, STAGING, TIERED } from "./operated.test.kit.ts";
+
+const OTHER = "memory://other";
+const LATER = 3 * RETENTION_MS;
+const givesWay = { problems: [{ reason: expect.stringContaining("ottla backup take-over") }] };
+const keepsAll = { behind: false, warnings: [expect.stringContaining("A copy of this cluster")] };
+const working = { behind: false, problems: [], warnings: [] };
+
+/** Production is stopped, and its data directory is copied. */
+async function copied() {
+  const at = await Operated.with({ archive: TIERED });
+  await at.stop(1);
+  return Object.assign(at, { directory: await at.copy(1) });
+}
+
+const dataKeys = (at: Operated) => at.bucket().keys().filter((key) => !key.startsWith("claims/"));
+
+test("a staging copy that starts after production writes and deletes nothing, and both say so", async () => {
+  await using at = await copied();
+  await at.startNode(1);
+  await at.pass(1000);
+  await at.startStaging(at.directory);
+  expect(await at.read("archive", at.client("node-9:9093"))).toEqual(records(60));
+  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  const before = dataKeys(at);
+  await at.send("archive", 10);
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([keepsAll, givesWay]);
+  expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
+  expect([await at.read("archive"), await at.newest()]).toEqual([records(70), { topics: ["archive"], problems: [] }]);
+  expect((await at.restore({ nodeId: 5 })).warnings).toEqual([expect.stringContaining("Two copies of the cluster")]);
+
+  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([working, givesWay]);
+  expect([at.bucket().keys("points/").length, await at.read("archive")]).toEqual([1, records(70)]);
+  expect((await at.restore({ nodeId: 6 })).warnings).toEqual([]);
+});
+
+test("a staging copy that starts first deletes nothing once production is back, and production takes the store over", async () => {
+  await using at = await copied();
+  const before = dataKeys(at);
+  await at.startStaging(at.directory);
+  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  await at.pass(1000);
+  await at.startNode(1);
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
+  expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
+
+  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([working, givesWay]);
+  expect([await at.read("archive"), await at.newest()]).toEqual([records(60), { topics: ["archive"], problems: [] }]);
+});
+
+test("a quiet cluster notices a copy of its running directory, even one with a shorter retention", async () => {
+  await using at = await Operated.with({ archive: TIERED }, { "remote.backup.retention.ms": 20_000 });
+  const before = dataKeys(at);
+  await at.startStaging(await at.copy(1), { "remote.backup.retention.ms": 1000 });
+  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  await at.pass(20_000);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
+  expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
+});
+
+test("a staging copy with a copy of the store needs no command, and production does not notice it", async () => {
+  await using at = await copied();
+  await at.startNode(1);
+  await at.send("archive", 10);
+  await at.pass(1000);
+  at.copyStore(OTHER);
+  await at.startStaging(at.directory, { "remote.storage.url": OTHER });
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([working, working]);
+  expect([await at.read("archive", at.client("node-9:9093")), await at.newest(OTHER)]).toMatchObject([records(60), { problems: [] }]);
+});
+
+test("a staging copy that has had a store of its own gives way when it is given production's", async () => {
+  await using at = await Operated.with({ orders: {} });
+  await at.stop(1);
+  const directory = await at.copy(1);
+  await at.startNode(1);
+  await at.startStaging(directory, { "remote.storage.url": OTHER });
+  await at.after(at.admin(STAGING).takeOverBackup(), STAGING);
+  await at.pass(LATER);
+  await at.stop(STAGING);
+  await at.startStaging(await at.copy(STAGING));
+  await at.pass(2000);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([keepsAll, givesWay]);
+});
+
+test("a directory that is put back takes the store over, and the later restore points stay for the retention", async () => {
+  await using at = await copied();
+  await at.startNode(1);
+  await at.send("archive", 10);
+  await at.pass(1000);
+  const later = at.bucket().keys("points/").at(-1);
+  await at.replace(1, at.directory);
+  await at.startNode(1);
+  await at.pass(1000);
+  expect(await at.status()).toMatchObject(givesWay);
+  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
+  await at.pass(RETENTION_MS - 1000);
+  expect(at.bucket().keys("points/")).toContain(later);
+  await at.pass(LATER);
+  expect([await at.read("archive"), await at.newest()]).toMatchObject([records(60), { problems: [] }]);
+});
+
+test("a tiered cluster whose empty objects are lost keeps its backup, and no other cluster can claim the store", async () => {
+  await using at = await copied();
+  const data = at.bucket().keys("logs/");
+  for (const key of at.bucket().keys("claims/")) at.bucket().delete(key);
+  await at.startStaging(new Map());
+  await at.pass(1000);
+  await at.after(at.admin(STAGING).takeOverBackup(), STAGING);
+  expect((await at.status(STAGING)).problems).toMatchObject([{ reason: expect.stringContaining("it has the backup of cluster") }]);
+  await at.startNode(1);
+  await at.pass(2000);
+  expect([await at.status(), at.bucket().keys("logs/"), await at.read("archive")]).toMatchObject([working, data, records(60)]);
+});
+
+test("an incomplete copy of the store is rejected with the offsets that it lacks, and accepted once it is complete", async () => {
+  await using at = await Operated.with({ archive: TIERED, orders: {} });
+  const [{ key, from, until }, local] = [(await at.objectsOf("archive")).extents[1]!, (await at.objectsOf("orders")).extents[1]!];
+  at.copyStore(OTHER, (each) => each !== key && each !== local.key);
+  await at.restart({ "remote.storage.url": OTHER });
+  expect((await at.status()).problems).toMatchObject([
+    { reason: expect.stringContaining("it lacks records of 1 tiered partition") },
+    { topic: "archive", partition: 0, offsets: { from, until } },
+  ]);
+  at.copyStore(OTHER, (each) => each === key);
+  expect(await at.after(at.admin().repairBackup())).toMatchObject(working);
+  expect([await at.read("archive"), await at.newest(OTHER)]).toMatchObject([records(60), { problems: [] }]);
+});
+
+test("a cluster whose store is gone for good moves to an empty one once the tiered records are given up", async () => {
+  await using at = await Operated.with({ archive: TIERED, orders: {} });
+  await at.restart({ "remote.storage.url": OTHER });
+  expect([(await at.status()).behind, at.bucket(OTHER).keys()]).toEqual([true, []]);
+  const [local] = await at.run(at.admin().listOffsets([{ topic: "archive", partition: 0, at: "earliest-local" }]));
+  expect(await at.after(at.admin().acceptBackupLoss({ topic: "archive" }))).toMatchObject(working);
+  expect(await at.read("archive")).toEqual(records(60, { from: 0, until: local!.offset }));
+  expect(await at.newest(OTHER)).toEqual({ topics: ["archive", "orders"], problems: [] });
+});
+
+test.each([
+  ["the node's clock", 0],
+  ["a clock that the node and the store share", 1],
+])("a start with %s a month ahead deletes no restore point", async (_, share) => {
+  const [MONTH_MS, settings] = [30 * 86_400_000, { "remote.backup.retention.ms": 20_000 }];
+  await using at = await Operated.with({ orders: {} }, settings);
+  await at.run(at.admin().deleteTopic("orders"));
+  await at.pass(1000);
+  const points = at.bucket().keys("points/");
+  at.clock.shiftWall(MONTH_MS);
+  at.stores.clockErrorMs = share * MONTH_MS;
+  await at.restart(settings);
+  await at.pass(15_000);
+  expect(at.bucket().keys("points/")).toEqual(points);
+  expect((await at.status()).warnings).toEqual(share === 1 ? [] : [expect.stringContaining("43200 minutes ahead of")]);
+});
+
+test("the objects of an expired restore point outlive it by one collection, so that a restore that has chosen it can finish", async () => {
+  await using at = await Operated.with({ orders: {} }, { "remote.backup.retention.ms": 14_000 });
+  const [point, objects] = [at.bucket().keys("points/").at(-1)!, at.bucket().keys("logs/")];
+  await at.run(at.admin().deleteTopic("orders"));
+  await at.clock.runUntil(() => at.bucket().get(point) === undefined, 30_000);
+  await at.pass(1000);
+  expect(at.bucket().keys("logs/")).toEqual(objects);
+  await at.pass(3000);
+  expect(at.bucket().keys("logs/")).toEqual([]);
+});

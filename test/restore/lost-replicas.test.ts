@@ -1,0 +1,114 @@
+import { expect, test } from "vitest";
+import { Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
+
+const working = { behind: false, problems: [], warnings: [] };
+const COMPACTED = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0.01" };
+const compacting = { "log.cleaner.backoff.ms": 500 };
+
+/** The topic "t" has its only replica on broker 2, and its 60 records are uploaded. */
+async function onSecond(configs: Record<string, string>): Promise<Operated> {
+  const at = await Operated.with({});
+  await at.startNode(2, compacting);
+  await at.run(at.admin().createTopic({ name: "t", assignments: [[2]], configs }));
+  await at.send("t", 60);
+  await at.pass(2000);
+  return at;
+}
+
+async function elect(at: Operated): Promise<void> {
+  await at.pass(500);
+  await at.run(at.admin().electLeaders({ unclean: true }));
+  await at.pass(1000);
+}
+
+test.each([{}, TIERED])("a partition whose only disk is lost continues from the store (%j)", async (configs) => {
+  await using at = await onSecond(configs);
+  await at.replace(2);
+  await at.startNode(2);
+  await elect(at);
+  await at.send("t", 2);
+  await at.pass(3 * RETENTION_MS);
+  expect([await at.read("t"), await at.status(), await at.newest()]).toMatchObject([records(62), working, { problems: [] }]);
+});
+
+test.each([{}, TIERED, COMPACTED])("an old copy of the only replica gets the later records from the store (%j)", async (configs) => {
+  await using at = await onSecond(configs);
+  await at.stop(2);
+  const copy = await at.copy(2);
+  await at.startNode(2, compacting);
+  await at.send("t", 40);
+  await at.pass(3000);
+  const before = await at.read("t");
+  await at.replace(2, copy);
+  await at.startNode(2);
+  await elect(at);
+  const after = await at.read("t");
+  expect(configs === COMPACTED ? after.slice(-7) : after).toEqual(configs === COMPACTED ? before.slice(-7) : records(100));
+});
+
+test("a leader with records that were never committed replaces them by those of the store", async () => {
+  await using at = await onSecond({});
+  await at.stop(2);
+  const copy = await at.copy(2);
+  await at.startNode(2);
+  at.stores.down = true;
+  await at.run(at.client().producer().sendAll("t", Array.from({ length: 30 }, () => ({ value: "lost" }))));
+  await at.stop(2);
+  const diverged = await at.copy(2);
+  await at.replace(2, copy);
+  await at.startNode(2);
+  await elect(at);
+  at.stores.down = false;
+  await at.send("t", 10);
+  await at.pass(3000);
+  await at.replace(2, diverged);
+  await at.startNode(2);
+  await elect(at);
+  expect(await at.read("t")).toEqual(records(70));
+});
+
+test.each([
+  ["the store is down", (at: Operated) => void (at.stores.down = true), {}],
+  ["the new broker has no remote.storage.url", () => {}, { "remote.storage.url": "" }],
+])("the partition waits while %s, and the status says for which offsets", async (_, prepare, settings) => {
+  await using at = await onSecond({});
+  await at.replace(2);
+  prepare(at);
+  await at.startNode(2, settings);
+  await elect(at);
+  expect((await at.status()).problems[0]).toMatchObject({ topic: "t", offsets: { from: 0, until: 60 } });
+  await expect(at.run(at.client().producer({ deliveryTimeoutMs: 1000 }).send("t", { value: "early" }))).rejects.toThrow("does not lead");
+  at.stores.down = false;
+  await at.stop(2);
+  await at.startNode(2);
+  await elect(at);
+  await at.pass(3000);
+  expect([await at.read("t"), await at.status()]).toMatchObject([records(60), working]);
+});
+
+test.each([{}, TIERED])("an operator can give up waiting for the store, and no offset or object is reused (%j)", async (configs) => {
+  await using at = await onSecond(configs);
+  const { extents } = await at.objectsOf("t");
+  await at.replace(2);
+  at.stores.down = true;
+  await at.startNode(2);
+  await elect(at);
+  await at.run(at.admin().acceptBackupLoss({ topic: "t" }));
+  await at.send("t", 2);
+  at.stores.down = false;
+  await at.pass(3 * RETENTION_MS);
+  expect(await at.read("t")).toEqual(records(62, { from: 0, until: configs === TIERED ? 0 : 60 }));
+  expect(at.bucket().keys()).toContain(extents[0]!.key);
+  expect(await at.status()).toMatchObject(working);
+});
+
+test("a partition that has lost its disk and one object gets the other records once that is given up", async () => {
+  await using at = await onSecond({});
+  const { key, from, until } = (await at.objectsOf("t")).extents[1]!;
+  at.bucket().delete(key);
+  await at.replace(2);
+  await at.startNode(2);
+  await elect(at);
+  expect(await at.after(at.admin().acceptBackupLoss({ topic: "t" }))).toMatchObject(working);
+  expect([await at.read("t"), await at.newest()]).toMatchObject([records(60, { from, until }), { problems: [] }]);
+});
