@@ -1,12 +1,16 @@
 import type { ReadResult } from "@ottla/log";
-import { type BatchHeader, batches } from "@ottla/protocol";
+import { type BatchHeader, batches, emptyBatch } from "@ottla/protocol";
 import { DownloadPendingError } from "../../tiered/errors.ts";
 import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 import type { Partition } from "../partition.ts";
 
+/** A batch counts its offsets in an int32. */
+const MAX_BATCH_OFFSETS = 2 ** 31 - 1;
+
 /**
  * Reads records for a client, skipping the batches that compaction has emptied. If only empty batches are left, the client gets the last of
- * them: some clients wait until they have reached the end of the partition, and without that batch they never would.
+ * them: some clients wait until they have reached the end of the partition, and without that batch they never would. For
+ * the same reason they get an empty batch for offsets at the end whose records an operator has given up.
  */
 export async function readRecords(partition: Partition, from: number, until: number, maxBytes: number): Promise<PartitionRead> {
   let lastEmptyBatch: ReadResult | null = null;
@@ -19,6 +23,7 @@ export async function readRecords(partition: Partition, from: number, until: num
       if (error instanceof DownloadPendingError && lastEmptyBatch !== null) return lastEmptyBatch;
       throw error;
     }
+    if (read.bytes === 0 && read.nextOffset > at) read = gapAsBatch(partition, at, read);
     // Compaction has emptied no local batch at or above `sparseTo`, so nothing needs filtering there.
     if (read.aborted === undefined && at >= partition.log.sparseTo && lastEmptyBatch === null) return read;
     const found = withoutEmpty(read);
@@ -59,4 +64,10 @@ function withoutEmpty(read: PartitionRead): PartitionRead {
 function lastBatch({ parts, nextOffset }: ReadResult): ReadResult | null {
   const last = parts.flatMap((part) => [...batches(part)]).at(-1);
   return last === undefined ? null : { parts: [last.bytes], bytes: last.bytes.length, nextOffset };
+}
+
+function gapAsBatch({ log }: Partition, from: number, read: PartitionRead): PartitionRead {
+  const nextOffset = Math.min(read.nextOffset, from + MAX_BATCH_OFFSETS);
+  const batch = emptyBatch({ baseOffset: from, lastOffset: nextOffset - 1, leaderEpoch: log.epochAt(nextOffset - 1) ?? -1 });
+  return { ...read, parts: [batch], bytes: batch.length, nextOffset };
 }
