@@ -14,7 +14,11 @@ async function copied() {
   return Object.assign(at, { directory: await at.copy(1) });
 }
 
-const dataKeys = (at: Operated) => at.bucket().keys().filter((key) => !key.startsWith("claims/"));
+const dataKeys = (at: Operated) =>
+  at
+    .bucket()
+    .keys()
+    .filter((key) => !key.startsWith("claims/"));
 
 test("a staging copy that starts after production writes and deletes nothing, and both say so", async () => {
   await using at = await copied();
@@ -22,7 +26,7 @@ test("a staging copy that starts after production writes and deletes nothing, an
   await at.pass(1000);
   await at.startStaging(at.directory);
   expect(await at.read("archive", at.client("node-9:9093"))).toEqual(records(60));
-  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  await at.run(at.admin(STAGING).deleteTopics(["archive"]));
   const before = dataKeys(at);
   await at.send("archive", 10);
   await at.pass(LATER);
@@ -42,7 +46,7 @@ test("a staging copy that starts first deletes nothing once production is back, 
   await using at = await copied();
   const before = dataKeys(at);
   await at.startStaging(at.directory);
-  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  await at.run(at.admin(STAGING).deleteTopics(["archive"]));
   await at.pass(1000);
   await at.startNode(1);
   await at.pass(LATER);
@@ -59,7 +63,7 @@ test("a quiet cluster notices a copy of its running directory, even one with a s
   await using at = await Operated.with({ archive: TIERED }, { "remote.backup.retention.ms": 20_000 });
   const before = dataKeys(at);
   await at.startStaging(await at.copy(1), { "remote.backup.retention.ms": 1000 });
-  await at.run(at.admin(STAGING).deleteTopic("archive"));
+  await at.run(at.admin(STAGING).deleteTopics(["archive"]));
   await at.pass(20_000);
   expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
   expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
@@ -85,7 +89,6 @@ test("a staging copy that has had a store of its own gives way when it is given 
   await at.startStaging(directory, { "remote.storage.url": OTHER });
   await at.after(at.admin(STAGING).takeOverBackup(), STAGING);
   await at.pass(LATER);
-  await at.stop(STAGING);
   await at.startStaging(await at.copy(STAGING));
   await at.pass(2000);
   expect([await at.status(), await at.status(STAGING)]).toMatchObject([keepsAll, givesWay]);
@@ -151,7 +154,7 @@ test.each([
 ])("a start with %s a month ahead deletes no restore point", async (_, share) => {
   const [MONTH_MS, settings] = [30 * 86_400_000, { "remote.backup.retention.ms": 20_000 }];
   await using at = await Operated.with({ orders: {} }, settings);
-  await at.run(at.admin().deleteTopic("orders"));
+  await at.run(at.admin().deleteTopics(["orders"]));
   await at.pass(1000);
   const points = at.bucket().keys("points/");
   at.clock.shiftWall(MONTH_MS);
@@ -165,7 +168,7 @@ test.each([
 test("the objects of an expired restore point outlive it by one collection, so that a restore that has chosen it can finish", async () => {
   await using at = await Operated.with({ orders: {} }, { "remote.backup.retention.ms": 14_000 });
   const [point, objects] = [at.bucket().keys("points/").at(-1)!, at.bucket().keys("logs/")];
-  await at.run(at.admin().deleteTopic("orders"));
+  await at.run(at.admin().deleteTopics(["orders"]));
   await at.clock.runUntil(() => at.bucket().get(point) === undefined, 30_000);
   await at.pass(1000);
   expect(at.bucket().keys("logs/")).toEqual(objects);

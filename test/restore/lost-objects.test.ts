@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
+import { COMPACTED, COMPACTION_MS, Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
 
 const OTHER = "memory://other";
 const working = { behind: false, problems: [], warnings: [] };
@@ -28,9 +28,8 @@ describe("what the leader still has is uploaded again without an operator", () =
   });
 
   test("an extent of a compacted topic", async () => {
-    const configs = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0.01" };
-    await using at = await Operated.with({ prices: configs }, { ...often, "log.cleaner.backoff.ms": 500 });
-    await at.pass(2000);
+    await using at = await Operated.with({ prices: COMPACTED }, often);
+    await at.pass(COMPACTION_MS);
     const kept = await at.read("prices");
     expect(kept.length).toBeLessThan(60);
     at.bucket().delete((await at.objectsOf("prices")).extents[0]!.key);
@@ -73,7 +72,12 @@ describe("tiered records whose object is lost", () => {
     const { key, from, until } = (await at.objectsOf("archive"))[kind][kind === "pages" ? 0 : 1]!;
     at.bucket().delete(key);
     await at.restart();
-    const problem = { topic: "archive", partition: 0, offsets: { from, until }, reason: expect.stringContaining("--accept-loss --topic archive") };
+    const problem = {
+      topic: "archive",
+      partition: 0,
+      offsets: { from, until },
+      reason: expect.stringContaining("--accept-loss --topic archive"),
+    };
     expect(await at.status()).toMatchObject({ behind: true, problems: [problem] });
     await expect(at.read("archive")).rejects.toThrow("the object is missing");
     await at.send("archive", 10);
@@ -137,6 +141,7 @@ describe("a restore that accepts loss", () => {
     at.loseAll();
     expect((await at.restore({ acceptLoss: true })).missing).toEqual([{ topic: "orders", partition: 0, fromOffset: 60, untilOffset: 62 }]);
     await at.start([1]);
+    expect(await at.read("orders")).toEqual(records(60));
     await at.send("orders", 2);
     expect(await at.read("orders")).toEqual(records(64, { from: 60, until: 62 }));
   });

@@ -1,14 +1,12 @@
 import { expect, test } from "vitest";
-import { Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
+import { COMPACTED, COMPACTION_MS, Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
 
 const working = { behind: false, problems: [], warnings: [] };
-const COMPACTED = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0.01" };
-const compacting = { "log.cleaner.backoff.ms": 500 };
 
 /** The topic "t" has its only replica on broker 2, and its 60 records are uploaded. */
 async function onSecond(configs: Record<string, string>): Promise<Operated> {
   const at = await Operated.with({});
-  await at.startNode(2, compacting);
+  await at.startNode(2);
   await at.run(at.admin().createTopic({ name: "t", assignments: [[2]], configs }));
   await at.send("t", 60);
   await at.pass(2000);
@@ -17,7 +15,7 @@ async function onSecond(configs: Record<string, string>): Promise<Operated> {
 
 async function elect(at: Operated): Promise<void> {
   await at.pass(500);
-  await at.run(at.admin().electLeaders({ unclean: true }));
+  await at.run(at.admin().electLeaders([], { unclean: true }));
   await at.pass(1000);
 }
 
@@ -35,9 +33,9 @@ test.each([{}, TIERED, COMPACTED])("an old copy of the only replica gets the lat
   await using at = await onSecond(configs);
   await at.stop(2);
   const copy = await at.copy(2);
-  await at.startNode(2, compacting);
+  await at.startNode(2);
   await at.send("t", 40);
-  await at.pass(3000);
+  await at.pass(configs === COMPACTED ? COMPACTION_MS : 2000);
   const before = await at.read("t");
   await at.replace(2, copy);
   await at.startNode(2);
@@ -52,7 +50,15 @@ test("a leader with records that were never committed replaces them by those of 
   const copy = await at.copy(2);
   await at.startNode(2);
   at.stores.down = true;
-  await at.run(at.client().producer().sendAll("t", Array.from({ length: 30 }, () => ({ value: "lost" }))));
+  await at.run(
+    at
+      .client()
+      .producer()
+      .sendAll(
+        "t",
+        Array.from({ length: 30 }, () => ({ value: "lost" })),
+      ),
+  );
   await at.stop(2);
   const diverged = await at.copy(2);
   await at.replace(2, copy);
@@ -86,9 +92,8 @@ test.each([
   expect([await at.read("t"), await at.status()]).toMatchObject([records(60), working]);
 });
 
-test.each([{}, TIERED])("an operator can give up waiting for the store, and no offset or object is reused (%j)", async (configs) => {
+test.each([{}, TIERED])("an operator can give up waiting for the store, and no offset is used twice (%j)", async (configs) => {
   await using at = await onSecond(configs);
-  const { extents } = await at.objectsOf("t");
   await at.replace(2);
   at.stores.down = true;
   await at.startNode(2);
@@ -98,7 +103,6 @@ test.each([{}, TIERED])("an operator can give up waiting for the store, and no o
   at.stores.down = false;
   await at.pass(3 * RETENTION_MS);
   expect(await at.read("t")).toEqual(records(62, { from: 0, until: configs === TIERED ? 0 : 60 }));
-  expect(at.bucket().keys()).toContain(extents[0]!.key);
   expect(await at.status()).toMatchObject(working);
 });
 

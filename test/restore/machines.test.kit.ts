@@ -65,10 +65,13 @@ export class Machines {
 
   async stop(nodeId: number): Promise<void> {
     await this.clock.run(this.#nodes.get(nodeId)?.close() ?? Promise.resolve());
-    this.crash(nodeId);
+    this.#nodes.delete(nodeId);
+    const host = this.host(nodeId);
+    host.kill();
+    this.#hosts.set(nodeId, host.restart());
   }
 
-  /** The data directory of a node that is stopped. */
+  /** The data directory of a node. */
   copy(nodeId: number): Promise<Copy> {
     return this.clock.run(copyOf(this.host(nodeId).disk, "/data", new Map()));
   }

@@ -9,6 +9,9 @@ const { signal } = new AbortController();
 
 export const RETENTION_MS = 4000;
 export const TIERED = { "remote.storage.enable": "true", "local.retention.bytes": "1", "segment.bytes": "1024", "retention.ms": "-1" };
+export const COMPACTED = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0" };
+/** After this time the cleaner has been at work. */
+export const COMPACTION_MS = 20_000;
 /** The machine on which a copy of node 1 runs. */
 export const STAGING = 9;
 
@@ -61,6 +64,11 @@ export class Operated extends Machines {
     await this.replace(STAGING, copy);
     const own = { "node.id": 1, "process.roles": "broker,controller", "controller.quorum.voters": `1@node-${STAGING}:9095` };
     await this.startNode(STAGING, { ...own, ...settings });
+  }
+
+  override loseAll(): void {
+    super.loseAll();
+    this.#admins.clear();
   }
 
   admin(nodeId = 1): Admin {
