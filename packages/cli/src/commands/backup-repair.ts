@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Admin, BackupProblem } from "@ottla/client";
+import type { Admin, BackupDescription } from "@ottla/client";
 import { escapeControlCharacters } from "@ottla/protocol";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
@@ -44,15 +44,7 @@ export function backupRepairCommand(context: CommandContext): Command {
       if (acceptLoss && topic === undefined) throw new UsageError("--accept-loss needs --topic; ottla backup status lists what is missing");
       if (!acceptLoss && (topic ?? flags.partition) !== undefined) throw new UsageError("--topic and --partition need --accept-loss");
       const partition = flags.partition === undefined ? undefined : parseWholeNumber("--partition", flags.partition, 0, 2 ** 31 - 1);
-      const { signal, terminal } = context;
-      await runAndWait(flags, context, async (admin) => {
-        if (topic === undefined) return await admin.repairBackup({ signal }).then(() => undefined);
-        const givenUp = await admin.acceptBackupLoss({ topic, partition }, { signal });
-        const lines =
-          givenUp.length === 0 ? [`No offsets of ${topic} are listed as lost, so nothing was given up`] : givenUp.map(givenUpLine);
-        if (!flags.json) await terminal.write(lines.map((line) => `${escapeControlCharacters(line)}\n`).join(""));
-        return { givenUp };
-      });
+      await (topic === undefined ? repair(flags, context) : acceptLossOf({ topic, partition }, flags, context));
     });
 }
 
@@ -61,32 +53,51 @@ export function backupTakeOverCommand(context: CommandContext): Command {
     .description("make this cluster the owner of an object store that a copy of it has used too")
     .addHelpText("after", takeOverHelp)
     .action((flags: ClusterFlags) =>
-      runAndWait(flags, context, (admin) => admin.takeOverBackup({ signal: context.signal }).then(() => undefined)),
+      withClient(clusterOptions(flags, context), async (ottla) => {
+        await ottla.admin().takeOverBackup({ signal: context.signal });
+        await showOutcome(ottla.admin(), flags, context);
+      }),
     );
 }
 
-function givenUpLine({ topic, partition, reason }: BackupProblem): string {
-  return `${topic}-${partition}: ${reason}`;
+function repair(flags: ClusterFlags, context: CommandContext): Promise<void> {
+  const { signal } = context;
+  return withClient(clusterOptions(flags, context), async (ottla) => {
+    const admin = ottla.admin();
+    const before = await admin.describeBackup({ signal });
+    await admin.repairBackup({ signal });
+    const { verifiedMs } = await showOutcome(admin, flags, context);
+    if (verifiedMs === null || verifiedMs === before.verifiedMs)
+      throw new Error("Not all objects were checked, because the store failed or another controller became active; run the command again");
+  });
+}
+
+function acceptLossOf(place: Parameters<Admin["acceptBackupLoss"]>[0], flags: ClusterFlags, context: CommandContext): Promise<void> {
+  return withClient(clusterOptions(flags, context), async (ottla) => {
+    const givenUp = await ottla.admin().acceptBackupLoss(place, { signal: context.signal });
+    const lines = givenUp.map(({ topic, partition, reason }) => `${topic}-${partition}: ${reason}`);
+    if (lines.length === 0) lines.push(`No offsets of ${place.topic} are listed as lost, so nothing was given up`);
+    if (!flags.json) await context.terminal.write(lines.map((line) => `${escapeControlCharacters(line)}\n`).join(""));
+    await showOutcome(ottla.admin(), flags, context, { givenUp });
+  });
 }
 
 /** Prints the status once the work has ended.
- * @param start returns what the JSON output has besides the status */
-async function runAndWait(
-  flags: ClusterFlags,
-  context: CommandContext,
-  start: (admin: Admin) => Promise<object | undefined>,
-): Promise<void> {
-  const { terminal, signal } = context;
-  await withClient(clusterOptions(flags, context), async (ottla) => {
-    const admin = ottla.admin();
-    const outcome = await start(admin);
-    let backup = await admin.describeBackup({ signal });
-    if (backup.working && !flags.json) terminal.error("Waiting for the cluster; ottla backup status shows the progress\n");
-    while (backup.working) {
-      await sleep(POLL_MS, undefined, { signal });
-      backup = await admin.describeBackup({ signal });
-    }
-    await (flags.json ? showJson(terminal, { ...backup, ...outcome }) : terminal.write(backupStatusText(backup, Date.now())));
-    if (backup.problemCount > 0) throw new ExitWithCode(exitCodes.failed);
-  });
+ * @param more what the JSON output has besides the status
+ * @throws ExitWithCode if the backup has problems */
+async function showOutcome(
+  admin: Admin,
+  { json }: ClusterFlags,
+  { terminal, signal }: CommandContext,
+  more = {},
+): Promise<BackupDescription> {
+  let backup = await admin.describeBackup({ signal });
+  if (backup.working && !json) terminal.error("Waiting for the cluster; ottla backup status shows the progress\n");
+  while (backup.working) {
+    await sleep(POLL_MS, undefined, { signal });
+    backup = await admin.describeBackup({ signal });
+  }
+  await (json ? showJson(terminal, { ...backup, ...more }) : terminal.write(backupStatusText(backup, Date.now())));
+  if (backup.problemCount > 0) throw new ExitWithCode(exitCodes.failed);
+  return backup;
 }

@@ -23,6 +23,7 @@ const working: BackupDescription = {
   problemCount: 0,
   warnings: [],
   checkedMs: nowMs - 3_600_000,
+  verifiedMs: null,
   working: false,
 };
 const blocked: BackupDescription = {

@@ -3,8 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OutgoingRecord } from "@ottla/client";
+import { loadNodeConfig } from "@ottla/settings";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { backupLine } from "../backup/banner.ts";
 import { command } from "./command.test.kit.ts";
 
 let directory: string;
@@ -192,6 +194,30 @@ describe("a damaged object", () => {
     expect(await beginnings("clicks-back")).toEqual(await beginnings("clicks"));
   });
 
+  test("is left out by a restore that accepts the loss, which says what is missing", async () => {
+    const { url } = await damagedCopy("accepted", "click-30-");
+    const { code, output } = await run("restore", "--from", url, "--topic", "clicks", "--as", "clicks-left", "--accept-loss");
+    const [from = 0, to = 0] = /\n {2}clicks-0: offsets (\d+) to (\d+)\n/.exec(output)?.slice(1).map(Number) ?? [];
+    expect([code, from <= 30 && to >= 30]).toEqual([0, true]);
+    expect(await beginnings("clicks-left")).toEqual((await beginnings("clicks")).toSpliced(from, to + 1 - from));
+  });
+
+  test("is uploaded again by the time that the repair ends", async () => {
+    const logs = join(directory, "store", "logs");
+    for (const name of await readdir(logs)) await rm(join(logs, name), { recursive: true });
+    expect(await run("backup", "verify", "--from", from)).toMatchObject({
+      code: 1,
+      output: expect.stringContaining("ottla backup repair"),
+    });
+    expect(await run("backup", "repair")).toMatchObject({ code: 0, output: expect.stringContaining("The backup is up to date") });
+    expect(await run("backup", "verify", "--from", from)).toMatchObject({ code: 0 });
+  });
+
+  test("is not given up unless it is listed as lost", async () => {
+    const given = await run("backup", "repair", "--accept-loss", "--topic", "clicks");
+    expect(given).toMatchObject({ code: 0, output: expect.stringContaining("nothing was given up") });
+  });
+
   test("stops a restore, which does not continue after someone else has written to the topic", async () => {
     const { url, repair } = await damagedCopy("written", "click-30-");
     const args = ["restore", "--from", url, "--topic", "clicks", "--as", "clicks-used"];
@@ -201,6 +227,14 @@ describe("a damaged object", () => {
     expect(await run(...args)).toMatchObject({ code: 1, errors: expect.stringContaining("something else has written to clicks-used-0") });
     expect((await values("clicks-used")).at(-1)).toBe("foreign");
   });
+});
+
+test("the banner of a start names the store only if the cluster has it", async () => {
+  const { config } = loadNodeConfig({ flags: { "remote.storage.url": from } });
+  const banner = async ({ bootstrap }: TestNode) => (await backupLine(config, bootstrap, new AbortController().signal)).join();
+  await using second = await TestNode.start({ "remote.storage.url": from });
+  await vi.waitFor(async () => expect(await banner(node)).toContain(`backup     ${from}, every`), { timeout: 20_000 });
+  await vi.waitFor(async () => expect(await banner(second)).toMatch(/needs attention: .* has claimed it/), { timeout: 20_000 });
 });
 
 test("only the newest restore points are listed", async () => {
@@ -217,6 +251,11 @@ test.each([
   [["backup", "verify"], 2, "Name the backup with --from"],
   [["backup", "verify", "--from", "FROM", "--until", "2001-01-01"], 1, "There is no restore point at or before 2001"],
   [["backup", "verify", "--from", "FROM", "--until", "2001-01-01", "--all"], 2, "cannot be used with"],
+  [["backup", "verify", "--from", "FROM", "--point", "999999999"], 1, "There is no restore point 999999999"],
+  [["backup", "repair", "--accept-loss"], 2, "--accept-loss needs --topic"],
+  [["backup", "repair", "--topic", "a"], 2, "need --accept-loss"],
+  [["backup", "repair", "--accept-loss", "--topic", "unknown"], 1, "there is no such topic"],
+  [["restore", "--from", "FROM", "--point", "1", "--until", "2001-01-01"], 2, "cannot be used with"],
   [["restore", "--from", "FROM", "--topic", "a"], 2, "--as a-restored"],
   [["restore", "--from", "FROM", "--topic", "a", "--as", "b", "--data-dir", "c"], 2, "--data-dir cannot be used with --topic"],
   [["restore", "--from", "FROM", "--as", "b"], 2, "--as needs --topic"],

@@ -7,6 +7,7 @@ export interface BackupStatus {
   readonly problems: readonly pb.BackupProblem[];
   readonly warnings: readonly string[];
   readonly checkedMs: number;
+  readonly verifiedMs: number;
   readonly isWorking: boolean;
 }
 

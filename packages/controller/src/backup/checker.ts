@@ -29,8 +29,8 @@ export interface CheckerOptions {
  * After their repairs it checks again, so that the status rests on the store and not on their word.
  */
 export class Checker {
-  /** When the last check ended, by the wall clock; 0 before the first. */
-  checkedMs = 0;
+  /** When the last check ended, and the last that downloaded everything, by the wall clock; 0 before the first. */
+  readonly times = { checkedMs: 0, verifiedMs: 0 };
   /** Why the last check failed; null if it did not. */
   failure: string | null = null;
   readonly #options: CheckerOptions;
@@ -97,7 +97,8 @@ export class Checker {
     if (this.#unconfirmed.length === 0) this.#setbacks = 0;
     else this.#recheckMs = clock.monotonicMs() + this.#nextPauseMs() - config.remoteBackupIntervalMs;
     this.#requests.done = made;
-    this.checkedMs = clock.wallMs();
+    this.times.checkedMs = clock.wallMs();
+    if (made > done) this.times.verifiedMs = this.times.checkedMs;
     this.failure = null;
   }
 

@@ -44,6 +44,14 @@ describe("a restore point", () => {
     expect(cluster.stores.requests).toEqual(requests);
   });
 
+  test("costs an idle cluster nothing but a listing every ten minutes", async () => {
+    const cluster = await backedUpCluster();
+    const { requests } = cluster.stores;
+    const before = { ...requests };
+    await cluster.pass(600_000);
+    expect(requests).toEqual({ ...before, list: before.list + 1 });
+  });
+
   test("is not made because a restart has changed the leader epochs", async () => {
     const cluster = await backedUpCluster();
     const { put } = cluster.stores.requests;

@@ -93,7 +93,7 @@ export class Coordinator implements ActiveBackup {
       lagMs,
       problems: this.#failure instanceof IncompleteStoreError ? problems : [...this.#upkeep.problems(), ...problems],
       warnings: [...this.#claim.warnings(), ...this.#upkeep.warnings()],
-      checkedMs: this.#upkeep.checkedMs,
+      ...this.#upkeep.checkTimes,
       isWorking:
         this.#reclaim !== null || (mayProgress && (this.#upkeep.isWorking || this.#failure !== null || replica.state.backup?.point === 0)),
     };

@@ -1,7 +1,7 @@
 import type { pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { problem } from "./problems.ts";
-import { damageProblems } from "./remote-damage.ts";
+import { lostProblems } from "./remote-damage.ts";
 
 export const MAX_LISTED_PROBLEMS = 20;
 
@@ -18,7 +18,7 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
   }
   const status = backup?.status() ?? null;
   const unreadable = `The older records of ${tieredPartitions} tiered partitions cannot be read without remote.storage.url; set it again`;
-  const problems = status?.problems ?? [...(tieredPartitions === 0 ? [] : [problem(unreadable)]), ...damageProblems(state)];
+  const problems = status?.problems ?? [...(tieredPartitions === 0 ? [] : [problem(unreadable)]), ...lostProblems(state)];
   return {
     enabled: status !== null,
     url: status?.url ?? "",
@@ -35,6 +35,7 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
     problemCount: problems.length,
     warnings: [...(status?.warnings ?? [])],
     checkedMs: status?.checkedMs ?? 0,
+    verifiedMs: status?.verifiedMs ?? 0,
     isWorking: status?.isWorking ?? false,
   };
 }

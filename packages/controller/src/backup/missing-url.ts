@@ -42,6 +42,7 @@ export class MissingUrl implements ActiveBackup {
       problems: [problem(this.#reason(), { nodeId }), ...damageProblems(replica.state)],
       warnings: [],
       checkedMs: 0,
+      verifiedMs: 0,
       isWorking: false,
     };
   }

@@ -73,15 +73,22 @@ export function giveUpCommand(topic: string): string {
   return `ottla backup repair --accept-loss --topic ${shellQuote(topic)}`;
 }
 
+/** The offsets that wait for an operator. */
+export function lostProblems(state: State): pb.BackupProblem[] {
+  const advice = (topic: string): string =>
+    `the leader lacks the records too. Put the objects back and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
+  return [...state.remoteLogs.all()].flatMap((log) => (log.damage ? missingProblems(state, log, waiting(log.damage), advice) : []));
+}
+
 /** The problems of all recorded damage, the lost offsets first. */
 export function damageProblems(state: State): pb.BackupProblem[] {
-  const damaged = [...state.remoteLogs.all()].flatMap((log) => (log.damage === undefined ? [] : { log, ...log.damage }));
-  const lostAdvice = (topic: string): string =>
-    `the leader lacks the records too. Put the objects back and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
-  return [
-    ...damaged.flatMap(({ log, lost }) => missingProblems(state, log, lost, lostAdvice)),
-    ...damaged.flatMap(({ log, suspect, lost }) =>
-      missingProblems(state, log, without(suspect, lost), () => "the leader is uploading again what it has"),
-    ),
-  ];
+  const advice = (): string => "the leader is uploading again what it has";
+  const repairing = [...state.remoteLogs.all()].flatMap((log) =>
+    log.damage ? missingProblems(state, log, without(unionOf(log.damage.suspect, log.damage.lost), waiting(log.damage)), advice) : [],
+  );
+  return [...lostProblems(state), ...repairing];
+}
+
+function waiting({ lost, givenUp }: pb.RemoteDamage): Ranges {
+  return without(lost, givenUp);
 }

@@ -36,8 +36,8 @@ export class Upkeep {
     this.#collector = new Collector({ ...options, retentionMs: options.config.remoteBackupRetentionMs });
   }
 
-  get checkedMs(): number {
-    return this.#checker.checkedMs;
+  get checkTimes(): Checker["times"] {
+    return this.#checker.times;
   }
 
   get isWorking(): boolean {

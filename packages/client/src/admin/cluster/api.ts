@@ -196,6 +196,8 @@ export interface BackupDescription {
   readonly warnings: readonly string[];
   /** When the active controller last finished checking the store's objects; null if it has not yet. */
   readonly checkedMs: number | null;
+  /** When it last finished a check that downloaded everything, as `repairBackup` starts one. */
+  readonly verifiedMs: number | null;
   /** Whether a repair or a take-over is under way. */
   readonly working: boolean;
 }

@@ -38,7 +38,7 @@ export async function alterBackup(
 }
 
 function toBackupDescription({ isWorking, ...answer }: pb.DescribeBackupAnswer): BackupDescription {
-  const { enabled, intervalMs, lagMs, newestPointMs, oldestPointMs, problems, problemCount, checkedMs } = answer;
+  const { enabled, intervalMs, lagMs, newestPointMs, oldestPointMs, problems, problemCount, checkedMs, verifiedMs } = answer;
   return {
     ...answer,
     behind: problemCount > 0 || (enabled && lagMs > intervalMs + Math.max(intervalMs, MIN_UPLOAD_MS)),
@@ -46,6 +46,7 @@ function toBackupDescription({ isWorking, ...answer }: pb.DescribeBackupAnswer):
     oldestPointMs: oldestPointMs === 0 ? null : oldestPointMs,
     problems: problems.map(toProblem),
     checkedMs: checkedMs === 0 ? null : checkedMs,
+    verifiedMs: verifiedMs === 0 ? null : verifiedMs,
     working: isWorking,
   };
 }

@@ -136,7 +136,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   DescribeEventsAnswer: { events: "ClusterEvent[]" },
   ClusterEvent: { number: "uint64", timeMs: "uint64", kind: "string", nodeId: "sint32", topicId: "bytes", partition: "sint32", text: "string" },
   DescribeBackupCall: {  },
-  DescribeBackupAnswer: { enabled: "bool", url: "string", intervalMs: "uint64", retentionMs: "uint64", newestPointMs: "uint64", oldestPointMs: "uint64", lagMs: "uint64", storedBytes: "uint64", remoteLogBytes: "uint64", tieredBytes: "uint64", tieredPartitions: "uint32", problems: "BackupProblem[]", problemCount: "uint32", warnings: "string[]", checkedMs: "uint64", isWorking: "bool" },
+  DescribeBackupAnswer: { enabled: "bool", url: "string", intervalMs: "uint64", retentionMs: "uint64", newestPointMs: "uint64", oldestPointMs: "uint64", lagMs: "uint64", storedBytes: "uint64", remoteLogBytes: "uint64", tieredBytes: "uint64", tieredPartitions: "uint32", problems: "BackupProblem[]", problemCount: "uint32", warnings: "string[]", checkedMs: "uint64", isWorking: "bool", verifiedMs: "uint64" },
   BackupProblem: { topic: "string", partition: "sint32", nodeId: "sint32", reason: "string", offsets: "OffsetRange?" },
   AlterBackupCall: { repair: "bool?", takeOver: "bool?", acceptLoss: "AcceptBackupLoss?" },
   AcceptBackupLoss: { topic: "string", partition: "uint32?" },

@@ -5512,9 +5512,11 @@ export interface DescribeBackupAnswer {
   checkedMs: number;
   /** Whether a check, a repair or a take-over is under way. */
   isWorking: boolean;
+  /** When it last finished a check that downloaded everything. */
+  verifiedMs: number;
 }
 export const DescribeBackupAnswer: MessageType<DescribeBackupAnswer> = messageType<DescribeBackupAnswer>({
-  empty: () => ({ enabled: false, url: "", intervalMs: 0, retentionMs: 0, newestPointMs: 0, oldestPointMs: 0, lagMs: 0, storedBytes: 0, remoteLogBytes: 0, tieredBytes: 0, tieredPartitions: 0, problems: [], problemCount: 0, warnings: [], checkedMs: 0, isWorking: false }),
+  empty: () => ({ enabled: false, url: "", intervalMs: 0, retentionMs: 0, newestPointMs: 0, oldestPointMs: 0, lagMs: 0, storedBytes: 0, remoteLogBytes: 0, tieredBytes: 0, tieredPartitions: 0, problems: [], problemCount: 0, warnings: [], checkedMs: 0, isWorking: false, verifiedMs: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeBackupAnswer");
@@ -5567,12 +5569,16 @@ export const DescribeBackupAnswer: MessageType<DescribeBackupAnswer> = messageTy
         case 128:
           m.isWorking = r.bool("DescribeBackupAnswer.isWorking");
           break;
+        case 136:
+          m.verifiedMs = r.uint64("DescribeBackupAnswer.verifiedMs");
+          break;
         default:
           r.skip(tag, "DescribeBackupAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.verifiedMs !== 0) w.uint64(m.verifiedMs, "DescribeBackupAnswer.verifiedMs").tag(136);
     if (m.isWorking) w.bool(m.isWorking).tag(128);
     if (m.checkedMs !== 0) w.uint64(m.checkedMs, "DescribeBackupAnswer.checkedMs").tag(120);
     w.strings(m.warnings, 114);
