@@ -77,12 +77,15 @@ export class Health {
     limitMs: number,
     after: string,
     reached: () => boolean,
-    missing = "the cluster has not recovered",
+    missing: string | (() => string) = "the cluster has not recovered",
   ): Promise<number> {
     const beganMs = this.#clock.monotonicMs();
     while (!reached()) {
       if (this.#clock.monotonicMs() - beganMs > limitMs)
-        throw new Violation(invariant, `${limitMs} ms after ${after} ${missing}: ${this.#describeState()}`);
+        throw new Violation(
+          invariant,
+          `${limitMs} ms after ${after} ${typeof missing === "string" ? missing : missing()}: ${this.#describeState()}`,
+        );
       await delay(this.#clock, 20);
     }
     return this.#clock.monotonicMs() - beganMs;

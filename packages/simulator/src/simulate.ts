@@ -342,12 +342,16 @@ class Simulation {
     const ends = [...orders, `${JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
       const { stableOffset = 0, logStartOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
-      return { log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(logStartOffset, compactedTo)) };
+      return { name, log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(logStartOffset, compactedTo)) };
     });
-    const hasMovedOn = (): boolean => ends.every(({ log, removedTo }) => shareGroup.isFinishedTo(log, removedTo));
-    await this.#health.until("J6", SHARED_WITHIN_MS, "healing", hasMovedOn, "the share group has not got past removed records");
-    const isDone = (): boolean => ends.every(({ log, end }) => shareGroup.isFinishedTo(log, end));
-    await this.#health.until("J3", SHARED_WITHIN_MS, "healing", isDone, "the share group has not finished all records");
+    const untilFinished = (invariant: string, target: "removedTo" | "end", missing: string): Promise<number> => {
+      const behind = (): typeof ends => ends.filter((each) => shareGroup.firstUnfinished(each.log) < each[target]);
+      const where = (): string[] => behind().map((each) => `${each.name} at ${shareGroup.firstUnfinished(each.log)} of ${each[target]}`);
+      const isReached = (): boolean => behind().length === 0;
+      return this.#health.until(invariant, SHARED_WITHIN_MS, "healing", isReached, () => `${missing} (${where().join(", ")})`);
+    };
+    await untilFinished("J6", "removedTo", "the share group has not got past removed records");
+    await untilFinished("J3", "end", "the share group has not finished all records");
   }
 
   async #createTopics(partitions: number): Promise<void> {

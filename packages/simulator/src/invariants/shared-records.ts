@@ -81,12 +81,12 @@ export class ShareGroupChecks {
     this.#processed.set(log, done);
   }
 
-  /** Whether every record before the offset is finished. */
-  isFinishedTo(log: string, offset: number): boolean {
+  /** The group's start offset: every record before it is finished. */
+  firstUnfinished(log: string): number {
     const { end = 0, unfinished = new Set<number>() } = this.#progress.get(log) ?? {};
-    if (end < offset) return false;
-    for (const each of unfinished) if (each < offset) return false;
-    return true;
+    let first = end;
+    for (const each of unfinished) first = Math.min(first, each);
+    return first;
   }
 
   /** The first of these records that is finished although no member has processed it; null if there is none (J3). */
