@@ -87,7 +87,9 @@ export class Deliveries {
   readonly #unfinished = new Map<number, Unfinished>();
   readonly #backlog = new Backlog();
   /** Records that are available for delivery, in the order in which they became available. */
-  readonly #available = new Set<Unfinished>();
+  #available = new Set<Unfinished>();
+  /** Records that would be available, but cannot be read at present. */
+  readonly #setAside = new Set<Unfinished>();
   readonly #locked = new Set<Unfinished>();
   /** Records that wait for the delivery time that their producer has set, on the wall clock. */
   readonly #scheduled = new Schedule<Unfinished>();
@@ -242,6 +244,28 @@ export class Deliveries {
       return (record.lastDelivery = { offset: record.offset, deliveries: record.deliveries });
     });
     return taken.sort((one, other) => one.offset - other.offset);
+  }
+
+  /** Withholds the available records below an offset until {@link resumeSetAside}, so that members get the others meanwhile. */
+  setAsideBelow(offset: number): void {
+    for (const record of this.#available) {
+      if (record.offset >= offset) continue;
+      this.#available.delete(record);
+      this.#setAside.add(record);
+    }
+  }
+
+  get hasSetAside(): boolean {
+    return this.#setAside.size > 0;
+  }
+
+  /**
+   * Makes the records that were set aside available again, before all others and the lowest offset first. A fetch reads its records in that
+   * order too, so the next one begins with the record that was waited for.
+   */
+  resumeSetAside(): void {
+    this.#available = new Set([...[...this.#setAside].sort((one, other) => one.offset - other.offset), ...this.#available]);
+    this.#setAside.clear();
   }
 
   /** Whether this delivery is still locked. False also if the record was released and delivered again since, even to the same member. */
@@ -482,6 +506,7 @@ export class Deliveries {
     this.#unfinished.delete(record.offset);
     this.#locked.delete(record);
     this.#available.delete(record);
+    this.#setAside.delete(record);
     this.#dead.delete(record);
     record.member = null;
     this.#unreported.add(record.offset);

@@ -83,17 +83,21 @@ export class ShareRecordReader {
   }
 
   /** Reads the given records. Stops when their batches take `maxBytes` decompressed, but returns the first batch even if it is larger.
-   * @param acquired the records that a member has acquired, in ascending order of offsets */
-  async readAcquired(partition: Partition, acquired: readonly AcquiredRecord[], maxBytes: number): Promise<ReadResult> {
+   * @param acquired the records that a member has acquired, in ascending order of offsets
+   * @param readAt reads a batch that is not cached
+   * @throws DownloadPendingError, RemoteReadError if the first record is tiered and cannot be read now */
+  async readAcquired(
+    partition: Partition,
+    acquired: readonly AcquiredRecord[],
+    maxBytes: number,
+    readAt = (offset: number): Promise<ShareBatch | null> => this.readAt(partition, offset),
+  ): Promise<ReadResult> {
     const parts: Uint8Array[] = [];
     const [gone, corrupt] = [new Set<number>(), new Set<number>()];
     let [bytes, expandedBytes, headerCount, at] = [0, 0, 0, 0];
     while (at < acquired.length && (bytes === 0 || expandedBytes < maxBytes)) {
       const from = acquired[at]?.offset ?? 0;
-      const batch =
-        from < partition.startOffset
-          ? null
-          : (this.#cache.get(partition, from) ?? (await this.#readAt(partition, from).catch(orRemoteError)));
+      const batch = from < partition.startOffset ? null : (this.#cache.get(partition, from) ?? (await readAt(from).catch(orRemoteError)));
       if (batch instanceof Error) {
         // The records read so far do not wait for the object store.
         if (at > 0) break;
@@ -127,8 +131,8 @@ export class ShareRecordReader {
     return (this.#corrupt.get(partition) ?? []).some(({ baseOffset, lastOffset }) => offset >= baseOffset && offset <= lastOffset);
   }
 
-  /** Reads and opens the first batch at or after `offset`. A read with a limit of 1 byte still returns one whole batch. */
-  async #readAt(partition: Partition, offset: number): Promise<ShareBatch | null> {
+  /** Reads, opens and caches the first batch at or after `offset`. A read with a limit of 1 byte still returns one whole batch. */
+  async readAt(partition: Partition, offset: number): Promise<ShareBatch | null> {
     const { parts } = await readRecords(partition, offset, partition.log.endOffset, 1);
     for (const part of parts) for (const { header, bytes } of batches(part)) return this.#open(partition, header, bytes);
     return null;
@@ -158,6 +162,11 @@ function isHidden(partition: Partition, read: PartitionRead, isolation: Isolatio
 }
 
 function orRemoteError(error: unknown): Error {
-  if (error instanceof DownloadPendingError || error instanceof RemoteReadError) return error;
+  if (isRemoteError(error)) return error;
   throw error;
+}
+
+/** Whether a read has failed because its records are in the object store, and have not arrived from there. */
+export function isRemoteError(error: unknown): error is DownloadPendingError | RemoteReadError {
+  return error instanceof DownloadPendingError || error instanceof RemoteReadError;
 }

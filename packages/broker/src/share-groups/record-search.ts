@@ -1,6 +1,6 @@
 import { readableEnd } from "../partition/reading/readable.ts";
-import { DownloadPendingError, RemoteReadError } from "../tiered/errors.ts";
 import type { Deliveries } from "./deliveries.ts";
+import { isRemoteError } from "./record-reading.ts";
 import type { ShareSource, ShareComponents } from "./share-components.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
 
@@ -60,8 +60,7 @@ export class RecordSearch {
         await this.#runningScan;
       } catch (error) {
         // The records found so far do not wait for the object store.
-        const isRemote = error instanceof DownloadPendingError || error instanceof RemoteReadError;
-        if (isRemote && this.#deliveries.availableCount > 0) return;
+        if (isRemoteError(error) && this.#deliveries.availableCount > 0) return;
         throw error;
       }
     }

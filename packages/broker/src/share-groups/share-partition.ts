@@ -8,12 +8,14 @@ import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
 import { isSuspect } from "./fetch-limit.ts";
 import type { LockObserver } from "./lock-observer.ts";
+import { isRemoteError } from "./record-reading.ts";
 import { RecordSearch } from "./record-search.ts";
 import type { ShareSource, ShareComponents } from "./share-components.ts";
 import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
+import { TieredBatches } from "./tiered-batches.ts";
 
 const RESET_CHECK_TIMEOUT_MS = 5_000;
-/** Locks and the start of the log are checked at most this often. */
+/** Locks, the start of the log and tiered records that could not be read are checked at most this often. */
 const CHECK_EVERY_MS = 1_000;
 
 /** The records that a member has acquired from a partition with one fetch. */
@@ -65,6 +67,7 @@ export class SharePartition implements WaitingFetch {
   readonly #deliveries: Deliveries;
   /** Finds further records in the log and adds them to `#deliveries`. */
   readonly #search: RecordSearch;
+  readonly #batches: TieredBatches;
   /**
    * Whether the records of each key are delivered in order. An unfinished record then blocks its key: later records with that key are not
    * delivered.
@@ -77,7 +80,7 @@ export class SharePartition implements WaitingFetch {
   /** When a member last fetched. */
   #fetchedMs: number;
   #closed: ProtocolError | null = null;
-  /** If the last fetch needed tiered records that had not arrived: the partition's `downloadsEnded` at which to try again. */
+  /** If the last scan needed tiered records that had not arrived: the partition's `downloadsEnded` at which to try again. */
   #awaitedDownload: number | null = null;
   /** Whether a write to the controllers is in flight. */
   #isWriting = false;
@@ -94,6 +97,7 @@ export class SharePartition implements WaitingFetch {
     this.#fence = fence;
     this.#deliveries = deliveries;
     this.#search = new RecordSearch(components, group, source, deliveries);
+    this.#batches = new TieredBatches(components.records, this.partition, () => this.#resumeTiered());
     this.#fetchedMs = components.clock.monotonicMs();
     this.partition.addReader(this);
   }
@@ -153,12 +157,12 @@ export class SharePartition implements WaitingFetch {
   }
 
   /**
-   * Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the dead-letter topic, or blocks its
-   * key.
+   * Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the object store or the dead-letter
+   * topic, or blocks its key.
    */
   get isBusy(): boolean {
-    const { lockedCount, delayedCount, hasDead, hasBlockedKeys } = this.#deliveries;
-    return lockedCount > 0 || delayedCount > 0 || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
+    const { lockedCount, delayedCount, hasSetAside, hasDead, hasBlockedKeys } = this.#deliveries;
+    return lockedCount > 0 || delayedCount > 0 || hasSetAside || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -192,22 +196,6 @@ export class SharePartition implements WaitingFetch {
    * @returns null if no record is available now
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
   async acquire(member: string, room: FetchRoom, isAbandoned: () => boolean): Promise<TakenRecords | null> {
-    const { downloadsEnded } = this.partition;
-    this.#awaitedDownload = null;
-    try {
-      return await this.#acquire(member, room, isAbandoned);
-    } catch (error) {
-      if (!(error instanceof DownloadPendingError)) throw error;
-      this.#awaitedDownload = downloadsEnded + 1;
-      return null;
-    }
-  }
-
-  async #acquire(
-    member: string,
-    { maxRecords, maxBytes, fetchedBefore }: FetchRoom,
-    isAbandoned: () => boolean,
-  ): Promise<TakenRecords | null> {
     this.#fetchedMs = this.#components.clock.monotonicMs();
     // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be
     // loaded again.
@@ -220,8 +208,42 @@ export class SharePartition implements WaitingFetch {
       );
     this.#resetCheck ??= this.#closeIfReset();
     await this.#resetCheck;
-    await this.#search.findUntil(maxRecords, () => this.requireOpen());
+    await this.#scan(room.maxRecords);
     this.requireOpen();
+    try {
+      return await this.#acquireAvailable(member, room, isAbandoned);
+    } catch (error) {
+      if (!isRemoteError(error)) throw error;
+      // Otherwise every fetch would fail at the same tiered record, and the group would not get the records on the disk either.
+      this.#deliveries.setAsideBelow(this.partition.log.startOffset);
+      if (error instanceof DownloadPendingError) return null;
+      throw error;
+    }
+  }
+
+  async #scan(wanted: number): Promise<void> {
+    const { downloadsEnded } = this.partition;
+    this.#awaitedDownload = null;
+    try {
+      await this.#search.findUntil(wanted, () => this.requireOpen());
+    } catch (error) {
+      if (!(error instanceof DownloadPendingError)) throw error;
+      this.#awaitedDownload = downloadsEnded + 1;
+    }
+  }
+
+  /** Tries again the tiered records that could not be read, unless their download is still running. */
+  #resumeTiered(): void {
+    if (!this.#deliveries.hasSetAside || this.#batches.isDownloading) return;
+    this.#deliveries.resumeSetAside();
+    this.wakeNext();
+  }
+
+  async #acquireAvailable(
+    member: string,
+    { maxRecords, maxBytes, fetchedBefore }: FetchRoom,
+    isAbandoned: () => boolean,
+  ): Promise<TakenRecords | null> {
     const lockEndMs = this.#lockEndMs();
     const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(), fetchedBefore);
     if (taken.length === 0) return null;
@@ -237,7 +259,7 @@ export class SharePartition implements WaitingFetch {
         count,
         gone,
         corrupt,
-      } = await this.#components.records.readAcquired(this.partition, taken, maxBytes);
+      } = await this.#components.records.readAcquired(this.partition, taken, maxBytes, this.#batches.readAt);
       if (isAbandoned()) return null;
       kept = count;
       const read = held(taken.slice(0, count));
@@ -384,6 +406,7 @@ export class SharePartition implements WaitingFetch {
     if (this.#deliveries.endDueWaits(wallMs, nowMs)) this.wakeNext();
     if (nowMs - this.#checkedMs < CHECK_EVERY_MS) return this.mustWrite;
     this.#checkedMs = nowMs;
+    this.#resumeTiered();
     const haveLocksExpired = this.#deliveries.unlock(({ lockedUntilMs }) => lockedUntilMs <= nowMs, this.#limits()) > 0;
     if (this.#search.forgetRemoved() || haveLocksExpired) this.wakeNext();
     return this.#deliveries.hasChanges;
@@ -464,10 +487,10 @@ export class SharePartition implements WaitingFetch {
 
   /** Whether a fetch could acquire records now. */
   get mayHaveRecords(): boolean {
-    if (this.#awaitedDownload !== null && this.partition.downloadsEnded < this.#awaitedDownload) return false;
     const maxLocks = this.#limits().taken;
     if (this.#deliveries.lockedCount >= maxLocks) return false;
-    return this.#deliveries.availableCount > 0 || this.#search.mayFindMore;
+    const isScanWaiting = this.#awaitedDownload !== null && this.partition.downloadsEnded < this.#awaitedDownload;
+    return this.#deliveries.availableCount > 0 || (!isScanWaiting && this.#search.mayFindMore);
   }
 
   get #settings(): GroupConfig {
