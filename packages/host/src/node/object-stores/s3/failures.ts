@@ -4,7 +4,17 @@ import type { HttpResponse } from "./exchange.ts";
 import { textOf } from "./xml.ts";
 
 const MAX_QUOTED_CHARACTERS = 300;
-const TRANSIENT_CODES = ["SlowDown", "RequestTimeout", "InternalError", "OperationAborted", "IncompleteBody"];
+/** Errors that pass, although they may come with the status 200, 400, 403 or 409. S3 relays those of KMS with or without "KMS." in front. */
+const TRANSIENT_CODES = [
+  // Throttling, of which AWS has more than ten spellings.
+  /Throttl|^SlowDown|^TooManyRequests|^(Request|Bandwidth)?LimitExceeded(Exception)?$|^ProvisionedThroughputExceededException$/,
+  // A fault in the server.
+  /^(InternalError|ServiceUnavailable|KMSInternalException|DependencyTimeoutException|KeyUnavailableException)$/,
+  // Another request was in the way.
+  /^(OperationAborted|ConditionalRequestConflict|PriorRequestNotComplete|TransactionInProgressException)$/,
+  // The request was delayed or damaged on its way.
+  /^(RequestTimeout(Exception)?|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/,
+];
 const TOKEN_FIX = "renew AWS_SESSION_TOKEN, or add the option credentials=chain to the URL, which renews the credentials of a role";
 const FIXES: ReadonlyMap<string, string> = new Map([
   ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID, and that the endpoint is the one that issued it"],
@@ -34,7 +44,7 @@ export function responseFailure({ status, headers, body }: HttpResponse, context
 
   if (code === "NoSuchKey") return new ObjectStoreError("missing", "there is no such object");
   if (code === "NoSuchBucket") return refused(`create the bucket "${context.bucket}", or correct its name or the endpoint`);
-  if ((status >= 500 && status !== 501) || status === 429 || status === 408 || TRANSIENT_CODES.includes(code))
+  if (isTransientStatus(status) || TRANSIENT_CODES.some((pattern) => pattern.test(code.replace(/^KMS\./, ""))))
     return new ObjectStoreError("unavailable", said);
   const region = String(headers["x-amz-bucket-region"] ?? textOf(xml, "Region") ?? context.region);
   if (region !== context.region && status <= 400)
@@ -48,6 +58,10 @@ export function responseFailure({ status, headers, body }: HttpResponse, context
   return refused(
     FIXES.get(code) ?? (code === "" ? "check the credentials, and that the endpoint is an S3 server" : "check the options of the URL"),
   );
+}
+
+function isTransientStatus(status: number): boolean {
+  return (status >= 500 && status !== 501) || status === 429 || status === 408;
 }
 
 /** Explains why a request got no response. */

@@ -116,6 +116,23 @@ describe("failures", () => {
     expect(requests.map(({ body }) => body)).toEqual(["abc", "abc", "abc"]);
   });
 
+  test.each([
+    "ThrottlingException",
+    "KMS.ThrottlingException",
+    "Throttling",
+    "RequestThrottled",
+    "RequestLimitExceeded",
+    "TooManyRequestsException",
+    "KMS.KMSInternalException",
+    "KMS.DependencyTimeoutException",
+    "RequestTimeoutException",
+    "XAmzContentSHA256Mismatch",
+  ])("with the status 400 and the code %s are retried", async (code) => {
+    const { store, requests } = await scripted([error(400, code)]);
+    await expect(store.put("a", [Buffer.from("abc")], signal)).rejects.toMatchObject({ kind: "unavailable" });
+    expect(requests).toHaveLength(4);
+  });
+
   test("behind the status 200 are retried", async () => {
     const late = error(200, "InternalError");
     const upload = await scripted([late, answer(200)]);
@@ -142,6 +159,7 @@ describe("failures", () => {
     ["follows no redirects", answer(307, "", { location: "/elsewhere" })],
     ["s ahead", error(403, "RequestTimeTooSkewed", "", { date: "Wed, 01 Jan 2020 00:00:00 GMT" })],
     ["renew AWS_SESSION_TOKEN", error(400, "InvalidToken", "<Message>hunter3 is bad</Message><Token-0>hunter3</Token-0>")],
+    ["KMS.DisabledException", error(400, "KMS.DisabledException")],
     ["allow s3:ListBucket", error(403, "AccessDenied")],
     ["restore the archived object", error(403, "InvalidObjectState")],
     ["the endpoint is an S3 server", answer(404, "<html>Not found</html>")],
@@ -223,6 +241,12 @@ describe("deleting", () => {
     expect(requests).toMatchObject([{ line: "POST /backups?delete=", body: expect.stringContaining("<Key>shop/b</Key>") }]);
     expect(requests[0]!.headers["content-md5"]).toBe(createHash("md5").update(requests[0]!.body).digest("base64"));
     await expect(store.remove(["a", "b"], signal)).rejects.toThrow("s3:DeleteObject");
+  });
+
+  test("keeps to batches when it is throttled", async () => {
+    const { store, requests } = await scripted([error(400, "ThrottlingException"), answer(200, '<DeleteResult xmlns="x"/>')]);
+    await store.remove(["a", "b"], signal);
+    expect(requests.map(({ line }) => line)).toEqual(["POST /backups?delete=", "POST /backups?delete="]);
   });
 
   test("goes key by key where there are no batches", async () => {

@@ -128,7 +128,11 @@ export class S3Store implements ObjectStore {
         body: [body],
         alsoAccepted: NO_BATCHES_STATUSES,
         read(response, explain) {
-          if (NO_BATCHES_STATUSES.includes(response.status)) return false;
+          if (NO_BATCHES_STATUSES.includes(response.status)) {
+            // Throttling has the status 400 too, and deleting key by key would make it worse.
+            if (explain(response).kind === "unavailable") throw explain(response);
+            return false;
+          }
           const xml = response.body.toString();
           const failed = elements(xml, "Error").find((error) => textOf(error, "Code") !== "NoSuchKey");
           if (failed !== undefined) throw explain({ ...response, body: Buffer.from(failed) });
