@@ -1,3 +1,4 @@
+import type https from "node:https";
 import { createRequire } from "node:module";
 import { messageOf, ObjectStoreError, onAbort } from "@ottla/runtime";
 import { hasCode } from "../../disk/errors.ts";
@@ -12,7 +13,12 @@ export interface Credentials {
 export type CredentialSource = (signal: AbortSignal) => Promise<Credentials>;
 
 /** What is used of the optional package. Its provider caches the credentials, and renews them before they expire. */
-export type LoadChain = () => { defaultProvider(): () => Promise<Credentials> };
+export type LoadChain = () => { defaultProvider(options: ChainOptions): () => Promise<Credentials> };
+
+interface ChainOptions {
+  /** For the provider's clients of STS and SSO. Its requests to the metadata services of EC2 and ECS do not use this. */
+  readonly clientConfig?: { readonly requestHandler: { readonly httpsAgent: https.Agent } };
+}
 
 const CHAIN_PACKAGE = "@aws-sdk/credential-provider-node";
 
@@ -33,11 +39,16 @@ export function environmentCredentials(url: string, environment: Environment): C
 }
 
 /** The credentials that the AWS SDK finds, such as those of a role.
+ * @param httpsAgent connects to STS and SSO; null leaves that to the SDK, which knows no proxies
  * @throws ObjectStoreError if the package is not installed */
-export function chainCredentials(url: string, load: LoadChain = () => createRequire(import.meta.url)(CHAIN_PACKAGE)): CredentialSource {
+export function chainCredentials(
+  url: string,
+  httpsAgent: https.Agent | null,
+  load: LoadChain = () => createRequire(import.meta.url)(CHAIN_PACKAGE),
+): CredentialSource {
   let provide: () => Promise<Credentials>;
   try {
-    provide = load().defaultProvider();
+    provide = load().defaultProvider(httpsAgent === null ? {} : { clientConfig: { requestHandler: { httpsAgent } } });
   } catch (error) {
     const why = hasCode(error, "MODULE_NOT_FOUND") ? `install it beside Ottla with: npm install ${CHAIN_PACKAGE}` : messageOf(error);
     throw new ObjectStoreError("refused", `Cannot use ${url}: credentials=chain needs the package ${CHAIN_PACKAGE}; ${why}`, {

@@ -1,6 +1,6 @@
-import http from "node:http";
-import https from "node:https";
+import type http from "node:http";
 import { type ByteRange, ObjectStoreError, onAbort } from "@ottla/runtime";
+import type { Connections } from "./connections.ts";
 
 /** Of the body of an error, only so much is read. */
 const MAX_ERROR_BYTES = 64 * 1024;
@@ -22,16 +22,15 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** Sends one request and reads its response. It follows no redirects.
- * @param idleMs how long the connection may be silent */
-export function exchange(request: HttpRequest, agent: http.Agent, idleMs: number, signal: AbortSignal): Promise<HttpResponse> {
+/** Sends one request and reads its response. It follows no redirects. */
+export function exchange(request: HttpRequest, connections: Connections, signal: AbortSignal): Promise<HttpResponse> {
   const { method, url, body, range } = request;
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const headers = { ...request.headers };
     if (body !== null) headers["content-length"] = String(body.reduce((sum, part) => sum + part.length, 0));
     if (range !== null) headers["range"] = `bytes=${range.position}-${range.position + range.length - 1}`;
-    const outgoing = (url.protocol === "https:" ? https : http).request(url, { method, headers, agent, timeout: idleMs });
+    const outgoing = connections.request(method, url, headers);
     const fail = (error: unknown): void => {
       removeAbortListener();
       reject(error);
@@ -39,7 +38,6 @@ export function exchange(request: HttpRequest, agent: http.Agent, idleMs: number
     };
     const removeAbortListener = onAbort(signal, () => fail(signal.reason));
     outgoing.on("error", fail);
-    outgoing.on("timeout", () => fail(new Error(`no answer for ${idleMs} ms`)));
     outgoing.on("response", (incoming) => {
       readBody(incoming, request).then((bytes) => {
         removeAbortListener();

@@ -1,6 +1,7 @@
 import { messageOf, ObjectStoreError } from "@ottla/runtime";
 import type { Credentials } from "./credentials.ts";
 import type { HttpResponse } from "./exchange.ts";
+import type { HttpProxy } from "./proxy-choice.ts";
 import { textOf } from "./xml.ts";
 
 const MAX_QUOTED_CHARACTERS = 300;
@@ -15,6 +16,7 @@ const TRANSIENT_CODES = [
   // The request was delayed or damaged on its way.
   /^(RequestTimeout(Exception)?|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/,
 ];
+const UNTRUSTED_CERTIFICATE = /CERT|UNABLE_TO_VERIFY/;
 const TOKEN_FIX = "renew AWS_SESSION_TOKEN, or add the option credentials=chain to the URL, which renews the credentials of a role";
 const FIXES: ReadonlyMap<string, string> = new Map([
   ["InvalidAccessKeyId", "check AWS_ACCESS_KEY_ID, and that the endpoint is the one that issued it"],
@@ -33,6 +35,8 @@ interface Context {
   readonly region: string;
   readonly credentials: Credentials;
   readonly wallMs: number;
+  /** The proxy that has seen the request in plain text, and so may have written the response. */
+  readonly proxy: HttpProxy | null;
 }
 
 /** Explains a response that reports an error. The message continues a sentence such as "Cannot read …: ". */
@@ -42,6 +46,7 @@ export function responseFailure({ status, headers, body }: HttpResponse, context
   const said = quoted([`HTTP ${status}`, code, textOf(xml, "Message")].filter(Boolean).join(" "), context.credentials);
   const refused = (fix: string): ObjectStoreError => new ObjectStoreError("refused", `${said}; ${fix}`);
 
+  if (context.proxy !== null && code === "" && status >= 400) return proxyRefusal(context.proxy, status, said);
   if (code === "NoSuchKey") return new ObjectStoreError("missing", "there is no such object");
   if (code === "NoSuchBucket") return refused(`create the bucket "${context.bucket}", or correct its name or the endpoint`);
   if (isTransientStatus(status) || TRANSIENT_CODES.some((pattern) => pattern.test(code.replace(/^KMS\./, ""))))
@@ -60,6 +65,36 @@ export function responseFailure({ status, headers, body }: HttpResponse, context
   );
 }
 
+/** Explains why a proxy has not opened a tunnel. The text of its response is left out, because it may repeat the credentials.
+ * @param outcome the status of the response, or why there was none */
+export function tunnelFailure(proxy: HttpProxy, server: string, outcome: number | Error): ObjectStoreError {
+  const what = `the proxy ${proxy.url.origin} opened no tunnel to ${server}`;
+  if (typeof outcome === "number") return proxyRefusal(proxy, outcome, `${what}: HTTP ${outcome}`);
+  return proxyConnectionFailure(proxy, what, outcome);
+}
+
+function proxyRefusal(proxy: HttpProxy, status: number, said: string): ObjectStoreError {
+  const fix =
+    status === 407
+      ? `check the user and the password in ${proxy.variable}; Ottla sends them with Basic authentication`
+      : "check that the proxy may and can reach the server, or add the server's host to NO_PROXY";
+  return new ObjectStoreError(isTransientStatus(status) ? "unavailable" : "refused", `${said}; ${fix}`);
+}
+
+/** Explains why a proxy gave no response. */
+export function proxyConnectionFailure(proxy: HttpProxy, what: string, error: unknown): ObjectStoreError {
+  if (error instanceof ObjectStoreError) return error;
+  const isUntrusted = UNTRUSTED_CERTIFICATE.test(codeOf(error));
+  const fix = isUntrusted
+    ? `check the host in ${proxy.variable}, and if the proxy has a private CA, name its file in AWS_CA_BUNDLE`
+    : `check ${proxy.variable}, or add the server's host to NO_PROXY`;
+  return new ObjectStoreError(isUntrusted ? "refused" : "unavailable", `${what}: ${messageOf(error).trim()}; ${fix}`);
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}
+
 function isTransientStatus(status: number): boolean {
   return (status >= 500 && status !== 501) || status === 429 || status === 408;
 }
@@ -67,12 +102,12 @@ function isTransientStatus(status: number): boolean {
 /** Explains why a request got no response. */
 export function connectionFailure(error: unknown, origin: string): ObjectStoreError {
   if (error instanceof ObjectStoreError) return error;
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  const code = codeOf(error);
   const failure = (kind: ObjectStoreError["kind"], fix: string): ObjectStoreError =>
     new ObjectStoreError(kind, `${origin}: ${messageOf(error).trim()}; ${fix}`);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return failure("refused", "check the endpoint, or add the option path-style=true to the URL");
-  if (/CERT|UNABLE_TO_VERIFY/.test(code)) return failure("refused", "if the server has a private CA, name its file in AWS_CA_BUNDLE");
+  if (UNTRUSTED_CERTIFICATE.test(code)) return failure("refused", "if the server has a private CA, name its file in AWS_CA_BUNDLE");
   if (code === "EPROTO" || code.startsWith("ERR_SSL")) return failure("unavailable", "check whether the endpoint is http:// or https://");
   return failure("unavailable", "check the endpoint, and that this machine can reach it");
 }

@@ -1,19 +1,17 @@
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import http from "node:http";
-import https from "node:https";
 import { setImmediate } from "node:timers/promises";
 import { type ByteRange, type Clock, deadline, delay, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
-import { type BucketAddress, bucketAddress, type Environment, variable } from "./address.ts";
+import { Slots } from "../slots.ts";
+import { type BucketAddress, bucketAddress, type Environment } from "./address.ts";
+import { Connections, TunnelingAgent } from "./connections.ts";
 import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
 import { exchange, type HttpResponse } from "./exchange.ts";
-import { connectionFailure, responseFailure } from "./failures.ts";
+import { connectionFailure, proxyConnectionFailure, responseFailure } from "./failures.ts";
+import { hasHttpsProxy } from "./proxy-choice.ts";
 import { isDocument } from "./xml.ts";
 
 const TRIES = 4;
 const MAX_CONNECTIONS = 64;
-/** S3 closes a connection that has been unused for 20 seconds. */
-const KEEP_ALIVE_MS = 10_000;
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 const HASHED_PER_TURN_BYTES = 512 * 1024;
 const DEFAULT_TIMES = {
@@ -57,7 +55,10 @@ export class S3Client {
   readonly #bucket: string;
   readonly #address: BucketAddress;
   readonly #credentials: CredentialSource;
-  readonly #agent: http.Agent;
+  readonly #connections: Connections;
+  /** The agent's own limit would not count tunnels that are still being opened. */
+  readonly #slots = new Slots(MAX_CONNECTIONS);
+  readonly #credentialsAgent: TunnelingAgent | null;
   readonly #clock: Clock;
   readonly #times: typeof DEFAULT_TIMES;
   /** The signer adds a key for each day and secret. */
@@ -69,11 +70,13 @@ export class S3Client {
     this.#url = url;
     this.#bucket = location.bucket;
     this.#address = bucketAddress(location, environment);
-    this.#credentials = location.credentials === "chain" ? chainCredentials(url, loadChain) : environmentCredentials(url, environment);
-    const pool = { keepAlive: true, maxSockets: MAX_CONNECTIONS, timeout: KEEP_ALIVE_MS };
-    this.#agent = this.#address.url.startsWith("https:") ? new https.Agent({ ...pool, ca: caBundle(environment) }) : new http.Agent(pool);
     this.#clock = clock;
     this.#times = { ...DEFAULT_TIMES, ...times };
+    const { idleMs } = this.#times;
+    const usesChain = location.credentials === "chain";
+    this.#credentialsAgent = usesChain && hasHttpsProxy(environment) ? new TunnelingAgent(environment, idleMs) : null;
+    this.#credentials = usesChain ? chainCredentials(url, this.#credentialsAgent, loadChain) : environmentCredentials(url, environment);
+    this.#connections = new Connections(new URL(this.#address.url), environment, idleMs);
   }
 
   async send<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
@@ -88,7 +91,9 @@ export class S3Client {
     } catch (error) {
       signal.throwIfAborted();
       const kind = error instanceof ObjectStoreError ? error.kind : "unavailable";
-      throw new ObjectStoreError(kind, `Cannot ${request.what} in ${this.#url}: ${messageOf(error)}`);
+      const { proxy } = this.#connections;
+      const route = proxy === null ? "" : ` through the proxy ${proxy.url.origin} (${proxy.variable})`;
+      throw new ObjectStoreError(kind, `Cannot ${request.what} in ${this.#url}${route}: ${messageOf(error)}`);
     } finally {
       limit.cancel();
       this.#running.delete(stop);
@@ -98,7 +103,8 @@ export class S3Client {
   close(): void {
     this.#isClosed = true;
     for (const stop of this.#running) stop.abort(new Error("the store was closed"));
-    this.#agent.destroy();
+    this.#connections.close();
+    this.#credentialsAgent?.destroy();
   }
 
   async #sendWithRetries<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
@@ -107,7 +113,10 @@ export class S3Client {
         return await this.#sendOnce(request, signal);
       } catch (error) {
         signal.throwIfAborted();
-        const failure = connectionFailure(error, new URL(this.#address.url).origin);
+        const { origin } = new URL(this.#address.url);
+        const proxy = this.#connections.forwardingProxy;
+        const failure =
+          proxy === null ? connectionFailure(error, origin) : proxyConnectionFailure(proxy, `no response from ${origin}`, error);
         if (failure.kind !== "unavailable" || tries === TRIES) throw failure;
       }
       await delay(this.#clock, (this.#times.firstPauseMs * 3 ** (tries - 1) * (1 + Math.random())) / 2, signal);
@@ -122,9 +131,11 @@ export class S3Client {
       .join("&");
     const credentials = await this.#credentials(signal);
     const headers = await this.#sign(method, url, { ...request.headers, "x-amz-content-sha256": await bodyHash(url, body) }, credentials);
-    const response = await exchange({ method, url, headers, body, range, maxBytes }, this.#agent, this.#times.idleMs, signal);
-    const explain = (failed: HttpResponse): ObjectStoreError =>
-      responseFailure(failed, { bucket: this.#bucket, region: this.#address.region, credentials, wallMs: this.#clock.wallMs() });
+    const response = await this.#slots.run(signal, () =>
+      exchange({ method, url, headers, body, range, maxBytes }, this.#connections, signal),
+    );
+    const context = { bucket: this.#bucket, region: this.#address.region, credentials, proxy: this.#connections.forwardingProxy };
+    const explain = (failed: HttpResponse): ObjectStoreError => responseFailure(failed, { ...context, wallMs: this.#clock.wallMs() });
     if (method === "GET" && key === "" && response.status === 404 && explain(response).kind === "missing")
       throw new ObjectStoreError("refused", "the server takes the bucket for an object; remove the bucket's name from the endpoint");
     if (response.status >= 300 && request.alsoAccepted?.includes(response.status) !== true) throw explain(response);
@@ -167,13 +178,4 @@ async function bodyHash(url: URL, body: readonly Uint8Array[] | null): Promise<s
       hash.update(part.subarray(at, at + HASHED_PER_TURN_BYTES));
     }
   return hash.digest("hex");
-}
-
-function caBundle(environment: Environment): Buffer | undefined {
-  const file = variable(environment, "AWS_CA_BUNDLE");
-  try {
-    return file === undefined ? undefined : readFileSync(file);
-  } catch (error) {
-    throw new ObjectStoreError("refused", `Cannot read the file that AWS_CA_BUNDLE names: ${messageOf(error)}`, { cause: error });
-  }
 }
