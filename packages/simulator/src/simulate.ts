@@ -179,6 +179,7 @@ class Simulation {
     const markOver = (): void => {
       isOver = true;
     };
+    const limitMs = this.#scenario.faultsMs + (this.#readersTakeTurns ? 3_600_000 : 600_000);
     const work = this.#runScenario();
     work.then(markOver, markOver);
     try {
@@ -188,7 +189,7 @@ class Simulation {
         this.#metadataLag.step();
         if (this.#schemas?.violation) throw this.#schemas.violation;
         return isOver;
-      }, this.#scenario.faultsMs + 600_000);
+      }, limitMs);
       await work;
     } catch (error) {
       work.catch(() => {});
@@ -220,6 +221,12 @@ class Simulation {
       figures: hasPassed ? [...figures, ...unavailability(events, this.#healing.healedMs)] : figures,
       errors: new Map(this.#load.flatMap(({ errors }) => [...errors])),
     };
+  }
+
+  /** Whether the cache for tiered records has no room for two objects, so that a broker sends the object store one request at a time. */
+  get #readersTakeTurns(): boolean {
+    const { remote } = this.#scenario;
+    return remote !== null && remote.cacheBytes < 2 * remote.objectBytes;
   }
 
   /** All programs that use the cluster. */
@@ -328,7 +335,21 @@ class Simulation {
       );
     };
     const hasCaughtUp = (): boolean => logs.every((log, at) => groupOwnership.nextOffset(log) >= (ends[at] ?? 0));
-    await this.#health.until("L8", SHARED_WITHIN_MS, "healing", () => isEven() && hasCaughtUp(), "the workers do not share the records");
+    const progress = (): number => logs.reduce((sum, log, at) => sum + Math.min(groupOwnership.nextOffset(log), ends[at] ?? 0), 0);
+    const isReached = (): boolean => isEven() && hasCaughtUp();
+    await this.#untilCaughtUp("L8", isReached, progress, () => "the workers do not share the records");
+  }
+
+  /**
+   * Waits for a group to catch up. If readers take turns, no fixed time suffices, so the limit starts again whenever the group gets further.
+   * @param progress a number that rises as the group gets closer to its target
+   */
+  async #untilCaughtUp(invariant: string, isReached: () => boolean, progress: () => number, missing: () => string): Promise<void> {
+    const takesTurns = this.#readersTakeTurns;
+    for (let since = "healing"; !isReached(); since = "its last progress") {
+      const before = progress();
+      await this.#health.until(invariant, SHARED_WITHIN_MS, since, () => isReached() || (takesTurns && progress() > before), missing);
+    }
   }
 
   /**
@@ -344,11 +365,12 @@ class Simulation {
       const { stableOffset = 0, logStartOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
       return { name, log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(logStartOffset, compactedTo)) };
     });
-    const untilFinished = (invariant: string, target: "removedTo" | "end", missing: string): Promise<number> => {
+    const untilFinished = (invariant: string, target: "removedTo" | "end", missing: string): Promise<void> => {
       const behind = (): typeof ends => ends.filter((each) => shareGroup.firstUnfinished(each.log) < each[target]);
       const where = (): string[] => behind().map((each) => `${each.name} at ${shareGroup.firstUnfinished(each.log)} of ${each[target]}`);
       const isReached = (): boolean => behind().length === 0;
-      return this.#health.until(invariant, SHARED_WITHIN_MS, "healing", isReached, () => `${missing} (${where().join(", ")})`);
+      const progress = (): number => ends.reduce((sum, each) => sum + Math.min(shareGroup.firstUnfinished(each.log), each[target]), 0);
+      return this.#untilCaughtUp(invariant, isReached, progress, () => `${missing} (${where().join(", ")})`);
     };
     await untilFinished("J6", "removedTo", "the share group has not got past removed records");
     await untilFinished("J3", "end", "the share group has not finished all records");
