@@ -49,6 +49,7 @@ const CLUSTER_GUARDS = [
   "keep-the-journal-id",
   "replay-what-was-synced",
   "acknowledge-across-a-gap",
+  "S6",
   "I1",
   "I2",
   "I3",

@@ -108,6 +108,14 @@ export const sabotages = {
       broken: "if (from < 0) return",
     },
   ],
+  /** The journal is used in a directory that earlier builds still open. */
+  S6: [
+    {
+      file: "packages/log/src/directory/log-directory.ts",
+      intact: "await markAsJournaled(disk, this.path, this.directoryId);",
+      broken: "",
+    },
+  ],
   /** Compaction removes the latest value of some keys. */
   C1: [
     {
@@ -350,6 +358,7 @@ export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number
   "keep-the-journal-id": 64 << 20,
   "replay-what-was-synced": 64 << 20,
   "acknowledge-across-a-gap": 1024,
+  S6: 64 << 20,
 };
 
 /** How many members of a group are needed to notice. */

@@ -32,7 +32,7 @@ export async function readOrCreateDirectoryId(disk: Disk, directory: string, ran
   return uuidFromBytes(id);
 }
 
-/** Raises the version of the directory durably. A build that does not know the journal then rejects the directory instead of losing records. */
+/** Raises the version of the directory durably. A build that does not know the journal then rejects the directory instead of losing records (S6). */
 export function markAsJournaled(disk: Disk, directory: string, id: Uuid): Promise<void> {
   return replaceFile(disk, directory, IDENTITY_FILE, encodeFile(identityFormat, uuidToBytes(id)));
 }

@@ -1,6 +1,7 @@
 import { crc32c } from "@ottla/protocol";
 import { FieldReader, FieldWriter } from "../format/fields.ts";
 import { decodeFile, encodeFile, FILE_HEADER_BYTES, type FileFormat } from "../format/file-header.ts";
+import { assert } from "./assert.ts";
 
 // The bytes of the write journal: docs/internals/formats/write-journal.md.
 
@@ -29,8 +30,18 @@ export interface JournalEntry {
 
 /** Appends an entry to the payload of a frame. The batches are copied. */
 export function encodeEntry(payload: FieldWriter, { journalId, segmentBase, position, endOffset, batches, bytes }: JournalEntry): void {
+  assert(
+    endOffset > segmentBase && position >= 0 && position + bytes < 2 ** 32,
+    () => `S5: no write of ${bytes} bytes at position ${position} of segment ${segmentBase} can end at offset ${endOffset}`,
+  );
+  const from = payload.length + ENTRY_HEADER_BYTES;
   payload.i64(journalId).i64(segmentBase).i64(endOffset).u32(position).u32(bytes);
   for (const batch of batches) payload.bytes(batch);
+  // The checksum would cover the wrong length too, and replay would misread all later entries of the frame.
+  assert(
+    payload.length - from === bytes,
+    () => `S4: an entry of log id ${journalId} states ${bytes} bytes, but has ${payload.length - from}`,
+  );
 }
 
 /** @param salt a random number that goes into the checksum of every frame, so that the bytes of a record cannot pass for a frame */

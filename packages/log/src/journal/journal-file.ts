@@ -1,6 +1,7 @@
 import type { DiskFile, Random } from "@ottla/host";
 import { journalMark } from "../directory/mark.ts";
 import type { MarkFile } from "../directory/mark-file.ts";
+import { assert } from "./assert.ts";
 import { FRAME_HEADER_BYTES, frameHeader, JOURNAL_HEADER_BYTES, journalHeader } from "./frames.ts";
 
 export const JOURNAL_FILE_NAMES = ["writes-0.journal", "writes-1.journal"] as const;
@@ -41,6 +42,7 @@ export class JournalFile {
   #end = 0;
   /** The size of the file, with its padding. */
   #size = 0;
+  #isWriting = false;
 
   /** @param descriptors of an empty file, one for each frame that may wait for its sync */
   constructor(name: string, descriptors: [DiskFile, DiskFile], { marks, random }: { marks: MarkFile; random: Random }, maxBytes: number) {
@@ -68,6 +70,13 @@ export class JournalFile {
   /** Appends a frame. After a failure the file is sealed, so that its trim frees the space. */
   async write(payload: Uint8Array): Promise<void> {
     const from = this.#end;
+    assert(!this.#isWriting, () => `S4: two frames are written to position ${from} of ${this.#name}`);
+    // A reader takes an empty frame for damage.
+    assert(
+      payload.length > 0 && this.hasRoomFor(payload.length),
+      () =>
+        `S4: a frame of ${payload.length} bytes is written to ${this.#name}, at ${from} of ${this.#maxBytes} bytes (sealed: ${this.isSealed})`,
+    );
     const frameAt = Math.max(from, JOURNAL_HEADER_BYTES);
     const end = frameAt + FRAME_HEADER_BYTES + payload.length;
     if (from === 0) this.#salt = this.#random.below(2 ** 32);
@@ -78,17 +87,21 @@ export class JournalFile {
       if (padding > 0) parts.push((zeros ??= new Uint8Array(PADDING_BYTES)).subarray(0, padding));
       this.#size = end + padding;
     }
+    this.#isWriting = true;
     try {
       await this.#file.write(parts, from);
     } catch (error) {
       this.isSealed = true;
       throw error;
+    } finally {
+      this.#isWriting = false;
     }
     this.#end = end;
   }
 
-  /** Syncs the frames written so far. Calls end in order, and fail if an earlier one has. */
+  /** Syncs the frames written so far. Calls end in order, and fail if an earlier one has (S1). */
   sync(): Promise<void> {
+    assert(!this.#isWriting, () => `S4: ${this.#name} is synced while its frame at position ${this.#end} is still being written`);
     const mark = journalMark(this.#end);
     const [file = this.#file] = this.#descriptors.reverse();
     const synced = file.sync();
@@ -102,6 +115,10 @@ export class JournalFile {
 
   async empty(): Promise<void> {
     await this.#lastSync;
+    assert(
+      this.logs.size === 0 && !this.#isWriting,
+      () => `S4: ${this.#name} is emptied at ${this.#end} bytes, but ${this.logs.size} logs need it (a write runs: ${this.#isWriting})`,
+    );
     if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks);
     this.#end = this.#size = 0;
     this.isSealed = false;

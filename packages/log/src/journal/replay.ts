@@ -11,7 +11,8 @@ const MAX_CONCURRENT_LOGS = 16;
 
 /**
  * Writes the entries of the journal into their segments again, syncs those, and empties the journal. Call it before any log is opened. It
- * may be interrupted and repeated: an entry puts the same bytes at the same place, whatever the order.
+ * may be interrupted and repeated: an entry puts the same bytes at the same place, whatever the order. The files are input, so what is
+ * wrong in them is reported as damage and never asserted.
  * @throws NewerFormatError
  * @throws Error when a segment cannot be written; the journal is kept then
  */
@@ -73,7 +74,7 @@ async function recordPossibleLoss({ states, logger, path }: DirectoryResources):
   );
 }
 
-/** The entries that their segments may lack, by the name of the log. */
+/** The entries that their segments may lack, by the name of the log. Any other entry could undo a later change (S5). */
 function neededEntries({ states, marks }: DirectoryResources, entries: readonly JournalEntry[]): Map<string, JournalEntry[]> {
   const owners = new Map<number, { name: string; syncedOffset: number; firstBase: number }>();
   for (const name of states.names()) {

@@ -3,6 +3,7 @@ import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { journalMark } from "../directory/mark.ts";
 import { isOutOfFiles } from "../errors.ts";
 import { FieldWriter } from "../format/fields.ts";
+import { assert, JournalInvariantError } from "./assert.ts";
 import { encodeEntry, ENTRY_HEADER_BYTES, type JournalEntry, MAX_UNSYNCED_FRAMES } from "./frames.ts";
 import { JOURNAL_FILE_NAMES, type JournaledLog, JournalFile } from "./journal-file.ts";
 
@@ -33,6 +34,9 @@ interface Frame {
  * segments that it has copies of are synced, and it is emptied.
  *
  * The journal only saves syncs. Whenever it cannot take a write, the log syncs its own segment.
+ *
+ * Its invariants are in docs/internals/invariants.md. A write counts as durable only while it has a synced copy here or in its segment (S4),
+ * and never after a failed sync (S1). Replay undoes no later change of a log (S5). Builds that would not replay it stay out (S6).
  */
 export class WriteJournal {
   readonly #resources: JournalResources;
@@ -66,9 +70,10 @@ export class WriteJournal {
     for (const name of states.names()) this.#nextId = Math.max(this.#nextId, (states.get(name)?.journalId ?? 0) + 1);
   }
 
-  /** Opens the files, which must be empty or missing. Writes are taken once this has resolved. */
+  /** Opens the files, which must be empty or missing, in a directory that is marked as journaled (S6). Writes are taken once this has resolved. */
   async start(maxBytes: number): Promise<void> {
     const { disk, path, marks } = this.#resources;
+    assert(this.#files === null, () => `S4: the journal in ${path} is started again, and would overwrite its ${this.sizeBytes} bytes`);
     const opened: DiskFile[] = [];
     const descriptor = async (name: string): Promise<DiskFile> => {
       const file = await disk.open(`${path}/${name}`, "create");
@@ -117,6 +122,16 @@ export class WriteJournal {
    * @returns whether the copy is durable; if not, the log must sync the segment
    */
   append(log: JournaledLog, entry: JournalEntry): Promise<boolean> {
+    // Nothing would ever write the frame.
+    assert(
+      this.#files !== null && !this.#isClosed,
+      () => `S4: log ${log.name} gives offsets up to ${entry.endOffset} to a journal that is ${this.#isClosed ? "closed" : "not started"}`,
+    );
+    // Replay would give the entry to another log: to any without an id, or to the one that gets this id later.
+    assert(
+      entry.journalId > 0 && entry.journalId < this.#nextId,
+      () => `S5: log ${log.name} writes with id ${entry.journalId}, but the ids in use are 1 to ${this.#nextId - 1}`,
+    );
     if (this.#frame === null) {
       let resolve!: Frame["resolve"];
       this.#frame = { logs: [], isDurable: new Promise((settle) => (resolve = settle)), resolve };
@@ -160,6 +175,8 @@ export class WriteJournal {
     if (frame !== null && !files.active.hasRoomFor(payload.length)) files.active.isSealed = true;
     // Only here, between two frames, is it certain that the sealed file knows all its logs.
     if (this.#isRotationDue) {
+      const { sizeBytes, logs } = files.retired;
+      assert(sizeBytes === 0 && logs.size === 0, () => `S4: a file takes over that still has ${sizeBytes} bytes for ${logs.size} logs`);
       [files.active, files.retired] = [files.retired, files.active];
       this.#ageTimer?.cancel();
       this.#ageTimer = null;
@@ -172,6 +189,11 @@ export class WriteJournal {
   }
 
   #sync(file: JournalFile, frame: Frame): void {
+    // After a power failure, replay would take a torn end for damage.
+    assert(
+      this.#syncs.size < MAX_UNSYNCED_FRAMES,
+      () => `${this.#syncs.size + 1} frames wait for syncs, but the format allows ${MAX_UNSYNCED_FRAMES}`,
+    );
     const sync = file
       .sync()
       .catch((error: unknown) => this.#fail(error))
@@ -193,6 +215,7 @@ export class WriteJournal {
     try {
       await file.write(payload);
     } catch (error) {
+      if (error instanceof JournalInvariantError) throw error;
       if (!this.#hasWarned) logger.warn({ err: error, path }, "Cannot write the journal; each partition syncs its own file meanwhile");
       this.#hasWarned = true;
       return false;
@@ -217,6 +240,8 @@ export class WriteJournal {
    * @returns false if the file is still needed. It is for a failed log, until that is reopened or removed
    */
   async #trim(file: JournalFile, syncsAtOnce: () => number): Promise<boolean> {
+    // A log could get a new entry after its sync, and would be forgotten with it.
+    assert(file.isSealed || this.#isClosed, () => `S4: a file with ${file.sizeBytes} bytes is trimmed while it still takes frames`);
     const sync = (log: JournaledLog): Promise<unknown> =>
       log.syncJournaled().then(
         () => file.logs.delete(log.name),

@@ -1,4 +1,5 @@
 import type { Mark } from "../directory/mark.ts";
+import { assert } from "../journal/assert.ts";
 import type { JournaledLog } from "../journal/journal-file.ts";
 import type { LogCore } from "./core.ts";
 
@@ -11,7 +12,7 @@ export interface JournalOwner extends JournaledLog {
 
 /**
  * The writes of one log that go through the journal. It advances the log's `journaledOffset` over those that are durable there and follow
- * the durable part without a gap. A gap is a write that waits for a sync of its segment.
+ * the durable part without a gap (S4). A gap is a write that waits for a sync of its segment.
  */
 export class JournaledWrites {
   readonly #core: LogCore;
@@ -44,6 +45,11 @@ export class JournaledWrites {
     if (core.journalId === 0) void core.saveState().catch(() => undefined);
     const { journalId, pendingStateSave } = core;
     const { offset: endOffset, segmentBase } = end;
+    // Gaps are found by these offsets alone.
+    assert(
+      core.durableOffset <= from && from < endOffset,
+      () => `S4: log ${core.name} is durable up to offset ${core.durableOffset}, and journals a write from ${from} to ${endOffset}`,
+    );
     this.endOffset = endOffset;
     this.#inFlight++;
     const stored = core.resources.journal.append(this.#owner, {
@@ -61,6 +67,12 @@ export class JournaledWrites {
       if (core.failure !== null || endOffset <= core.durableOffset) return;
       if (!isDurable) return this.#owner.onNotJournaled(endOffset);
       if (from > core.durableOffset) return void this.#behindGap.set(from, endOffset);
+      // A truncation waits for the writes in flight before it gives the log another id.
+      assert(
+        core.journalId === journalId,
+        () =>
+          `S4: log ${core.name} has id ${core.journalId}, so replay would ignore its entry with id ${journalId} up to offset ${endOffset}`,
+      );
       core.journaledOffset = endOffset;
       this.#closeGaps();
       this.#owner.onDurable();

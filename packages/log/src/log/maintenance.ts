@@ -4,6 +4,7 @@ import { findReplacement, replaceDamage, type Replacement } from "../compaction/
 import { finishSwap, swapSegments } from "../compaction/swap.ts";
 import type { Mark } from "../directory/mark.ts";
 import { LogFailedError } from "../errors.ts";
+import { assert as assertJournal } from "../journal/assert.ts";
 import type { Appender } from "./appender.ts";
 import { type DamageStatus, type DamageRange, splitDamage } from "./damage.ts";
 import { raiseStart } from "./deletion.ts";
@@ -52,6 +53,11 @@ export class LogMaintenance {
       const core = this.#core;
       if (core.failure !== null || core.closed || !isValid()) return false;
       try {
+        assertJournal(
+          segment.endOffset <= core.syncedMark.offset,
+          () =>
+            `S5: log ${core.name} is compacted up to offset ${segment.endOffset}, but replay may write from ${core.syncedMark.offset} on`,
+        );
         // Keep only the damaged ranges outside the new segment. An operator had given up those inside it, and compaction has turned them
         // into empty batches.
         const damage = core.damage.filter(({ from, until }) => from < segment.base || until > segment.endOffset);
@@ -192,11 +198,16 @@ export class LogMaintenance {
       core.isMovingEndOffset = true;
       try {
         await writer.idle();
-        // The job saves the state with a new id before it changes a file, so that replay cannot undo the change. Until then the batches
-        // that stay must no longer depend on the journal.
+        // The job saves the state with a new id before it changes a file, so that replay cannot undo the change (S5). Until then the
+        // batches that stay must no longer depend on the journal.
         await writer.syncer.syncJournaled();
         await writer.idle();
         if (core.failure !== null) throw core.failure;
+        assertJournal(
+          core.durableOffset === core.syncedMark.offset,
+          () =>
+            `S4: log ${core.name} gives up its id while offsets ${core.syncedMark.offset} to ${core.durableOffset} are only in the journal`,
+        );
         core.journalId = 0;
         writer.syncer.reset(await job());
       } catch (error) {

@@ -4,6 +4,8 @@ import { CompactedFiles } from "./compacted-files.ts";
 import { isJournalFile, JournalCopies } from "./journal-copies.ts";
 import { batchesOfWrite, ReplicaLog, type WrittenBatch } from "./replica-log.ts";
 
+const NEW_IDENTITY_FILE = "/log/directory.id.tmp";
+const FORMAT_VERSION_AT = 8;
 /** These match the path of a segment file and of a log's directory. The group is the name of the log: topic id, dash and partition. */
 const SEGMENT = /\/log\/([0-9a-f]{32}-\d+)\/\d{20}\.log$/;
 const LOG_DIRECTORY = /\/log\/([0-9a-f]{32}-\d+)$/;
@@ -29,6 +31,8 @@ export interface LogObserver {
   syncedAfterFailure(log: string, path: string): void;
   /** The replay of the write journal has written a batch that must not come back (S5 of docs/internals/invariants.md). */
   onWrongReplay?(log: string, batch: WrittenBatch, why: string): void;
+  /** The write journal was written in a directory that builds without the journal would open (S6 of docs/internals/invariants.md). */
+  onUnmarkedJournal?(path: string): void;
 }
 
 /** For a cluster whose logs are not checked. */
@@ -51,6 +55,8 @@ export class ReplicaLogs implements DiskObserver {
   /** For each file, its syncs in progress, the oldest first. Each is the list of batches that it will make durable. */
   readonly #syncing = new Map<string, WrittenBatch[][]>();
   readonly #failedSyncs = new Set<string>();
+  /** Whether the identity file that was written last has a version that builds without the write journal reject. */
+  #isMarkedAsJournaled = false;
   /** The files of the journal that a starting node has not emptied yet. While there are any, writes to segments are its replay. */
   readonly #unreplayed = new Set<string>();
   /** From a power failure until the end of the replay: the bytes of each log's segments, by path. Replay fills their holes in any order. */
@@ -64,6 +70,8 @@ export class ReplicaLogs implements DiskObserver {
 
   wrote(path: string, position: number, parts: readonly Uint8Array[]): void {
     this.#compacted.onWrite(path, position, parts);
+    if (path.endsWith(NEW_IDENTITY_FILE)) this.#isMarkedAsJournaled = Buffer.concat(parts).readUInt32BE(FORMAT_VERSION_AT) >= 2;
+    if (isJournalFile(path) && !this.#isMarkedAsJournaled) this.#observer.onUnmarkedJournal?.(path);
     if (isJournalFile(path)) return this.journal.onWrite(path, position, parts);
     const name = logOf(path);
     if (name === null) return;

@@ -121,6 +121,7 @@ export class Invariants {
         ),
       onWrongReplay: (log, { baseOffset, leaderEpoch }, why) =>
         ledger.report(new Violation("S5", `node ${nodeId} replayed ${ledger.nameOf(log)}@${baseOffset} of epoch ${leaderEpoch} ${why}`)),
+      onUnmarkedJournal: (path) => ledger.report(new Violation("S6", `node ${nodeId} wrote ${path} in a directory of version 1`)),
     };
   }
 
