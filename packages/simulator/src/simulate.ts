@@ -179,7 +179,6 @@ class Simulation {
     const markOver = (): void => {
       isOver = true;
     };
-    const limitMs = this.#scenario.faultsMs + (this.#readersTakeTurns ? 3_600_000 : 600_000);
     const work = this.#runScenario();
     work.then(markOver, markOver);
     try {
@@ -189,7 +188,7 @@ class Simulation {
         this.#metadataLag.step();
         if (this.#schemas?.violation) throw this.#schemas.violation;
         return isOver;
-      }, limitMs);
+      }, this.#scenario.faultsMs + 600_000);
       await work;
     } catch (error) {
       work.catch(() => {});
@@ -282,6 +281,8 @@ class Simulation {
     if (remoteRecovery !== undefined) await remoteRecovery;
     for (const processor of this.#processors) processor.endFaults();
     await Promise.all(this.#load.map((program) => program.stop()));
+    // The final checks read everything, which would take longer than the run may.
+    if (this.#readersTakeTurns) this.#driver.objectStores.shared.latencyMs = 2;
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
