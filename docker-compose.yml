@@ -4,7 +4,7 @@
 # Kafka's clients: bootstrap.servers=localhost:9092,localhost:9192,localhost:9292 on the host, ottla-1:9092,ottla-2:9092,ottla-3:9092 in a container
 #
 # Nothing is encrypted and nobody has to say who he is, so the ports are published on this machine's loopback only.
-# docker-compose.secure.yml is the same with encryption and users.
+# docker-compose.secure.yml is the same with encryption and users. docs/operations/docker.md#backup adds a continuous backup.
 
 x-node: &node
   image: ottla
@@ -41,11 +41,6 @@ x-environment: &environment
   # Kafka's clients are told the addresses of the listener that they came through: INTERNAL from other containers, HOST from this machine.
   OTTLA_LISTENERS: INTERNAL://0.0.0.0:9092,HOST://0.0.0.0:19092
   OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,HOST:PLAINTEXT
-  # A continuous backup (docs/operations/backup.md), with the keys of your shell:
-  # OTTLA_REMOTE_STORAGE_URL: s3://backups/shop
-  # AWS_REGION: ${AWS_REGION}
-  # AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID}
-  # AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY}
 
 services:
   ottla-1:

@@ -2,13 +2,17 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type Anomaly, check } from "@ottla/simulator";
 import { seeded } from "../../scripts/support/seeded.ts";
 import { allInSync } from "../fault/ground/in-sync.ts";
-import { Load } from "../fault/load.ts";
+import { Load, LOAD_GROUP } from "../fault/load.ts";
+import type { ManualSteps } from "../support/manual-steps.ts";
 import { Compose } from "./compose.ts";
+import { runRestore } from "./restore-run.ts";
 import { runTool } from "../compat/rig/run-tool.ts";
 
 export interface ComposeRun {
   readonly seed: number;
   readonly rounds: number;
+  /** Null leaves out the backup and the restore. */
+  readonly manual: ManualSteps | null;
   print(line: string): void;
 }
 
@@ -59,7 +63,7 @@ const nodes = 3;
 const withinMs = 120_000;
 
 /** docker-compose.yml under load from the host, trouble after trouble; at the end every acknowledged record is looked for. */
-export async function runCompose({ seed, rounds, print }: ComposeRun): Promise<ComposeOutcome> {
+export async function runCompose({ seed, rounds, manual, print }: ComposeRun): Promise<ComposeOutcome> {
   const random = seeded(seed);
   await using compose = await Compose.up("docker-compose.yml");
   await using load = new Load(compose.bootstrap, topic, partitions);
@@ -90,6 +94,8 @@ export async function runCompose({ seed, rounds, print }: ComposeRun): Promise<C
   print("Kafka's clients write and read after it all");
   await load.stop();
   const drains = await load.drain();
+  await load.ottla.close();
+  if (manual !== null) print(await runRestore(compose, manual, LOAD_GROUP));
   const unknown = load.events.filter((event) => event.kind === "send" && event.outcome === "unknown").length;
   return { acknowledged: load.acknowledged, unknown, anomalies: check(load.events, drains) };
 }

@@ -6,7 +6,7 @@ import { whyNot } from "../compat/rig/tools.ts";
 
 const run = promisify(execFile);
 const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
-const project = "ottla-test";
+export const project = "ottla-test";
 /** As in the Dockerfile. */
 export const base = "node:24-bookworm-slim";
 const buildTimeoutMs = 600_000;
@@ -45,6 +45,14 @@ export class Compose implements AsyncDisposable {
   /** Builds the image as the README says. */
   static async build(image = "ottla"): Promise<void> {
     await run("docker", ["build", "--network=host", "--tag", image, root], { timeout: buildTimeoutMs, maxBuffer: 64 << 20 });
+  }
+
+  /** An address of this machine that containers can reach. */
+  static async hostAddress(): Promise<string> {
+    const { stdout } = await run("docker", ["network", "inspect", "bridge", "--format", "{{json (index .IPAM.Config 0)}}"]);
+    const { Gateway = "", Subnet } = JSON.parse(stdout) as { Gateway?: string; Subnet: string };
+    // Not every engine names the gateway, which is the first address of the subnet.
+    return Gateway || Subnet.replace(/\.0\/\d+$/, ".1");
   }
 
   /** Starts the three nodes of the built image on empty volumes. */

@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { ManualSteps } from "../support/manual-steps.ts";
 import { Compose } from "./compose.ts";
 import { runCompose } from "./compose-run.ts";
 import { runSecured } from "./secured-run.ts";
@@ -13,8 +14,11 @@ async function main(): Promise<number> {
   const rounds = Number(values.rounds);
   console.log(`${rounds} rounds, seed ${seed}`);
   await Compose.build();
-  await runSecured((line) => console.log(line));
-  const { acknowledged, unknown, anomalies } = await runCompose({ seed, rounds, print: (line) => console.log(line) });
+  // The S3 server needs a quarter of a minute to start, which passes meanwhile.
+  const starting = ManualSteps.start(await Compose.hostAddress());
+  const [started] = await Promise.all([starting, runSecured((line) => console.log(line))]);
+  await using manual = started;
+  const { acknowledged, unknown, anomalies } = await runCompose({ seed, rounds, manual, print: (line) => console.log(line) });
   const count = (kind: string): number => anomalies.filter((anomaly) => anomaly.kind === kind).length;
   console.log(
     `${acknowledged} records acknowledged, ${unknown} of unknown outcome: lost ${count("lost")}, doubled ${count("doubled")}, ${anomalies.length} anomalies in all`,

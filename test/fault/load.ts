@@ -2,6 +2,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Ottla, type Producer } from "@ottla/client";
 import type { Commit, FinalRead, Event, Send } from "@ottla/simulator";
 
+/** The group whose offsets the load commits. */
+export const LOAD_GROUP = "fault-group";
+
 /** Sends without pause, several in flight on every partition, and keeps what the checker needs to know of each. */
 export class Load implements AsyncDisposable {
   readonly events: Event[] = [];
@@ -47,7 +50,7 @@ export class Load implements AsyncDisposable {
   /** @param perSecond how many sends each producer begins at most, so that a long history fits into memory */
   start(producers: number, maxInFlight: number, perSecond = Infinity): void {
     for (let at = 0; at < producers; at += 1) this.#running.push(this.#produce(`p${at}`, maxInFlight, perSecond));
-    this.#running.push(this.#commit("fault-group"), this.#read("r0"), this.#look());
+    this.#running.push(this.#commit(LOAD_GROUP), this.#read("r0"), this.#look());
     for (const part of this.#running)
       part.catch((error: Error) => {
         this.#failure ??= error;

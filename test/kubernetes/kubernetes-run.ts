@@ -4,7 +4,10 @@ import type { Ottla } from "@ottla/client";
 import { type Anomaly, check } from "@ottla/simulator";
 import { runTool } from "../compat/rig/run-tool.ts";
 import { allInSync } from "../fault/ground/in-sync.ts";
-import { Load } from "../fault/load.ts";
+import { Load, LOAD_GROUP } from "../fault/load.ts";
+import type { ManualSteps } from "../support/manual-steps.ts";
+import { runRestoreDrill } from "../support/restore-drill.ts";
+import { Kubectl } from "./kubectl.ts";
 import type { Pods } from "./pods.ts";
 
 const nodes = 3;
@@ -81,6 +84,19 @@ export async function runKubernetes(pods: Pods, namespace: string, print: (line:
   const anomalies = check(load.events, await load.drain());
   print(`${load.acknowledged} sends were acknowledged, ${load.failed} failed, and ${anomalies.length} records are not as they should be`);
   return anomalies;
+}
+
+/** Backs up the running cluster and restores it, with the commands of the manual.
+ * @returns what was compared */
+export function runRestore(pods: Pods, namespace: string, manual: ManualSteps): Promise<string> {
+  const kubectl = new Kubectl(pods, namespace);
+  return runRestoreDrill({
+    bootstrap: [`ottla-bootstrap.${namespace}.svc:9093`],
+    group: LOAD_GROUP,
+    turnOnBackup: () => kubectl.follow(manual.script("kubernetes.md", "Backup")),
+    restore: () => kubectl.follow(manual.script("restore-containers.md", "Kubernetes")),
+    command: (...args) => pods.exec(0, "ottla", ...args),
+  });
 }
 
 /** Starts the secured cluster, and asks it as the user admin. */

@@ -5,7 +5,8 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { whyNot } from "../compat/rig/tools.ts";
-import { runKubernetes, runSecured } from "./kubernetes-run.ts";
+import { ManualSteps } from "../support/manual-steps.ts";
+import { runKubernetes, runRestore, runSecured } from "./kubernetes-run.ts";
 import { render, whyNotRendered } from "./manifests.ts";
 import { Names } from "./names.ts";
 import { Pods } from "./pods.ts";
@@ -69,6 +70,8 @@ async function asClient(): Promise<number> {
     const print = (line: string): void => console.log(line);
     const common = { namespace, image, network, addresses, names };
     const secrets = makeSecrets(join(directory, "secrets"));
+    // The S3 server needs a quarter of a minute to start, which passes meanwhile.
+    const starting = ManualSteps.start(`${subnet}.2`);
     {
       await using pods = new Pods({
         ...common,
@@ -78,9 +81,11 @@ async function asClient(): Promise<number> {
       });
       await runSecured(pods, print);
     }
+    await using manual = await starting;
     await using pods = new Pods({ ...common, objects: render("deploy/kubernetes"), directory: join(directory, "plain") });
     const anomalies = await runKubernetes(pods, namespace, print);
     for (const { kind, text } of anomalies.slice(0, 20)) console.log(`${kind}: ${text}`);
+    if (manual !== null) print(await runRestore(pods, namespace, manual));
     return anomalies.length === 0 ? 0 : 1;
   } finally {
     rmSync(directory, { recursive: true, force: true });

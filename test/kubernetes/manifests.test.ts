@@ -3,10 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type LoadedConfig, loadNodeConfig } from "@ottla/settings";
+import type { Job } from "kubernetes-types/batch/v1.js";
 import type { NetworkPolicy } from "kubernetes-types/networking/v1.js";
 import { beforeAll, describe, expect, test } from "vitest";
 import { type KubernetesObject, render, renderDocumented, serviceOf, statefulSetOf, whyNotRendered } from "./manifests.ts";
-import { type Pod, podOf } from "./pod.ts";
+import { type Pod, podOf, podOfJob } from "./pod.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const why = whyNotRendered();
@@ -15,6 +16,8 @@ const why = whyNotRendered();
 const types: Readonly<Record<string, string>> = {
   StatefulSet: "kubernetes-types/apps/v1.js",
   Service: "kubernetes-types/core/v1.js",
+  PersistentVolumeClaim: "kubernetes-types/core/v1.js",
+  Job: "kubernetes-types/batch/v1.js",
   ConfigMap: "kubernetes-types/core/v1.js",
   PodDisruptionBudget: "kubernetes-types/policy/v1.js",
   NetworkPolicy: "kubernetes-types/networking/v1.js",
@@ -69,8 +72,8 @@ describe.skipIf(why !== null)(`the manifests for Kubernetes${why === null ? "" :
   });
 
   test("they and the kustomizations of the manual have only fields that Kubernetes, cert-manager and the Prometheus Operator know", () => {
-    expect([documented.length, clusters.length]).toEqual([4, 6]);
-    const objects = [...ofRepository, ...documented, render("deploy/kubernetes/monitoring")].flat();
+    expect([documented.length, clusters.length]).toEqual([5, 6]);
+    const objects = [...ofRepository, ...documented, render("deploy/kubernetes/monitoring"), render("deploy/kubernetes/restore")].flat();
     expect(mistakesIn(objects)).toBe("");
     expect(mistakesIn([{ ...objects[0], spek: {} } as unknown as KubernetesObject])).toContain("spek");
   });
@@ -92,6 +95,26 @@ describe.skipIf(why !== null)(`the manifests for Kubernetes${why === null ? "" :
         expect(voter?.address).toEqual(ordinal < 3 ? config.nodeAdvertisedListeners[0] : undefined);
         expect(Object.values(environment).filter((value) => value.includes("$("))).toEqual([]);
       }
+  });
+
+  test("the restore job writes the volume of ottla-0, as that pod's user and with its settings", () => {
+    const objects = render("deploy/kubernetes/restore");
+    const set = statefulSetOf(render("deploy/kubernetes"));
+    const place = {
+      namespace: "ottla",
+      variables: new Map([
+        ["configmap/ottla-restore", {}],
+        ["secret/ottla-backup", {}],
+      ]),
+    };
+    const node = podOf(set, 0, place);
+    const job = podOfJob(objects.find(({ kind }) => kind === "Job") as Job, place);
+    expect(node.environment).toMatchObject(job.environment);
+    expect([job.spec.securityContext, job.container.image]).toEqual([node.spec.securityContext, node.container.image]);
+    const [template] = set.spec?.volumeClaimTemplates ?? [];
+    const metadata = { name: `${template?.metadata?.name}-${node.name}`, labels: set.spec?.selector.matchLabels };
+    expect(objects.find(({ kind }) => kind === "PersistentVolumeClaim")).toMatchObject({ metadata, spec: template?.spec });
+    expect(job.spec.volumes).toContainEqual({ name: "data", persistentVolumeClaim: { claimName: metadata.name } });
   });
 
   test("nodes have the time to stop, and find each other before they are ready", () => {

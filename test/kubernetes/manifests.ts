@@ -32,9 +32,9 @@ export function render(directory: string): KubernetesObject[] {
   return parseAllDocuments(text).map((document) => document.toJS() as KubernetesObject);
 }
 
-/** What the kustomizations in docs/operations/kubernetes.md give. */
+/** What the kustomizations in the manual give. */
 export function renderDocumented(): KubernetesObject[][] {
-  const page = readFileSync(join(root, "docs/operations/kubernetes.md"), "utf8");
+  const page = ["kubernetes.md", "restore-containers.md"].map((name) => readFileSync(join(root, "docs/operations", name), "utf8")).join("");
   const directory = mkdtempSync(join(tmpdir(), "ottla-kustomization-"));
   try {
     symlinkSync(root, join(directory, "ottla"));

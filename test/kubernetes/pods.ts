@@ -5,10 +5,11 @@ import https from "node:https";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import type { Job } from "kubernetes-types/batch/v1.js";
 import type { Probe, Volume } from "kubernetes-types/core/v1.js";
 import { type KubernetesObject, serviceOf, statefulSetOf } from "./manifests.ts";
 import type { Names } from "./names.ts";
-import { type Pod, podOf } from "./pod.ts";
+import { type Pod, podOf, podOfJob } from "./pod.ts";
 
 const run = promisify(execFile);
 const PROBE_EVERY_MS = 250;
@@ -36,6 +37,8 @@ interface Running {
 /** Does with containers what Kubernetes does with the pods of a StatefulSet: gives them their variables, disks, rights, names and
  * addresses, asks their probes and ends them. Each start gets another address, preferably the one that another pod had last. */
 export class Pods implements AsyncDisposable {
+  /** The secrets and config maps from which pods get variables when they start, as `secret/NAME` and `configmap/NAME`. */
+  readonly variables = new Map<string, Readonly<Record<string, string>>>();
   readonly #options: PodsOptions;
   /** Addresses that no pod has, with the one that had it last. */
   readonly #free: { readonly address: string; readonly formerly: number | null }[];
@@ -57,24 +60,25 @@ export class Pods implements AsyncDisposable {
     return [...this.#running].flatMap(([ordinal, { ready }]) => (ready ? ordinal : []));
   }
 
+  get running(): number[] {
+    return [...this.#running.keys()];
+  }
+
   async start(ordinal: number): Promise<void> {
-    const { objects, namespace, image, network, names } = this.#options;
-    const pod = podOf(statefulSetOf(objects), ordinal, { namespace });
+    const { objects, namespace } = this.#options;
+    const pod = podOf(statefulSetOf(objects), ordinal, { namespace, variables: this.variables });
     const address = this.#takeAddress(ordinal);
-    const { spec, container, environment } = pod;
-    const { runAsUser, runAsGroup } = spec.securityContext ?? {};
-    const flags = [
-      ...["--name", this.#nameOf(ordinal), "--hostname", pod.name, "--network", network, "--ip", address, "--no-healthcheck"],
-      ...["--user", `${runAsUser}:${runAsGroup}`, "--security-opt", "no-new-privileges", "--cap-drop", "ALL", "--read-only"],
-      ...(spec.shareProcessNamespace === true ? ["--init"] : []),
-      ...["--memory", String(container.resources?.limits?.["memory"]).replace("Gi", "g")],
-      ...names.mounts.flatMap((mount) => ["--volume", mount]),
-      ...(container.volumeMounts ?? []).flatMap(({ name, mountPath }) => this.#mount(pod, name, mountPath)),
-      ...Object.entries(environment).flatMap(([name, value]) => ["--env", `${name}=${value}`]),
-    ];
-    await run("docker", ["run", "--detach", ...flags, image]);
+    await run("docker", ["run", "--detach", "--name", this.#nameOf(ordinal), "--ip", address, ...this.#runArguments(pod)]);
     this.#running.set(ordinal, { pod, address, ready: false });
     this.#publish();
+  }
+
+  /** Runs the pod of a job to its end.
+   * @throws Error with its output if it fails */
+  async runJob(job: Job): Promise<void> {
+    const { namespace, network } = this.#options;
+    const pod = podOfJob(job, { namespace, variables: this.variables });
+    await run("docker", ["run", "--rm", "--name", `${network}-job`, ...this.#runArguments(pod)]);
   }
 
   /** As `kubectl delete pod`, without the new pod that Kubernetes makes: the process hears SIGTERM, and has the grace period to end.
@@ -112,7 +116,12 @@ export class Pods implements AsyncDisposable {
 
   /** As `kubectl delete pvc` once the pod has ended. */
   deleteDisk(ordinal: number): void {
-    rmSync(this.#diskOf(ordinal), { recursive: true });
+    rmSync(this.#diskOf(`data-ottla-${ordinal}`), { recursive: true });
+  }
+
+  deleteAllDisks(): void {
+    if (this.#running.size > 0) throw new Error(`The disks of pods ${this.running.join(", ")} are in use`);
+    rmSync(this.#options.directory, { recursive: true });
   }
 
   /** As `kubectl exec`. */
@@ -143,15 +152,32 @@ export class Pods implements AsyncDisposable {
     return `${this.#options.network}-${ordinal}`;
   }
 
-  #diskOf(ordinal: number): string {
-    return join(this.#options.directory, `data-${ordinal}`);
+  #diskOf(claim: string): string {
+    return join(this.#options.directory, claim);
+  }
+
+  #runArguments(pod: Pod): string[] {
+    const { image, network, names } = this.#options;
+    const { spec, container, environment } = pod;
+    const { runAsUser, runAsGroup } = spec.securityContext ?? {};
+    return [
+      ...["--hostname", pod.name, "--network", network, "--no-healthcheck"],
+      ...["--user", `${runAsUser}:${runAsGroup}`, "--security-opt", "no-new-privileges", "--cap-drop", "ALL", "--read-only"],
+      ...(spec.shareProcessNamespace === true ? ["--init"] : []),
+      ...["--memory", String(container.resources?.limits?.["memory"]).replace("Gi", "g")],
+      ...names.mounts.flatMap((mount) => ["--volume", mount]),
+      ...(container.volumeMounts ?? []).flatMap(({ name, mountPath }) => this.#mount(pod, name, mountPath)),
+      ...Object.entries(environment).flatMap(([name, value]) => ["--env", `${name}=${value}`]),
+      image,
+      ...pod.args,
+    ];
   }
 
   #mount({ spec, name: podName }: Pod, name: string, path: string): string[] {
     const volume = spec.volumes?.find((each) => each.name === name);
     if (volume?.emptyDir !== undefined) return ["--tmpfs", path];
-    if (volume !== undefined) return ["--volume", `${this.#secretOf(volume)}:${path}:ro`];
-    const disk = this.#diskOf(Number(podName.split("-").at(-1)));
+    if (volume?.secret !== undefined) return ["--volume", `${this.#secretOf(volume)}:${path}:ro`];
+    const disk = this.#diskOf(volume?.persistentVolumeClaim?.claimName ?? `${name}-${podName}`);
     // A new disk belongs to root, has a directory of its file system, and is opened to the group.
     mkdirSync(join(disk, "lost+found"), { recursive: true, mode: 0o700 });
     chownSync(disk, 0, spec.securityContext?.fsGroup ?? 0);

@@ -84,9 +84,10 @@ spec:
             - name: OTTLA_GRPC_ADVERTISED_LISTENERS
               value: $(POD_NAME).ottla.$(POD_NAMESPACE).svc:9093
           # A continuous backup (docs/operations/kubernetes.md#backup): OTTLA_REMOTE_STORAGE_URL and the AWS_ variables.
-          # envFrom:
-          #   - secretRef:
-          #       name: ottla-backup
+          envFrom:
+            - secretRef:
+                name: ottla-backup
+                optional: true
           ports:
             - name: kafka
               containerPort: 9092
