@@ -33,7 +33,7 @@ beforeAll(async () => {
   // A server on loopback gets no proxy, so the servers have names. All of them stand for loopback, and no DNS server is asked.
   const { lookup } = dns;
   const onLoopback = (_host: string, ...rest: unknown[]): unknown => Reflect.apply(lookup, dns, ["127.0.0.1", ...rest]);
-  const spy = vi.spyOn(dns, "lookup").mockImplementation(onLoopback as typeof lookup);
+  const spy = vi.spyOn(dns, "lookup").mockImplementation(onLoopback);
   return () => spy.mockRestore();
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -112,7 +112,10 @@ async function writeAndRead(store: ObjectStore): Promise<void> {
 }
 
 const failureOf = (store: ObjectStore): Promise<unknown> =>
-  store.get("a", null, signal).then(expect.unreachable, (error: unknown) => error);
+  store.get("a", null, signal).then(
+    () => expect.unreachable(),
+    (error: unknown) => error,
+  );
 
 describe.each<Scheme>(["https", "http"])("a store with %s", (scheme) => {
   test.each<Scheme>(["http", "https"])("is reached through a proxy with %s, whose credentials it does not get", async (proxyScheme) => {

@@ -12,7 +12,15 @@ const entry: JournalEntry = { journalId: 1, segmentBase: 0, position: 0, endOffs
 async function started(rig: Rig): Promise<WriteJournal> {
   const { disk, clock, random } = rig.host;
   await rig.run(disk.makeDirectory(rig.path));
-  const options = { disk, clock, random, directory: rig.path, logger: silentLogger, minFreeBytes: 0, onFatal: expect.unreachable };
+  const options = {
+    disk,
+    clock,
+    random,
+    directory: rig.path,
+    logger: silentLogger,
+    minFreeBytes: 0,
+    onFatal: (): never => expect.unreachable(),
+  };
   const { journal } = (await rig.run(openDirectoryResources({ ...options, cacheBytes: 0, maxOpenFiles: 8 }))).resources;
   await rig.run(journal.start(1 << 20));
   expect(journal.newId()).toBe(entry.journalId);

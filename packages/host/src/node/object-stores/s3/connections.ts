@@ -96,7 +96,11 @@ export class TunnelingAgent extends https.Agent {
 }
 
 /** @param server the host and port that the proxy is to reach */
-function requestToProxy({ url, headers }: HttpProxy, server: string, options: https.RequestOptions): http.ClientRequest {
+function requestToProxy(
+  { url, headers }: HttpProxy,
+  server: string,
+  options: Omit<https.RequestOptions, "headers"> & { headers?: Readonly<Record<string, string>> },
+): http.ClientRequest {
   // Node.js would check the proxy's certificate against the Host header.
   const servername = isIP(hostOf(url)) === 0 ? url.hostname : "";
   const all = { ...options, servername, headers: { ...options.headers, ...headers, host: server } };
