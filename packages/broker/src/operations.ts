@@ -39,6 +39,7 @@ import {
   abortTransaction,
   abortTransactionOf,
   describeTransactions,
+  endNumberedTransaction,
   endTransaction,
   initProducer,
   initProducerId,
@@ -154,6 +155,8 @@ const otherOperations = {
   initProducer: { needs: requiredRights.initProducerId, answer: initProducer },
   // Adds partitions or a group to a transaction, as Kafka's AddPartitionsToTxn and AddOffsetsToTxn do.
   joinTransaction: { needs: requiredRights.joinTransaction, answer: joinTransaction },
+  // As `endTransaction`, for a producer that may keep its epoch.
+  endNumberedTransaction: { needs: requiredRights.endTransaction, answer: endNumberedTransaction },
   // As `abortTransaction`, by producer id instead of transactional id.
   abortTransactionOf: { needs: requiredRights.abortTransaction, answer: abortTransactionOf },
 };

@@ -12,5 +12,6 @@ export { MessageFlow } from "./brokers/message-flow.ts";
 export { imitatedConnection } from "./imitation/imitated-connection.ts";
 export { type ImitatedCluster, type Imitation, imitations, MARKER_DELAY_MS } from "./imitation/imitations.ts";
 export { TestNode } from "./test-node.ts";
+export { TransactionsV1Connection } from "./transactions-v1-connection.ts";
 export { runFaults } from "./chaos/chaos.ts";
 export { type BrokerAction, type BrokerActions, type CallName, Calls } from "./calls.ts";

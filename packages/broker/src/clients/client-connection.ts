@@ -24,6 +24,10 @@ export class ClientConnection {
   readonly protocol: ClientProtocol;
   readonly authSession: AuthSession | null;
   readonly answers: AnswerQueue;
+  /** On the monotonic clock. */
+  readonly openedMs: number;
+  /** The name that a Kafka client has given its software in ApiVersions (KIP-511); empty if it has not. */
+  softwareName: string;
   /** Resolves when the connection is closed and all of its requests have ended. */
   readonly ended: Promise<void>;
   readonly #transport: Transport;
@@ -43,12 +47,15 @@ export class ClientConnection {
   /** Wakes the read loop, which waits in `#nextChange`. */
   #onChange: () => void = () => {};
 
-  constructor(protocol: ClientProtocol, transport: Transport, { authSession, ...identity }: ClientIdentity, shared: SharedByClients) {
+  constructor(protocol: ClientProtocol, transport: Transport, client: ClientIdentity, shared: SharedByClients) {
+    const { authSession, softwareName = "", ...identity } = client;
     this.protocol = protocol;
     this.authSession = authSession;
     this.shared = shared;
     this.#transport = transport;
-    this.#watch = new StallDetector(shared.clock.monotonicMs());
+    this.softwareName = softwareName;
+    this.openedMs = shared.clock.monotonicMs();
+    this.#watch = new StallDetector(this.openedMs);
     const { inOrder } = protocol;
     this.answers = new AnswerQueue({
       transport,

@@ -15,6 +15,7 @@ import { authenticate } from "./kafka/authenticate.ts";
 import { kafkaApis } from "./kafka/apis.ts";
 import type { KafkaAcceptor } from "./kafka/kafka-acceptor.ts";
 import { kafkaProtocol } from "./kafka/kafka-protocol.ts";
+import { LateRequests } from "./kafka/late-requests.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
 import { QuotaUsage } from "./quotas/rates.ts";
 import type { SharedByClients } from "./shared-by-clients.ts";
@@ -81,7 +82,8 @@ export class ClientConnections {
     const components = { ...brokerComponents, answerBytes };
     const operations = new Operations(components);
     const { clientWarnings, arrivingBytes } = acceptor;
-    this.#broker = { operations, metrics, components, clientWarnings, apis: kafkaApis(components) };
+    const lateRequests = new LateRequests(components.clock);
+    this.#broker = { operations, metrics, components, clientWarnings, lateRequests, apis: kafkaApis(components) };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
     const { forDirectClients, forRelayedClients } = grpcServices(
       { operations, metrics, components },
@@ -198,6 +200,7 @@ export class ClientConnections {
       authSession: session,
       listener,
       clientId: admitted.clientId,
+      softwareName: admitted.softwareName,
       dialled,
     });
   }

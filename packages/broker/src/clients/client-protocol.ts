@@ -28,6 +28,8 @@ export interface Transport {
 export interface ClientIdentity extends Pick<RequestContext, "principal" | "kafkaPrincipal" | "listener" | "clientId" | "dialled"> {
   /** Null for a client that never has to authenticate again. */
   readonly authSession: AuthSession | null;
+  /** The name that a Kafka client has given its software before it authenticated. */
+  readonly softwareName?: string;
 }
 
 /** How long the authentication of a client is valid. */

@@ -261,7 +261,7 @@ export class StandInController {
       case "fetchOffsets":
         return { case: "fetchOffsets", value: { offsets: this.#committed(command.value) } };
       case "commitTopicOffsets":
-        return { case: "commitTopicOffsets", value: { refused: [] } };
+        return { case: "commitTopicOffsets", value: { refused: [], lease: 0, isStale: false } };
       case "consumerHeartbeat": {
         const { memberId, memberEpoch } = command.value;
         return { case: "consumerHeartbeat", value: { memberId, memberEpoch, heartbeatIntervalMs: 5000, assignment: undefined } };

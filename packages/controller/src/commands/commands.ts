@@ -15,6 +15,7 @@ import type { AppliedWaits } from "./applied-waits.ts";
 import type { BrokerSession } from "../server/broker-session.ts";
 import type { BrokerWatch } from "../brokers/broker-watch.ts";
 import type { EndingTransactions } from "../transactions/ending-transactions.ts";
+import type { OffsetLeases } from "../transactions/offset-leases.ts";
 import { WaitingCommands } from "./waiting-commands.ts";
 
 /** The answer to creating topics or partitions, or to a shutdown, waits at most this long for brokers to apply the decision. */
@@ -45,6 +46,7 @@ export interface CommandsOptions {
   memberWatch(): MemberWatch;
   readonly shareMembers: ShareMembers;
   readonly endingTransactions: EndingTransactions;
+  readonly offsetLeases: OffsetLeases;
   readonly backup: Backup;
   onRegistered(nodeId: number): void;
   /** Resolves once it is known which voters other than `except` are alive. */
@@ -216,6 +218,7 @@ export class Commands {
       memberWatch: memberWatch(),
       shareMembers,
       endingTransactions,
+      offsetLeases: this.#options.offsetLeases,
       backup: this.#options.backup.active,
       allowEmptyGroup: command.allowEmptyGroup,
       member: command.member,

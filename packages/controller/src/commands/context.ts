@@ -6,6 +6,7 @@ import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { EndingTransactions } from "../transactions/ending-transactions.ts";
+import type { OffsetLeases } from "../transactions/offset-leases.ts";
 import type { QuorumView } from "./quorum-view.ts";
 
 /** The inputs of the controller's decisions other than the replicated state. */
@@ -39,6 +40,7 @@ export interface Context extends Environment {
   readonly shareMembers: ShareMembers;
   /** The partitions that have confirmed writing their transaction markers. Kept only in the leader's memory. */
   readonly endingTransactions: EndingTransactions;
+  readonly offsetLeases: OffsetLeases;
   /** Null unless the cluster has, or has had, a backup. */
   readonly backup: ActiveBackup | null;
   /** The group member that commits or fetches offsets, if the client names one. */

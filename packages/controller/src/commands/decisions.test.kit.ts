@@ -11,6 +11,7 @@ import { registerBroker } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import { ShareMembers } from "../groups/share/members.ts";
 import { EndingTransactions } from "../transactions/ending-transactions.ts";
+import { OffsetLeases } from "../transactions/offset-leases.ts";
 import { State } from "../state/state.ts";
 
 /** A source whose ids are 1, 2, 3, …: equal decisions give equal records. */
@@ -125,6 +126,7 @@ export class Decisions {
   /** The producers whose last transaction has ended everywhere, in order, with the broker that was told. */
   readonly endedProducers: [nodeId: number, producerId: number][] = [];
   readonly ending = new EndingTransactions((...ended) => void this.endedProducers.push(ended));
+  readonly offsetLeases = new OffsetLeases();
   readonly shareMembers = new ShareMembers({ monotonicMs: () => this.nowMs });
   newVoters: pb.VotersRecord = { voters: [], replacing: [] };
 
@@ -158,6 +160,7 @@ export class Decisions {
       memberWatch,
       shareMembers,
       endingTransactions,
+      offsetLeases: this.offsetLeases,
       backup: null,
       isConnected,
     };

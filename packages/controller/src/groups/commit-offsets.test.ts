@@ -249,7 +249,7 @@ test("when offsets are committed in lists, the answer names the refused ones, an
   ];
   const { reply } = decisions.command(1, {
     case: "commitTopicOffsets",
-    value: { group: "g", retentionMs: 0, transaction: undefined, topics },
+    value: { group: "g", retentionMs: 0, transaction: undefined, lease: undefined, topics },
   });
   const refused = reply.case === "commitTopicOffsets" ? reply.value.refused : [];
   expect(refused.map(({ partition, errorCode }) => [partition, errorName(errorCode)])).toEqual([

@@ -4,6 +4,7 @@ import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById, requirePartition } from "../topics/find-topic.ts";
+import { checkLease } from "../transactions/check-lease.ts";
 import { joinTransaction } from "../transactions/join-transaction.ts";
 import { addPendingOffset, dropOlderPendingOffsets } from "../transactions/pending-offsets.ts";
 import { checkGroupId } from "./group-id.ts";
@@ -29,6 +30,8 @@ export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.
  * offsets.
  */
 export function commitTopicOffsets(context: Context, call: pb.CommitTopicOffsetsCommand): pb.CommitTopicOffsetsReply {
+  const { lease, isStale } = checkLease(context, call);
+  if (isStale) return { refused: [], lease, isStale };
   const count = call.topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const commit = new Commit(context, call, count);
   const refused: pb.OffsetOutcome[] = [];
@@ -39,7 +42,7 @@ export function commitTopicOffsets(context: Context, call: pb.CommitTopicOffsets
       if (outcome.errorCode !== 0) refused.push({ topicId, partition, ...outcome });
     }
   commit.write();
-  return { refused };
+  return { refused, lease, isStale };
 }
 
 type Call = Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "transaction">;
@@ -64,7 +67,7 @@ class Commit {
     checkGroupId(group, allowEmptyGroup);
     throwIfShareGroup(entry.state, group);
     // A transactional commit adds the group to the producer's transaction.
-    if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false });
+    if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false, expectedNumber: 0 });
     // Older clients name no member in a transactional commit, so such a commit is not checked.
     if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;

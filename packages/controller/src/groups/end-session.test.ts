@@ -50,7 +50,7 @@ class Rig {
     if (init.case !== "initProducer") throw new Error("no producer");
     const producer = { ...init.value, transactionalId };
     const partitions = [{ topicId: this.decisions.topicId("t"), partitions: [0] }];
-    this.decisions.command(1, { case: "joinTransaction", value: { producer, partitions, group: "", onlyCheck: false } });
+    this.decisions.command(1, { case: "joinTransaction", value: { producer, partitions, group: "", onlyCheck: false, expectedNumber: 0 } });
   }
 
   get members(): string[] {

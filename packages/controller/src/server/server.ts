@@ -22,6 +22,7 @@ import { GroupWatch } from "../groups/group-watch.ts";
 import { changedWaitKeys } from "../groups/wait-keys.ts";
 import { TimeLimits } from "../commands/time-limits.ts";
 import { EndingTransactions } from "../transactions/ending-transactions.ts";
+import { OffsetLeases } from "../transactions/offset-leases.ts";
 import { transactionTimeLimits } from "../transactions/time-limits.ts";
 import { AppliedWaits } from "../commands/applied-waits.ts";
 import { BrokerSession } from "./broker-session.ts";
@@ -77,6 +78,7 @@ export class Server {
    * Collects the confirmations of transaction markers. Once a transaction has all of them, the broker whose client waits for it is
    * notified.
    */
+  readonly #offsetLeases = new OffsetLeases();
   readonly #endingTransactions = new EndingTransactions((nodeId, producerId) => {
     for (const session of this.#sessions) if (session.nodeId === nodeId) session.notifyTransactionEnded(producerId);
   });
@@ -130,6 +132,7 @@ export class Server {
       memberWatch: () => this.#groupWatch,
       shareMembers: this.#shareMembers,
       endingTransactions: this.#endingTransactions,
+      offsetLeases: this.#offsetLeases,
       appliedWaits: this.#appliedWaits,
       backup: this.#backup,
       onRegistered: (nodeId) => this.#metadataLag.forget(nodeId),
@@ -217,6 +220,7 @@ export class Server {
     this.#shareMembers.clear();
     this.#transactionTimeLimits.clear();
     this.#endingTransactions.clear();
+    this.#offsetLeases.clear();
     this.#housekeeping.onLeadershipLost();
     this.#metadataLag.clear();
     this.#lowSpace.clear();

@@ -1,7 +1,7 @@
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
-import { throwStillEnding, checkTransactionalId, isEnding, transactionOf } from "./find-transaction.ts";
+import { throwStillEnding, checkTransactionalId, currentNumber, isEnding, isStaleNumber, transactionOf } from "./find-transaction.ts";
 import { identityOf, isFormerIdentity, nextProducerEpoch } from "./identity.ts";
 import { completePendingOffsets } from "./pending-offsets.ts";
 
@@ -12,8 +12,9 @@ const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionStat
  * transaction's partitions have yet to write their markers. The request may then be repeated, and the repetition waits for those markers.
  * @throws RetryLaterError to have the command retried later; ProtocolError INVALID_TXN_STATE, and the errors of {@link transactionOf}
  */
-export function endTransaction(context: Context, { producer, commit, raiseEpoch }: pb.EndTransactionCommand): pb.EndTransactionReply {
+export function endTransaction(context: Context, command: pb.EndTransactionCommand): pb.EndTransactionReply {
   const { entry } = context;
+  const { producer, commit, raiseEpoch, expectedNumber } = command;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
   const existing = entry.state.transactions.get(producer.transactionalId);
   // The request may carry the producer's former epoch: an earlier reply was lost, or the cluster has aborted the transaction, for instance
@@ -23,18 +24,21 @@ export function endTransaction(context: Context, { producer, commit, raiseEpoch 
   const isRepeated = raiseEpoch && existing && isFormerIdentity(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
   if (record.state === ONGOING) {
+    if (isStaleNumber(record, expectedNumber)) return { ...replyFor(record), isStale: true };
+    // A producer that aborts may have given up on a commit of offsets without sending it again over another connection.
+    if (!commit) for (const group of record.groups) context.offsetLeases.revoke(record.producerId, group);
     const ended = endTransactionOf(entry, record, { commit, raiseEpoch });
     if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
-    return { ending: isEnding(ended), ...identityOf(ended) };
+    return replyFor(ended);
   }
   // No transaction is open. A new abort then concerns a transaction that only the producer knows of so far.
   if (raiseEpoch && !isRepeated && !commit) return abortEmptyTransaction(context, record);
   if (record.state === (commit ? COMMITTING : ABORTING)) {
     // Wait for the markers by having the command retried. Once it has waited long enough, `mayWait` is false, and the reply says `ending`.
     if (context.mayWait) throwStillEnding(context, record);
-    return { ending: true, ...identityOf(record) };
+    return replyFor(record);
   }
-  if (record.state === (commit ? COMMITTED : ABORTED)) return { ending: false, ...identityOf(record) };
+  if (record.state === (commit ? COMMITTED : ABORTED)) return replyFor(record);
   throw new ProtocolError(
     "INVALID_TXN_STATE",
     `Cannot ${commit ? "commit" : "abort"} a transaction of "${record.transactionalId}": ${whyNotOpen(record)}`,
@@ -53,7 +57,11 @@ function abortEmptyTransaction(context: Context, record: pb.TransactionRecord): 
   const next = { ...nextProducerEpoch(entry, record), number: 0, formerProducerId, formerProducerEpoch };
   const after = { ...record, ...next, state: ABORTED, changedMs: entry.decidedAtMs };
   entry.write({ case: "transaction", value: after });
-  return { ending: false, ...identityOf(after) };
+  return replyFor(after);
+}
+
+function replyFor(record: pb.TransactionRecord): pb.EndTransactionReply {
+  return { ending: isEnding(record), ...identityOf(record), number: currentNumber(record), isStale: false };
 }
 
 /** Aborts an open transaction at an operator's request, and fences its producer.

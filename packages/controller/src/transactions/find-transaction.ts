@@ -4,7 +4,7 @@ import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { State } from "../state/state.ts";
 
-const { COMMITTING, ABORTING } = pb.TransactionState;
+const { ONGOING, COMMITTING, ABORTING } = pb.TransactionState;
 const MAX_ID_LENGTH = 1000;
 
 /** @throws ProtocolError INVALID_REQUEST, UNSUPPORTED_VERSION */
@@ -41,6 +41,17 @@ export function transactionOf({ entry: { state } }: Pick<Context, "entry">, prod
       `Producer ${producerId} in epoch ${producerEpoch} is fenced: transactional id "${id}" is in epoch ${record.producerEpoch}, because another instance has started with the same id, or its transaction timed out or was aborted by an operator`,
     );
   return record;
+}
+
+/** The number of the producer's open transaction, or else of its next one. */
+export function currentNumber({ state, number }: pb.TransactionRecord): number {
+  return state === ONGOING ? number : number + 1;
+}
+
+/** Whether a request may be meant for an earlier transaction than the current one (T4).
+ * @param expectedNumber 0 if the producer's epoch tells its transactions apart, or the broker runs an earlier version */
+export function isStaleNumber(record: pb.TransactionRecord, expectedNumber: number): boolean {
+  return expectedNumber !== 0 && expectedNumber !== currentNumber(record);
 }
 
 /** Whether the transaction's outcome is decided, but not all of its partitions have confirmed their marker yet. */

@@ -4,7 +4,7 @@ import type { Context } from "../commands/context.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import { findPartition } from "../topics/find-topic.ts";
-import { throwStillEnding, isEnding, transactionOf } from "./find-transaction.ts";
+import { currentNumber, throwStillEnding, isEnding, isStaleNumber, transactionOf } from "./find-transaction.ts";
 
 /**
  * Adds partitions and a group to a producer's transaction (Kafka's AddPartitionsToTxn and AddOffsetsToTxn). The first addition begins the
@@ -18,6 +18,8 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot add to a transaction: the request names no producer");
   // The stored state of the transactional id, with its current or last transaction.
   const record = transactionOf(context, producer);
+  const number = currentNumber(record);
+  if (isStaleNumber(record, command.expectedNumber)) return { number, isStale: true };
   if (isEnding(record)) throwStillEnding(context, record);
   const isOpen = record.state === pb.TransactionState.ONGOING;
   const joined = PartitionSet.of(isOpen ? record.partitions : []);
@@ -27,14 +29,13 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
   joined.addAll(PartitionSet.of(command.partitions));
   const groups = isOpen ? record.groups : [];
   const addsSomething = joined.size > sizeBefore || (group !== "" && !groups.includes(group));
-  if (isOpen && !addsSomething) return { number: record.number };
+  if (isOpen && !addsSomething) return { number, isStale: false };
   // With `onlyCheck` the broker only verifies that the partitions and the group were added earlier.
   if (onlyCheck)
     throw new ProtocolError(
       "INVALID_TXN_STATE",
       `The ${group === "" ? "partition" : "group"} is not part of an open transaction of "${record.transactionalId}": it was not added, or the transaction has ended since`,
     );
-  const number = isOpen ? record.number : record.number + 1;
   // `formerState` keeps how the previous transaction ended, for a partition leader that has lost its marker and asks (findOutcomes).
   // It is not recorded while the cluster's metadata.version is below METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS.
   const lastState =
@@ -54,5 +55,5 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
       clientHost: requester?.host ?? record.clientHost,
     },
   });
-  return { number };
+  return { number, isStale: false };
 }

@@ -35,12 +35,12 @@ class Rig {
 
   join(producer: pb.TransactionalProducer, ...partitions: number[]): number | string {
     const joined = [{ topicId: this.decisions.topicId("t"), partitions }];
-    const reply = this.ask("joinTransaction", { producer, partitions: joined, group: "", onlyCheck: false });
+    const reply = this.ask("joinTransaction", { producer, partitions: joined, group: "", onlyCheck: false, expectedNumber: 0 });
     return typeof reply === "string" ? reply : reply.number;
   }
 
   end(producer: pb.TransactionalProducer, commit: boolean, raiseEpoch = true): pb.TransactionalProducer | string {
-    const reply = this.ask("endTransaction", { producer, commit, raiseEpoch });
+    const reply = this.ask("endTransaction", { producer, commit, raiseEpoch, expectedNumber: 0 });
     return typeof reply === "string" ? reply : { ...producer, producerId: reply.producerId, producerEpoch: reply.producerEpoch };
   }
 
@@ -327,6 +327,7 @@ test("impossible requests are refused and change nothing", () => {
       producer,
       group: "",
       onlyCheck: true,
+      expectedNumber: 0,
       partitions: [{ topicId: rig.decisions.topicId("t"), partitions }],
     });
   expect(checked(0)).toBe("INVALID_TXN_STATE");

@@ -4,6 +4,7 @@ import type { RequestContext } from "../../operations/context.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
+import type { LateRequests } from "./late-requests.ts";
 
 /**
  * Size limit of requests without records. Their content may be forwarded to another node, in a message of at most 64 MiB. The limit is well
@@ -15,6 +16,7 @@ const RECORDLESS_MAX_BYTES = 16 << 20;
 export interface KafkaComponents extends HandlerComponents {
   /** A rate-limited log for warnings that a client can trigger at will. */
   readonly clientWarnings: ClientWarnings;
+  readonly lateRequests: LateRequests;
   /** The supported APIs by key, as ApiVersions lists them. */
   readonly apis: ReadonlyMap<number, Api>;
 }

@@ -15,6 +15,7 @@ const AUTHENTICATION_MAX_MS = 10_000;
 /** A client that has authenticated, with the stream of its remaining requests. */
 export interface AuthenticatedClient {
   readonly clientId: string;
+  readonly softwareName: string;
   readonly frames: AsyncIterable<Uint8Array>;
 }
 
@@ -55,7 +56,8 @@ export async function authenticate(
       return null;
     }
     connection.limitFrames(config.socketRequestMaxBytes);
-    return { clientId: exchange.clientId, frames: { [Symbol.asyncIterator]: () => frames } };
+    const { clientId, softwareName } = exchange;
+    return { clientId, softwareName, frames: { [Symbol.asyncIterator]: () => frames } };
   } catch (error) {
     if (error instanceof CloseConnection || error instanceof kafka.MalformedFrame) refuse(error.message);
     else connection.close();
@@ -68,6 +70,7 @@ export async function authenticate(
 /** Builds the responses to the requests that a client sends before it has authenticated. */
 class SaslExchange {
   clientId = "";
+  softwareName = "";
   readonly #broker: KafkaComponents;
   readonly #session: SaslSession;
   /** Whether the next frame is a request or, after a SaslHandshake of version 0, a token without a request header. */
@@ -95,6 +98,7 @@ class SaslExchange {
       );
     switch (apiKey) {
       case apiVersions.key:
+        this.softwareName = kafka.decodeRequest(apiVersions, version, frame, bodyAt).clientSoftwareName;
         return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker));
       case saslHandshake.key: {
         const { mechanism } = kafka.decodeRequest(saslHandshake, version, frame, bodyAt);

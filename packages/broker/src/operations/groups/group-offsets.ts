@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
-import { type pb, type ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
+import { type ErrorName, type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import {
   runForAuthorized,
   mayList,
@@ -15,11 +15,22 @@ import { checkProducer } from "../transactions/transactions.ts";
 
 // The controllers store committed offsets. Brokers check the rights and relay the request.
 
+/** The lease that a connection needs to commit a producer's offsets with transactions v1 (T4). */
+export interface OffsetLease {
+  /** 0 if the connection has none. */
+  readonly id: number;
+  /** The error after which this client sends the offsets again. */
+  readonly staleError: ErrorName;
+  onGranted(id: number): void;
+}
+
+export type CommitOffsetsRequest = pb.CommitOffsetsCall & { readonly lease?: OffsetLease | undefined };
+
 /** Commits a group's offsets. Offsets of topics for which the client is not authorized get an error; the others are committed. */
 export async function commitOffsets(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
-  call: pb.CommitOffsetsCall,
+  call: CommitOffsetsRequest,
 ): Promise<pb.CommitOffsetsAnswer> {
   const refusal = commitAuthorizationError(components, context, call);
   if (refusal !== null) throw refusal;
@@ -54,15 +65,20 @@ function refusedOffset({ topicId, partition }: pb.TopicPartition, error: Protoco
 async function relayCommit(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
-  call: pb.CommitOffsetsCall,
+  call: CommitOffsetsRequest,
   offsets: readonly pb.OffsetCommit[],
 ): Promise<pb.OffsetOutcome[]> {
-  const { group, retentionMs, transaction, member } = call;
+  const { group, retentionMs, transaction, member, lease } = call;
   // Below this metadata.version a controller may not know the command that groups the offsets by topic.
   if (components.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
-  const command = { group, retentionMs, transaction, topics: byTopic(offsets) };
-  const { refused } = await relay(components, context, "commitTopicOffsets", command, { member });
+  const command = { group, retentionMs, transaction, topics: byTopic(offsets), lease: lease?.id };
+  const { refused, lease: granted, isStale } = await relay(components, context, "commitTopicOffsets", command, { member });
+  if (granted !== 0) lease?.onGranted(granted);
+  if (lease && isStale) {
+    const error = new ProtocolError(lease.staleError, "The offsets may belong to an earlier transaction; send them again");
+    return offsets.map((offset) => refusedOffset(offset, error));
+  }
   // The reply lists only the offsets that were refused. All others were committed.
   const errors = new Map(refused.map((outcome) => [keyOf(outcome), outcome]));
   return offsets.map((offset) => {

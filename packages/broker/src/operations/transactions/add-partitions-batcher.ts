@@ -34,8 +34,8 @@ export class AddPartitionsBatcher {
       this.#waiting.set(key, all);
       components.clock.soon(() => {
         this.#waiting.delete(key);
-        const sendJoin = (requestContext: RequestContext, partitions: pb.TopicPartitions[]): Promise<number> =>
-          joinTransaction(components, requestContext, { producer, partitions, group: "", onlyCheck });
+        const sendJoin = async (requestContext: RequestContext, partitions: pb.TopicPartitions[]): Promise<number> =>
+          (await joinTransaction(components, requestContext, { producer, partitions, group: "", onlyCheck, expectedNumber: 0 })).number;
         const combinedJoin = sendJoin(
           context,
           all.map((each) => each.partition),

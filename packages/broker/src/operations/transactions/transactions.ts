@@ -63,17 +63,16 @@ export async function initProducer(
   }
 }
 
-/** Makes partitions or a group part of a producer's transaction.
- * @returns the transaction's number; a producer's transactions are numbered within each epoch */
+/** Makes partitions or a group part of a producer's transaction. */
 export async function joinTransaction(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
   command: pb.JoinTransactionCommand,
-): Promise<number> {
+): Promise<pb.JoinTransactionReply> {
   if (components.access.hasAuthorizer) requireJoinRights(components, context, command);
   requireTransactions(components);
   checkProducer(command.producer);
-  return (await relay(components, context, "joinTransaction", command, { waitMs: MARKERS_TIMEOUT_MS })).number;
+  return relay(components, context, "joinTransaction", command, { waitMs: MARKERS_TIMEOUT_MS });
 }
 
 function requireJoinRights(
@@ -89,22 +88,34 @@ function requireJoinRights(
   }
 }
 
+/** As {@link endNumberedTransaction}, for a producer that continues in a new epoch. */
+export async function endTransaction(
+  components: Components<"access" | "clock" | "controllerLink" | "image" | "markers">,
+  context: RequestContext,
+  { producer, commit }: pb.EndTransactionCall,
+): Promise<ProducerIdAndEpoch> {
+  const command = { producer, commit, raiseEpoch: true, expectedNumber: 0 };
+  const { producerId, producerEpoch } = await endNumberedTransaction(components, context, command);
+  return { producerId, producerEpoch };
+}
+
 /**
  * Commits or aborts a transaction. The outcome is final once the controllers have replied. Resolves when all partitions have the end
  * marker, or after MARKERS_TIMEOUT_MS at the latest. The producer's epoch is bumped, unless `raiseEpoch` is false because its protocol
  * version cannot return the new epoch.
  */
-export async function endTransaction(
+export async function endNumberedTransaction(
   components: Components<"access" | "clock" | "controllerLink" | "image" | "markers">,
   context: RequestContext,
-  { producer, commit, raiseEpoch = true }: pb.EndTransactionCall & Partial<Pick<pb.EndTransactionCommand, "raiseEpoch">>,
-): Promise<ProducerIdAndEpoch> {
+  command: pb.EndTransactionCommand,
+): Promise<pb.EndTransactionReply> {
+  const { producer } = command;
   requireRight(components, context, requiredRights.endTransaction, "transactionalId", producer?.transactionalId ?? "");
   requireTransactions(components);
   checkProducer(producer);
-  const { ending, producerId, producerEpoch } = await relay(components, context, "endTransaction", { producer, commit, raiseEpoch });
-  if (ending) await components.markers.whenEnded(producer?.producerId ?? producerId, MARKERS_TIMEOUT_MS);
-  return { producerId, producerEpoch };
+  const reply = await relay(components, context, "endTransaction", command);
+  if (reply.ending) await components.markers.whenEnded(producer?.producerId ?? reply.producerId, MARKERS_TIMEOUT_MS);
+  return reply;
 }
 
 /** Describes transactions: those of the named ids, or all that the client may describe. Topics that it may not describe are left out.

@@ -2303,9 +2303,11 @@ export interface JoinTransactionCommand {
   group: string;
   /** Adds nothing, and only checks that the partitions are part of the transaction. */
   onlyCheck: boolean;
+  /** The number of the transaction that the request is meant for, as far as its connection knows; 0 for any. Older controllers ignore it. */
+  expectedNumber: number;
 }
 export const JoinTransactionCommand: MessageType<JoinTransactionCommand> = messageType<JoinTransactionCommand>({
-  empty: () => ({ producer: undefined, partitions: [], group: "", onlyCheck: false }),
+  empty: () => ({ producer: undefined, partitions: [], group: "", onlyCheck: false, expectedNumber: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("JoinTransactionCommand");
@@ -2322,12 +2324,16 @@ export const JoinTransactionCommand: MessageType<JoinTransactionCommand> = messa
         case 32:
           m.onlyCheck = r.bool("JoinTransactionCommand.onlyCheck");
           break;
+        case 40:
+          m.expectedNumber = r.uint32("JoinTransactionCommand.expectedNumber");
+          break;
         default:
           r.skip(tag, "JoinTransactionCommand");
       }
     }
   },
   write: (w, m) => {
+    if (m.expectedNumber !== 0) w.uint32(m.expectedNumber, "JoinTransactionCommand.expectedNumber").tag(40);
     if (m.onlyCheck) w.bool(m.onlyCheck).tag(32);
     if (m.group !== "") w.string(m.group).tag(26);
     w.messages(m.partitions, TopicPartitions, 18, "JoinTransactionCommand.partitions");
@@ -2338,9 +2344,11 @@ export const JoinTransactionCommand: MessageType<JoinTransactionCommand> = messa
 export interface JoinTransactionReply {
   /** The number of the transaction in the producer's epoch. */
   number: number;
+  /** Nothing was done, because `expected_number` is not `number`. */
+  isStale: boolean;
 }
 export const JoinTransactionReply: MessageType<JoinTransactionReply> = messageType<JoinTransactionReply>({
-  empty: () => ({ number: 0 }),
+  empty: () => ({ number: 0, isStale: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("JoinTransactionReply");
@@ -2348,12 +2356,16 @@ export const JoinTransactionReply: MessageType<JoinTransactionReply> = messageTy
         case 8:
           m.number = r.uint32("JoinTransactionReply.number");
           break;
+        case 16:
+          m.isStale = r.bool("JoinTransactionReply.isStale");
+          break;
         default:
           r.skip(tag, "JoinTransactionReply");
       }
     }
   },
   write: (w, m) => {
+    if (m.isStale) w.bool(m.isStale).tag(16);
     if (m.number !== 0) w.uint32(m.number, "JoinTransactionReply.number").tag(8);
   },
 });
@@ -2363,9 +2375,11 @@ export interface EndTransactionCommand {
   commit: boolean;
   /** The producer goes on with the next epoch, so that nothing late can reach the next transaction (KIP-890). */
   raiseEpoch: boolean;
+  /** As in JoinTransactionCommand. */
+  expectedNumber: number;
 }
 export const EndTransactionCommand: MessageType<EndTransactionCommand> = messageType<EndTransactionCommand>({
-  empty: () => ({ producer: undefined, commit: false, raiseEpoch: false }),
+  empty: () => ({ producer: undefined, commit: false, raiseEpoch: false, expectedNumber: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("EndTransactionCommand");
@@ -2379,12 +2393,16 @@ export const EndTransactionCommand: MessageType<EndTransactionCommand> = message
         case 24:
           m.raiseEpoch = r.bool("EndTransactionCommand.raiseEpoch");
           break;
+        case 32:
+          m.expectedNumber = r.uint32("EndTransactionCommand.expectedNumber");
+          break;
         default:
           r.skip(tag, "EndTransactionCommand");
       }
     }
   },
   write: (w, m) => {
+    if (m.expectedNumber !== 0) w.uint32(m.expectedNumber, "EndTransactionCommand.expectedNumber").tag(32);
     if (m.raiseEpoch) w.bool(m.raiseEpoch).tag(24);
     if (m.commit) w.bool(m.commit).tag(16);
     if (m.producer !== undefined) w.message(m.producer, TransactionalProducer, "EndTransactionCommand.producer").tag(10);
@@ -2396,9 +2414,13 @@ export interface EndTransactionReply {
   ending: boolean;
   producerId: number;
   producerEpoch: number;
+  /** The number of the producer's open transaction, or else of its next one; 0 from older controllers. */
+  number: number;
+  /** Nothing was done, because `expected_number` is not `number`. */
+  isStale: boolean;
 }
 export const EndTransactionReply: MessageType<EndTransactionReply> = messageType<EndTransactionReply>({
-  empty: () => ({ ending: false, producerId: 0, producerEpoch: 0 }),
+  empty: () => ({ ending: false, producerId: 0, producerEpoch: 0, number: 0, isStale: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("EndTransactionReply");
@@ -2412,12 +2434,20 @@ export const EndTransactionReply: MessageType<EndTransactionReply> = messageType
         case 24:
           m.producerEpoch = r.uint32("EndTransactionReply.producerEpoch");
           break;
+        case 32:
+          m.number = r.uint32("EndTransactionReply.number");
+          break;
+        case 40:
+          m.isStale = r.bool("EndTransactionReply.isStale");
+          break;
         default:
           r.skip(tag, "EndTransactionReply");
       }
     }
   },
   write: (w, m) => {
+    if (m.isStale) w.bool(m.isStale).tag(40);
+    if (m.number !== 0) w.uint32(m.number, "EndTransactionReply.number").tag(32);
     if (m.producerEpoch !== 0) w.uint32(m.producerEpoch, "EndTransactionReply.producerEpoch").tag(24);
     if (m.producerId !== 0) w.uint64(m.producerId, "EndTransactionReply.producerId").tag(16);
     if (m.ending) w.bool(m.ending).tag(8);
@@ -2605,9 +2635,11 @@ export interface CommitTopicOffsetsCommand {
   retentionMs: number;
   transaction: TransactionalProducer | undefined;
   topics: TopicOffsets[];
+  /** With transactions v1: the lease that the client's connection was granted last for this producer and group, or 0. Older controllers ignore it. */
+  lease: number | undefined;
 }
 export const CommitTopicOffsetsCommand: MessageType<CommitTopicOffsetsCommand> = messageType<CommitTopicOffsetsCommand>({
-  empty: () => ({ group: "", retentionMs: 0, transaction: undefined, topics: [] }),
+  empty: () => ({ group: "", retentionMs: 0, transaction: undefined, topics: [], lease: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CommitTopicOffsetsCommand");
@@ -2624,12 +2656,16 @@ export const CommitTopicOffsetsCommand: MessageType<CommitTopicOffsetsCommand> =
         case 34:
           r.push(m.topics, r.message(TopicOffsets, "CommitTopicOffsetsCommand.topics"), "CommitTopicOffsetsCommand.topics");
           break;
+        case 40:
+          m.lease = r.uint32("CommitTopicOffsetsCommand.lease");
+          break;
         default:
           r.skip(tag, "CommitTopicOffsetsCommand");
       }
     }
   },
   write: (w, m) => {
+    if (m.lease !== undefined) w.uint32(m.lease, "CommitTopicOffsetsCommand.lease").tag(40);
     w.messages(m.topics, TopicOffsets, 34, "CommitTopicOffsetsCommand.topics");
     if (m.transaction !== undefined) w.message(m.transaction, TransactionalProducer, "CommitTopicOffsetsCommand.transaction").tag(26);
     if (m.retentionMs !== 0) w.uint64(m.retentionMs, "CommitTopicOffsetsCommand.retentionMs").tag(16);
@@ -2693,9 +2729,13 @@ export const TopicOffsets: MessageType<TopicOffsets> = messageType<TopicOffsets>
 export interface CommitTopicOffsetsReply {
   /** All others are committed. */
   refused: OffsetOutcome[];
+  /** A lease that is granted to the client's connection; 0 for none. */
+  lease: number;
+  /** Nothing was committed, because the command did not have the current lease. */
+  isStale: boolean;
 }
 export const CommitTopicOffsetsReply: MessageType<CommitTopicOffsetsReply> = messageType<CommitTopicOffsetsReply>({
-  empty: () => ({ refused: [] }),
+  empty: () => ({ refused: [], lease: 0, isStale: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CommitTopicOffsetsReply");
@@ -2703,12 +2743,20 @@ export const CommitTopicOffsetsReply: MessageType<CommitTopicOffsetsReply> = mes
         case 10:
           r.push(m.refused, r.message(OffsetOutcome, "CommitTopicOffsetsReply.refused"), "CommitTopicOffsetsReply.refused");
           break;
+        case 16:
+          m.lease = r.uint32("CommitTopicOffsetsReply.lease");
+          break;
+        case 24:
+          m.isStale = r.bool("CommitTopicOffsetsReply.isStale");
+          break;
         default:
           r.skip(tag, "CommitTopicOffsetsReply");
       }
     }
   },
   write: (w, m) => {
+    if (m.isStale) w.bool(m.isStale).tag(24);
+    if (m.lease !== 0) w.uint32(m.lease, "CommitTopicOffsetsReply.lease").tag(16);
     w.messages(m.refused, OffsetOutcome, 10, "CommitTopicOffsetsReply.refused");
   },
 });

@@ -7,7 +7,14 @@ import { hasTransactions } from "../../../../operations/transactions/transaction
 import { type Api, defineApi, type KafkaComponents } from "../../api.ts";
 import { kafkaFeatures } from "./kafka-features.ts";
 
-export const apiVersions = defineApi({ api: kafka.apis.apiVersions, versions: [0, 4], handle: supportedVersions });
+export const apiVersions = defineApi({
+  api: kafka.apis.apiVersions,
+  versions: [0, 4],
+  handle(broker, { pending, body }) {
+    pending.connection.softwareName ||= body.clientSoftwareName;
+    return supportedVersions(broker);
+  },
+});
 
 /**
  * Lists the APIs and features of this broker. The supported range of a feature is only its present level, because the level cannot be

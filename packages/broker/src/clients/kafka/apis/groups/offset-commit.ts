@@ -2,7 +2,7 @@ import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { Topic } from "@ottla/metadata";
 import type { RequestContext } from "../../../../operations/context.ts";
-import { commitAuthorizationError } from "../../../../operations/groups/group-offsets.ts";
+import { commitAuthorizationError, type CommitOffsetsRequest } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
@@ -56,7 +56,7 @@ type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name"> &
 };
 
 /** The group, member and transaction for which offsets are committed, and the API whose error codes the response needs. */
-interface Commit extends Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "member" | "transaction"> {
+interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease"> {
   readonly api: string;
   readonly version: number;
   /** Called before each command is sent to the controllers; rejects if nothing may be committed. */

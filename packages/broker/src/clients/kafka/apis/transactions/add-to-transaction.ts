@@ -1,7 +1,7 @@
 import { requiredRights } from "@ottla/metadata";
-import { type ErrorName, kafka } from "@ottla/protocol";
+import { type ErrorName, kafka, type pb } from "@ottla/protocol";
 import { authorizationError, requireRight } from "../../../../access/checks.ts";
-import { defineApi } from "../../api.ts";
+import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
@@ -10,7 +10,9 @@ import { transactionContext, transactionError } from "./transaction-error.ts";
 export const addPartitionsToTxn = defineApi({
   api: kafka.apis.addPartitionsToTxn,
   versions: [0, 3],
-  async handle({ operations, components, metrics }, { version, context, body }) {
+  async handle(broker, request) {
+    const { components, metrics } = broker;
+    const { version, context, body } = request;
     const { transactionalId, producerId, producerEpoch } = body;
     checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
     const idDenied = authorizationError(components, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
@@ -31,9 +33,7 @@ export const addPartitionsToTxn = defineApi({
         partitions: [...indexes],
       }));
       const producer = { transactionalId, producerId, producerEpoch };
-      await operations
-        .call("joinTransaction", transactionContext(components, context), { producer, partitions, group: "", onlyCheck: false })
-        .catch((cause: unknown) => (error = transactionError(cause)));
+      await join(broker, request, producer, { partitions, group: "" }).catch((cause: unknown) => (error = transactionError(cause)));
     }
     const code = (name: ErrorName): number => countErrorAndGetCode(metrics, "AddPartitionsToTxn", version, name);
     return {
@@ -52,21 +52,30 @@ export const addPartitionsToTxn = defineApi({
 export const addOffsetsToTxn = defineApi({
   api: kafka.apis.addOffsetsToTxn,
   versions: [0, 4],
-  async handle({ operations, components, metrics }, { version, context, body }) {
+  async handle(broker, request) {
+    const { components, metrics } = broker;
+    const { version, context, body } = request;
     const { transactionalId, producerId, producerEpoch, groupId: group } = body;
     const producer = { transactionalId, producerId, producerEpoch };
     try {
       requireRight(components, context, requiredRights.joinTransaction, "transactionalId", transactionalId);
       requireRight(components, context, requiredRights.joinTransaction, "group", group);
-      await operations.call("joinTransaction", transactionContext(components, context), {
-        producer,
-        partitions: [],
-        group,
-        onlyCheck: false,
-      });
+      await join(broker, request, producer, { partitions: [], group });
       return { errorCode: 0 };
     } catch (cause) {
       return { errorCode: countErrorAndGetCode(metrics, "AddOffsetsToTxn", version, transactionError(cause)) };
     }
   },
 });
+
+async function join(
+  { operations, components, lateRequests }: KafkaComponents,
+  { context, pending }: KafkaRequest<unknown>,
+  producer: pb.TransactionalProducer,
+  { partitions, group }: Pick<pb.JoinTransactionCommand, "partitions" | "group">,
+): Promise<void> {
+  const relayContext = transactionContext(components, context);
+  await lateRequests.sendNumbered(pending.connection, producer, (expectedNumber) =>
+    operations.call("joinTransaction", relayContext, { producer, partitions, group, onlyCheck: false, expectedNumber }),
+  );
+}

@@ -1,4 +1,4 @@
-import { kafka } from "@ottla/protocol";
+import { kafka, type pb } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
@@ -10,17 +10,17 @@ const FIRST_VERSION_WITH_EPOCH = 5;
 export const endTxn = defineApi({
   api: kafka.apis.endTxn,
   versions: [0, 5],
-  async handle({ operations, components, metrics }, { version, context, body }) {
+  async handle({ operations, components, metrics, lateRequests }, { version, context, body, pending }) {
     const { transactionalId, producerId, producerEpoch, committed: commit } = body;
     const producer = { transactionalId, producerId, producerEpoch };
+    const relayContext = transactionContext(components, context);
+    const endInSameEpoch = (expectedNumber: number): Promise<pb.EndTransactionReply> =>
+      operations.call("endNumberedTransaction", relayContext, { producer, commit, raiseEpoch: false, expectedNumber });
     try {
-      // The operation is relayed to the controllers, which coordinate transactions.
-      const nextIdAndEpoch = await operations.call("endTransaction", transactionContext(components, context), {
-        producer,
-        commit,
-        raiseEpoch: version >= FIRST_VERSION_WITH_EPOCH,
-      });
-      return { errorCode: 0, ...nextIdAndEpoch };
+      const next = await (version >= FIRST_VERSION_WITH_EPOCH
+        ? operations.call("endTransaction", relayContext, { producer, commit })
+        : lateRequests.sendNumbered(pending.connection, producer, endInSameEpoch));
+      return { errorCode: 0, producerId: next.producerId, producerEpoch: next.producerEpoch };
     } catch (cause) {
       return { errorCode: countErrorAndGetCode(metrics, "EndTxn", version, transactionError(cause)) };
     }

@@ -13,9 +13,10 @@ const FIRST_VERSION_THAT_ADDS_GROUP = 5;
 export const txnOffsetCommit = defineApi({
   api: kafka.apis.txnOffsetCommit,
   versions: [0, 5],
-  async handle(broker, { version, context, body }) {
+  async handle(broker, { version, context, body, pending }) {
     const { transactionalId, producerId, producerEpoch, groupId: group, generationId, memberId, groupInstanceId } = body;
     const producer = { transactionalId, producerId, producerEpoch };
+    const addsGroup = version >= FIRST_VERSION_THAT_ADDS_GROUP;
     // The controllers coordinate groups and transactions. The broker relays the request to them, with the timeout that this context sets.
     const relayContext = transactionContext(broker.components, context);
     const topics = await commitTopics(broker, relayContext, body.topics, {
@@ -27,12 +28,19 @@ export const txnOffsetCommit = defineApi({
       // Clients of Kafka before 2.5, and those without a group, do not name the member.
       member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
       transaction: producer,
+      lease: addsGroup ? undefined : broker.lateRequests.leaseOf(pending.connection, producerId, group),
       // In older versions the producer has already added the group with AddOffsetsToTxn. If the group is in no open transaction, this
       // request has arrived after its transaction has ended. It must not begin a new transaction, because the producer would never end it.
       check: async () => {
-        if (version >= FIRST_VERSION_THAT_ADDS_GROUP) return;
+        if (addsGroup) return;
         try {
-          await broker.operations.call("joinTransaction", relayContext, { producer, partitions: [], group, onlyCheck: true });
+          await broker.operations.call("joinTransaction", relayContext, {
+            producer,
+            partitions: [],
+            group,
+            onlyCheck: true,
+            expectedNumber: 0,
+          });
         } catch (cause) {
           if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_TXN_STATE") throw cause;
           throw new ProtocolError("TRANSACTION_ABORTABLE", cause.message, { cause });
