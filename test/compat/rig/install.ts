@@ -7,9 +7,11 @@ import {
   goClient,
   goRegistryClient,
   goShareWorker,
+  goSteps,
   grpcurl,
   isOnPath,
   javaLibraries,
+  LAST_KAFKA_WITH_TRANSACTIONS_V1,
   newerNode,
   npmRegistryClients,
   python,
@@ -24,11 +26,7 @@ const withinMs = 600_000;
 
 /** Brings the clients that are not part of this repository. What does not come is missing, and its tests say so. */
 export function install(print: (line: string) => void): void {
-  try {
-    fetchKafka(KAFKA_VERSION);
-  } catch (error) {
-    print(`Not installed: ${String(error)}`);
-  }
+  installKafka(KAFKA_VERSION, print);
   const clients = [
     `confluent-kafka==${versions.confluentKafka}`,
     `kafka-python==${versions.kafkaPython}`,
@@ -47,10 +45,12 @@ export function install(print: (line: string) => void): void {
   });
 }
 
-/** Brings Kafka Streams, Connect and franz-go's client, which only the tests of exactly-once programs need. */
+/** Brings Kafka Streams, Connect, Kafka 3.9 and franz-go's client, which only the tests of exactly-once programs need. */
 export function installExactlyOnce(print: (line: string) => void): void {
   installJars(javaLibraries, "exactly-once", print);
+  installKafka(LAST_KAFKA_WITH_TRANSACTIONS_V1, print);
   installGoProgram(goClient, "exactly-once", print);
+  installGoProgram(goSteps, "exactly-once", print, "./steps");
 }
 
 /** Brings the share consumers of Java and franz-go. */
@@ -75,6 +75,14 @@ export function installNpmRegistryClients(print: (line: string) => void): void {
   });
 }
 
+function installKafka(version: string, print: (line: string) => void): void {
+  try {
+    fetchKafka(version);
+  } catch (error) {
+    print(`Not installed: ${String(error)}`);
+  }
+}
+
 function installPython({ directory, program }: typeof python, packages: readonly string[], print: (line: string) => void): void {
   once(directory, program, print, () => {
     if (!isOnPath("python3")) throw new Error("python3 is not installed");
@@ -92,10 +100,10 @@ function installJars({ directory, complete }: typeof javaLibraries, folder: stri
   });
 }
 
-function installGoProgram({ directory, program }: typeof goClient, folder: string, print: (line: string) => void): void {
+function installGoProgram({ directory, program }: typeof goClient, folder: string, print: (line: string) => void, goPackage = "."): void {
   once(directory, program, print, () => {
     if (!isOnPath("go")) throw new Error("Go is not installed");
-    run("go", ["build", "-C", fileURLToPath(new URL(`../${folder}/franz-go`, import.meta.url)), "-o", program, "."]);
+    run("go", ["build", "-C", fileURLToPath(new URL(`../${folder}/franz-go`, import.meta.url)), "-o", program, goPackage]);
   });
 }
 

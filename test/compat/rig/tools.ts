@@ -34,6 +34,11 @@ export const goShareWorker = { directory: goShareDirectory, program: join(goShar
 const goDirectory = join(downloads, "franz-go-1.22.4");
 export const goClient = { directory: goDirectory, program: join(goDirectory, "copy") };
 
+const goStepsDirectory = join(downloads, "franz-go-1.22.4-steps");
+export const goSteps = { directory: goStepsDirectory, program: join(goStepsDirectory, "steps") };
+
+export const LAST_KAFKA_WITH_TRANSACTIONS_V1 = "3.9.1";
+
 export const registryClientVersions = { kafkajs: "4.1.0", confluent: "1.10.1" } as const;
 const registryDirectory = join(downloads, `registry-clients-${Object.values(registryClientVersions).join("-")}`);
 /** The two clients of schema registries on npm. */
@@ -67,6 +72,7 @@ export const whyNot = {
   newerNode: (): string | null =>
     existsSync(newerNode.program) ? null : "@platformatic/kafka could not be installed (Linux on x64 is needed)",
   go: (): string | null => (existsSync(goClient.program) ? null : "franz-go's client could not be built (Go is needed)"),
+  goSteps: (): string | null => (existsSync(goSteps.program) ? null : "franz-go's producer could not be built (Go is needed)"),
   shareLibraries: (): string | null =>
     existsSync(shareLibraries.complete) && isOnPath("javac")
       ? null
