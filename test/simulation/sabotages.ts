@@ -52,6 +52,26 @@ export const sabotages = {
       broken: "return this.#replica.log.endOffset;",
     },
   ],
+  /** A late EndTxn ends whichever transaction is open. */
+  "end-any-transaction": [
+    {
+      file: "packages/controller/src/transactions/end-transaction.ts",
+      intact: "if (isStaleNumber(record, expectedNumber))",
+      broken: "if (isStaleNumber(record, 0 * expectedNumber))",
+    },
+  ],
+  /** A late AddPartitionsToTxn or AddOffsetsToTxn begins a transaction. */
+  "join-any-transaction": [
+    {
+      file: "packages/controller/src/transactions/join-transaction.ts",
+      intact: "if (isStaleNumber(record, command.expectedNumber))",
+      broken: "if (isStaleNumber(record, 0))",
+    },
+  ],
+  /** A late TxnOffsetCommit becomes part of whichever transaction is open. */
+  "commit-offsets-without-the-lease": [
+    { file: "packages/controller/src/transactions/check-lease.ts", intact: "isStale: !isFirst", broken: "isStale: isFirst && false" },
+  ],
   /** A sync that failed counts as one that succeeded. */
   S1: [
     {
@@ -367,13 +387,23 @@ export const sabotageMembers: Partial<Record<keyof typeof sabotages, number>> = 
 /** How many programs that process records exactly once are needed to notice. */
 export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = {
   T1: 2,
+  "end-any-transaction": 1,
+  "join-any-transaction": 1,
+  "commit-offsets-without-the-lease": 1,
   "forget-aborted": 2,
   "fetch-unstable-offsets": 3,
   "commit-without-generation": 3,
 };
 
 /** The safety checks of the Kafka transport, and those that need the late markers of an imitated Kafka. */
-export const kafkaSabotages: readonly SabotageName[] = ["fetch-unstable-offsets", "commit-without-generation", "abort-owed-commits"];
+export const kafkaSabotages: readonly SabotageName[] = [
+  "end-any-transaction",
+  "join-any-transaction",
+  "commit-offsets-without-the-lease",
+  "fetch-unstable-offsets",
+  "commit-without-generation",
+  "abort-owed-commits",
+];
 
 /** How many processes of a streams program are needed to notice. */
 export const sabotageStreams: Partial<Record<keyof typeof sabotages, number>> = {

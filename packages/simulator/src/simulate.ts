@@ -14,7 +14,16 @@ import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
 import { JOBS_TOPIC, type JobSender, jobSettings } from "./load/job-sender.ts";
 import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
-import { jobSenderOf, createProcessors, createPrograms, createShareConsumers, createTableClient, createWorkers } from "./load/programs.ts";
+import { type ProducerV1, TRANSFERS_PARTITIONS, TRANSFERS_TOPIC } from "./load/producer-v1.ts";
+import {
+  jobSenderOf,
+  createProcessors,
+  createProducerV1,
+  createPrograms,
+  createShareConsumers,
+  createTableClient,
+  createWorkers,
+} from "./load/programs.ts";
 import { SchemaLoad } from "./load/schema-load.ts";
 import type { SimulatedShareConsumer } from "./load/sharer.ts";
 import { fastCleanerSettings, TABLE_TOPIC, type TableClient, tableSettings } from "./load/table.ts";
@@ -76,6 +85,7 @@ class Simulation {
   #workers: readonly Worker[] = [];
   readonly #startProcessors: () => Processor[];
   #processors: readonly Processor[] = [];
+  readonly #producerV1: ProducerV1 | null;
   readonly #startSharers: () => SimulatedShareConsumer[];
   #sharers: readonly SimulatedShareConsumer[] = [];
   readonly #jobSender: JobSender | null;
@@ -163,6 +173,7 @@ class Simulation {
     this.#table = createTableClient(context);
     this.#startWorkers = () => createWorkers(context);
     this.#startProcessors = () => createProcessors(context);
+    this.#producerV1 = scenario.kafka === null || scenario.processors === 0 ? null : createProducerV1(context);
     this.#startSharers = () => createShareConsumers(context);
     this.#jobSender = scenario.sharers === 0 ? null : jobSenderOf(context);
     this.#streams = scenario.streams === 0 ? null : new StreamsLoad({ cluster, clock, trace, random: random.fork() });
@@ -230,7 +241,7 @@ class Simulation {
 
   /** All programs that use the cluster. */
   get #load(): readonly { readonly errors: ReadonlyMap<string, number>; stop(): Promise<void> }[] {
-    const optional = [this.#jobSender, this.#streams, this.#schemas, this.#remote].filter((program) => program !== null);
+    const optional = [this.#jobSender, this.#producerV1, this.#streams, this.#schemas, this.#remote].filter((program) => program !== null);
     return [...this.#programs, this.#table, ...this.#workers, ...this.#processors, ...this.#sharers, ...optional];
   }
 
@@ -252,6 +263,7 @@ class Simulation {
     this.#table.start();
     this.#workers = this.#startWorkers();
     this.#processors = this.#startProcessors();
+    this.#producerV1?.start();
     this.#sharers = this.#startSharers();
     this.#jobSender?.start();
     this.#schemas?.start();
@@ -386,6 +398,7 @@ class Simulation {
       await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: fastCleanerSettings }]);
       if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
       if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
+      if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
     } finally {
       await ottla.close();
     }
@@ -411,6 +424,9 @@ class Simulation {
     const { acknowledgesUnsynced, damage } = this.#scenario;
     const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
     this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS_TOPIC), mayLoseRecords));
+    if (this.#producerV1 === null) return;
+    const transfers = await readResults(this.#cluster, this.#trace, TRANSFERS_TOPIC);
+    this.#findings.push(...this.#producerV1.findings(transfers.flat(), mayLoseRecords));
   }
 
   /** Checks J3: each record that the share group counts as finished was processed by a member, or removed from the log.

@@ -1,6 +1,8 @@
 import type { Ottla } from "@ottla/client";
+import type { DialledConnection } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import { SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
+import { withLateRequests } from "../faults/late-requests.ts";
 import type { Scenario } from "../scenario.ts";
 import { skippingDamage } from "./damaged-offsets.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
@@ -15,6 +17,7 @@ const LONG_TRANSACTION_TIMEOUT_MS = 3 * SESSION_TIMEOUT_MS;
 const STALL_MS = { min: SESSION_TIMEOUT_MS + 2_000, max: 2 * SESSION_TIMEOUT_MS };
 /** One in this many of the requests that finish a transaction is stalled. */
 const STALL_ODDS = 8;
+const LATE_REQUEST_ODDS = 30;
 
 export function transactionTimeoutMsOf(scenario: Scenario): number {
   return scenario.kafka?.hasLongTransactions === true ? LONG_TRANSACTION_TIMEOUT_MS : TRANSACTION_TIMEOUT_MS;
@@ -41,6 +44,11 @@ export class Processor extends RestartingProgram<ProcessorOptions> {
     if (this.faultsEnded || random.below(STALL_ODDS) > 0) return;
     cutOff(true);
     host.clock.after(STALL_MS.min + random.below(STALL_MS.max - STALL_MS.min), () => cutOff(false));
+  }
+
+  withLateRequests(connection: DialledConnection): DialledConnection {
+    const { host, random } = this.options;
+    return withLateRequests(connection, { clock: host.clock, random, odds: LATE_REQUEST_ODDS, isEnabled: () => !this.faultsEnded });
   }
 
   /** Processes the remaining records, up to the end of the topic. */

@@ -9,6 +9,7 @@ import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender } from "./job-sender.ts";
 import { Processor, transactionTimeoutMsOf } from "./processor.ts";
+import { ProducerV1 } from "./producer-v1.ts";
 import { Program } from "./program.ts";
 import type { MemberOptions } from "./restarting-program.ts";
 import { type RecordPosition, SimulatedShareConsumer } from "./sharer.ts";
@@ -167,6 +168,15 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
   return new JobSender({ ...identity, trace, topic: JOBS_TOPIC, access: cluster.access, cutOff: () => {} });
 }
 
+/** Creates the producer with transactions v1, on the machine of the first program. */
+export function createProducerV1({ cluster, random, trace, topic, scenario }: ProgramsContext): ProducerV1 {
+  const [host] = cluster.clients;
+  if (host === undefined) throw new Error("Cannot run a producer without a client machine");
+  const identity = { name: "producer-v1", host, random: new SeededRandom(random.below(2 ** 32)) };
+  const brokers = { hostNames: cluster.allMachines.map(({ hostName }) => hostName), hasSasl: scenario.kafka?.saslSessionMs !== undefined };
+  return new ProducerV1({ ...identity, ...brokers, trace, topic, access: cluster.grpcAccess, cutOff: () => {} });
+}
+
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
 export function createProcessors({ cluster, random, trace, topic, scenario }: ProgramsContext): Processor[] {
   const firstMachine = scenario.programs + scenario.workers;
@@ -187,6 +197,7 @@ export function createProcessors({ cluster, random, trace, topic, scenario }: Pr
     });
     // The others must be there to take over.
     if (hasLongTransactions && at === 0) host.network.beforeRequest = (frame) => processor.stallAtTimes(frame);
+    host.network.withFaults = (connection) => processor.withLateRequests(connection);
     processor.start();
     return processor;
   });

@@ -23,6 +23,8 @@ export type ImitateKafka = (connection: FramedConnection) => FramedConnection;
 export class MachineNetwork implements Network {
   /** Called before each Kafka request that the machine sends. */
   beforeRequest: ((frame: readonly Uint8Array[]) => void) | null = null;
+  /** Adds faults to each Kafka connection that the machine opens. */
+  withFaults: (connection: DialledConnection) => DialledConnection = (connection) => connection;
   readonly #network: MemoryNetwork;
   readonly #trace: Trace;
   readonly #onActivity: () => void;
@@ -49,7 +51,7 @@ export class MachineNetwork implements Network {
   }
 
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
-    const connection = await this.#network.dialFramed(peer, options).finally(this.#onActivity);
+    const connection = this.withFaults(await this.#network.dialFramed(peer, options).finally(this.#onActivity));
     const { closed } = connection;
     const { frames, send } = this.#observedFramed(connection, `${peer.host}:${peer.port}`);
     return {
