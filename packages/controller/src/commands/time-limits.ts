@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import type { Clock, Timer } from "@ottla/host";
 import type { Proposer } from "./proposer.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -20,6 +20,8 @@ export interface TimeLimit {
  * limit.
  */
 const LATE_TICK_MS = 1000;
+/** A limit that expires within this time gets a timer of its own, because the next tick may come after it. */
+const SOON_MS = 500;
 
 /**
  * Enforces, on the leading controller, the timeouts that follow from the replicated state. Their start times are kept only in the leader's
@@ -40,6 +42,8 @@ export class TimeLimits {
    * expiry.
    */
   readonly #expiring = new Set<string>();
+  /** The timers of the limits that expire soon, by key. */
+  readonly #timers = new Map<string, Timer>();
   /** The total time for which this process was paused. It does not count against any limit. */
   #pausedMs = 0;
   #lastTickMs: number;
@@ -76,19 +80,13 @@ export class TimeLimits {
     return sinceMs === undefined ? 0 : this.#nowMs() - sinceMs;
   }
 
-  /** The time until the earliest limit may expire. */
-  get untilNextExpiryMs(): number {
-    return Math.max(0, this.#nextExpiryMs - this.#nowMs());
-  }
-
   /** Called periodically on the leader. Starts the timers of new limits, and queues the decisions of expired ones. */
   tick(): void {
-    const sinceLastMs = this.#clock.monotonicMs() - this.#lastTickMs;
-    if (sinceLastMs > LATE_TICK_MS) this.#pausedMs += sinceLastMs;
-    this.#lastTickMs = this.#clock.monotonicMs();
+    this.#discountPause();
     const nowMs = this.#nowMs();
     const changes = this.#changes(this.#state);
-    if (changes === this.#seenChanges && nowMs < this.#nextExpiryMs) return;
+    if (changes === this.#seenChanges && nowMs + SOON_MS <= this.#nextExpiryMs) return;
+    this.#cancelTimers();
     const running = new Map<string, number>();
     let nextExpiryMs = Infinity;
     for (const limit of this.#limits(this.#state)) {
@@ -97,6 +95,7 @@ export class TimeLimits {
       const expiryMs = sinceMs + limit.ms;
       if (nowMs < expiryMs) running.set(limit.key, sinceMs);
       else this.#expire(limit);
+      if (nowMs < expiryMs && expiryMs < nowMs + SOON_MS) this.#expireOnTime(limit, expiryMs - nowMs);
       // After an expiry the next tick scans again. The expired timer is not kept in `running`, so a limit that is still in the state then
       // starts a new one. That happens if a full disk has made its decision fail.
       nextExpiryMs = Math.min(nextExpiryMs, Math.max(expiryMs, nowMs));
@@ -108,9 +107,34 @@ export class TimeLimits {
 
   /** Forgets all timers. Called when this controller stops leading. */
   clear(): void {
+    this.#cancelTimers();
     this.#sinceMs.clear();
     this.#expiring.clear();
     this.#seenChanges = -1;
+    this.#lastTickMs = this.#clock.monotonicMs();
+  }
+
+  #expireOnTime(limit: TimeLimit, inMs: number): void {
+    const timer = this.#clock.after(inMs, () => {
+      this.#discountPause();
+      // The limit may have been restarted, and a real timer may fire a little early.
+      const leftMs = limit.ms - this.sinceRestartMs(limit.key);
+      if (leftMs >= SOON_MS) return;
+      if (leftMs > 0) return this.#expireOnTime(limit, Math.ceil(leftMs));
+      this.#sinceMs.delete(limit.key);
+      this.#expire(limit);
+    });
+    this.#timers.set(limit.key, timer);
+  }
+
+  #cancelTimers(): void {
+    for (const timer of this.#timers.values()) timer.cancel();
+    this.#timers.clear();
+  }
+
+  #discountPause(): void {
+    const sinceLastMs = this.#clock.monotonicMs() - this.#lastTickMs;
+    if (sinceLastMs > LATE_TICK_MS) this.#pausedMs += sinceLastMs;
     this.#lastTickMs = this.#clock.monotonicMs();
   }
 

@@ -9,7 +9,7 @@ import { joinTransaction } from "../transactions/join-transaction.ts";
 import { addPendingOffset, dropOlderPendingOffsets } from "../transactions/pending-offsets.ts";
 import { checkGroupId } from "./group-id.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
-import { rebalanceInProgress, throwIfShareGroup, requireMember } from "./members.ts";
+import { findMember, rebalanceInProgress, throwIfShareGroup } from "./members.ts";
 
 /**
  * Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own: `outcomeOf` turns a
@@ -150,10 +150,12 @@ function requireMayCommit(context: Context, id: string, inTransaction: boolean):
   if (member) {
     if (!group && !entry.state.offsets.ofGroup(id))
       throw new ProtocolError("ILLEGAL_GENERATION", `Member "${member.memberId}" cannot commit: there is no group "${id}"; join it first`);
-    // `requireMember` checks the generation of a classic member. A member of the consumer protocol (KIP-848) has a member epoch instead,
+    // `findMember` checks the generation of a classic member. A member of the consumer protocol (KIP-848) has a member epoch instead,
     // which `checkEpoch` checks for each partition.
     const isConsumer = group?.members.get(member.memberId)?.consumer !== undefined;
-    requireMember(context, id, member, isConsumer ? undefined : member.generation);
+    const found = findMember(context, id, member, isConsumer ? undefined : member.generation);
+    // As in Kafka, only a plain commit in a classic group counts as a heartbeat.
+    if (!isConsumer && !inTransaction) context.memberWatch.restartSessionTimeout(found.member);
     if (group?.record.phase === pb.GroupRecord_Phase.COMPLETING && !inTransaction) throw rebalanceInProgress(id);
   } else if (group && group.members.size > 0)
     throw new ProtocolError(

@@ -181,6 +181,46 @@ test("a silent member leaves its place when its session is over, not only when t
   expect(busy.members).toEqual([]);
 });
 
+test("sessions that end shortly after each other each end on time", async () => {
+  const busy = new BusyController();
+  const [first, second] = [busy.join(), busy.join()];
+  await busy.pass(100);
+  busy.catchUp();
+  busy.heartbeat(first);
+  await busy.standStill(30);
+  busy.heartbeat(second);
+  await busy.pass(5_900);
+  await busy.standStill(99);
+  busy.catchUp();
+  expect(busy.members).toEqual([second]);
+  await busy.standStill(1);
+  busy.catchUp();
+  expect(busy.members).toEqual([]);
+});
+
+test.each([
+  { protocol: "classic", outcome: "restarts", memberCount: 1 },
+  { protocol: "consumer", outcome: "does not restart", memberCount: 0 },
+])("as in Kafka, a commit $outcome the session of a member with the $protocol protocol", async ({ protocol, memberCount }) => {
+  const busy = new BusyController();
+  const { decisions } = busy;
+  decisions.create({ name: "t", partitions: 1 });
+  const memberId = protocol === "classic" ? busy.join() : busy.beat("a").memberId;
+  await busy.pass(100);
+  busy.catchUp();
+  const { generation = 0, sessionTimeoutMs = 0 } = decisions.state.groups.get("g")?.members.get(memberId) ?? {};
+  const member = { memberId, instanceId: undefined, generation };
+  if (protocol === "classic")
+    busy.ask({ case: "syncGroup", value: { group: "g", member, protocolType: undefined, protocol: undefined, assignments: [] } });
+  await busy.pass(1_000);
+  const offsets = [{ topicId: decisions.topicId("t"), partition: 0, offset: 1, leaderEpoch: -1, metadata: "" }];
+  const value = { group: "g", offsets, member, retentionMs: 0, transaction: undefined };
+  expect(decisions.command(1, { case: "commitOffsets", value }, { member })).toMatchObject({ errorCode: 0 });
+  await busy.pass(sessionTimeoutMs - 900);
+  busy.catchUp();
+  expect(busy.members).toHaveLength(memberCount);
+});
+
 test("a pause of the controllers does not extend the session of a member that dies right after it", async () => {
   const busy = new BusyController();
   const member = busy.join();

@@ -16,9 +16,6 @@ import { completeJoin } from "./rebalance.ts";
  */
 const QUIET_MS = 100;
 
-/** The controllers tick at least this often. A timeout that expires before the next tick gets a timer of its own. */
-const TICK_MS = 250;
-
 /**
  * The leading controller's background work for groups: it enforces their timeouts, delays the first rebalance of a new group, and reassigns
  * partitions when subscribed topics change.
@@ -34,8 +31,6 @@ export class GroupWatch implements MemberWatch {
   readonly #pendingMemberIds = new Map<string, Map<string, number>>();
   /** Groups that wait for further members before their first generation begins. */
   readonly #newGroups = new Map<string, NewGroup>();
-  /** Fires when the next timeout may expire. */
-  #nextTimeout: Timer | null = null;
   /** The change counters of topics and ACLs, as of the last tick. */
   #topicChanges = -1;
   #aclsVersion = -1;
@@ -62,7 +57,6 @@ export class GroupWatch implements MemberWatch {
     this.#newGroups.clear();
     this.#pendingMemberIds.clear();
     this.#timeLimits.clear();
-    this.#nextTimeout?.cancel();
   }
 
   restartSessionTimeout(member: pb.GroupMemberRecord): void {
@@ -110,19 +104,9 @@ export class GroupWatch implements MemberWatch {
   }
 
   tick(): void {
-    this.#enforceTimeouts();
+    this.#timeLimits.tick();
     this.#expirePendingMemberIds();
     this.#reassignIfTopicsChanged();
-  }
-
-  #enforceTimeouts(): void {
-    this.#nextTimeout?.cancel();
-    this.#timeLimits.tick();
-    // Rounded up, because a timer with a fraction of a millisecond fires too early.
-    const delayMs = Math.ceil(this.#timeLimits.untilNextExpiryMs);
-    // A delay of 0 means that a timeout has just expired and its handling is queued. That is left to the next tick, because a timer would
-    // fire in a busy loop.
-    this.#nextTimeout = delayMs > 0 && delayMs < TICK_MS ? this.#clock.after(delayMs, () => this.#enforceTimeouts()) : null;
   }
 
   #expirePendingMemberIds(): void {

@@ -20,11 +20,19 @@ export interface MemberWatch {
   delayFirstGeneration(group: pb.GroupRecord): void;
 }
 
-/** Returns the member that sent the command, and restarts its session timeout.
+/** As {@link findMember}, and restarts the member's session timeout. */
+export function requireMember(...args: Parameters<typeof findMember>): ReturnType<typeof findMember> {
+  const [{ memberWatch }] = args;
+  const found = findMember(...args);
+  memberWatch.restartSessionTimeout(found.member);
+  return found;
+}
+
+/** Returns the member that sent the command.
  * @param generation the generation that the member must have; undefined for any
  * @throws ProtocolError UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH */
-export function requireMember(
-  { entry, memberWatch }: Context,
+export function findMember(
+  { entry }: Context,
   groupId: string,
   { memberId, instanceId }: Pick<pb.GroupMember, "memberId" | "instanceId">,
   generation?: number,
@@ -45,7 +53,6 @@ export function requireMember(
       member.consumer && member.protocols.length === 0 ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION",
       `Group "${groupId}" is in generation ${expected}, but member "${memberId}" is in generation ${generation}; join again`,
     );
-  memberWatch.restartSessionTimeout(member);
   return { group, member };
 }
 

@@ -240,6 +240,7 @@ export class Server {
     this.#closed = true;
     this.#tickTimer?.cancel();
     this.#publishIndexTimer?.cancel();
+    this.#transactionTimeLimits.clear();
     this.#brokerWatch.onLeadershipLost();
     this.#groupWatch.onLeadershipLost();
     this.#backup.onLeadershipLost();
