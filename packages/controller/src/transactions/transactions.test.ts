@@ -332,7 +332,7 @@ test("impossible requests are refused and change nothing", () => {
     });
   expect(checked(0)).toBe("INVALID_TXN_STATE");
   rig.join(producer, 0);
-  expect([checked(0), checked(1)]).toEqual([{ number: 1 }, "INVALID_TXN_STATE"]);
+  expect([checked(0), checked(1)]).toEqual([{ number: 1, isStale: false }, "INVALID_TXN_STATE"]);
   expect(rig.stateOf("tx")).toBe(ONGOING);
   expect([rig.ask("abortTransaction", { transactionalId: "nobody" }), rig.ask("abortTransaction", { transactionalId: "tx" })]).toEqual([
     "TRANSACTIONAL_ID_NOT_FOUND",
