@@ -111,6 +111,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - **Kafka Streams 4.3** counts words with \`processing.guarantee=exactly_once_v2\` while a broker and the application are killed. Each of 14,400 counts is written once, in order. The next instance starts with an empty disk and restores from the changelog.
 - **Kafka Connect 4.3**, as a distributed worker with \`exactly.once.source.support=enabled\`, copies a growing file to a topic and on to a second file while a broker and the worker are killed. The topic has each line once. The second file has each line at least once, which is what sinks guarantee.
 - **franz-go 1.22.4** and **aiokafka 0.14.0** copy a topic in transactions, abort some of them, and are fenced by a successor.
+- **Java 3.9**, **librdkafka**, **kafkajs** and **franz-go** with transactions v1 get no error while each node is killed and restarted in the middle of a transaction. A proxy also delivers their [requests late](#late-requests-with-transactions-v1), except those of kafkajs, which does not retry them.
 
 ## Clients of the schema registry
 
@@ -165,6 +166,27 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - A producer whose transaction timed out is told at commit that it was fenced, in both protocol versions. Kafka 4.3 returns \`INVALID_TXN_STATE\` in the newer one.
 - \`kafka-transactions.sh abort\` aborts the whole transaction and fences its producer. Kafka aborts it only in the named partition, and the rest can still commit. \`list --duration-filter\` lists only open transactions.
 - With the older protocol, a producer leaves one extra offset without a record in a partition that was not part of its previous transaction.
+
+### Late requests with transactions v1
+
+Java's client up to 3.9, librdkafka and kafkajs use transactions v1, in which a request does not say which transaction it belongs to. On Kafka, a request that is delayed until the client has given up on it acts on the next transaction (KAFKA-17754): committed records are lost, or aborted records and offsets are committed. Ottla rejects such an EndTxn, TxnOffsetCommit, AddPartitionsToTxn or AddOffsetsToTxn. Clients need no change.
+
+After a reconnect or a change of coordinator, a current request looks like a late one. The broker then rejects it once, and the client retries without telling the application. The first TxnOffsetCommit after an abort or a failover of the controllers is retried too.
+
+| Request | Client that names its software in ApiVersions (Java, librdkafka, franz-go) | Other clients (kafkajs) |
+|---|---|---|
+| EndTxn, AddPartitionsToTxn, AddOffsetsToTxn | \`CONCURRENT_TRANSACTIONS\` | The request waits 500 ms. It is rejected only if its connection closes meanwhile, or the producer has used a newer connection to that broker. |
+| TxnOffsetCommit | \`COORDINATOR_LOAD_IN_PROGRESS\` | \`UNKNOWN_TOPIC_OR_PARTITION\`, the only error after which kafkajs retries. kafkajs logs it. |
+
+A late request can still act on the next transaction in these cases. Transactions v2 (Java 4, franz-go) and \`@ottla/client\` have none of them.
+
+- The client does not name its software, has retried the request at another broker, and the old connection stays open for 500 ms after the request arrives. This cannot tear a transaction of kafkajs, which never retries EndTxn.
+- Two late requests of one producer arrive over the same connection, the second after the broker has responded to the first. The second counts as a retry. A client that closes its connection after a timeout, and sends one request at a time, cannot cause this.
+- The application commits a transaction although sending its offsets has failed. These offsets may then be committed with the next one.
+- A proxy sends the requests of several client connections over one connection to the broker.
+- The broker or the active controller runs an earlier build.
+
+Two kinds of late request have the same effect as on Kafka, with any client. A late InitProducerId fences the producer, which gets an error. With transactions v2 and over gRPC, if a transaction commits offsets of a partition twice, a late copy of the first commit can replace the second.
 
 ### Administration
 
