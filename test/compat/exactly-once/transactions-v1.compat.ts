@@ -28,9 +28,9 @@ async function untilSettled(cluster: ClusterProcesses): Promise<void> {
   for (const nodeId of running) {
     await using wire = await KafkaWire.connect(cluster.kafkaBootstrap[nodeId - 1] ?? "");
     await untilEqual(async () => {
-      const { brokers, topics } = await wire.ask(kafka.apis.metadata, 1, { topics: null });
+      const { topics } = await wire.ask(kafka.apis.metadata, 1, { topics: null });
       const inSyncSets = topics.flatMap(({ partitions }) => partitions.map(({ isrNodes }) => isrNodes));
-      return [brokers.map((broker) => broker.nodeId), ...inSyncSets].every((nodeIds) => nodeIds.toSorted().join() === running.join());
+      return inSyncSets.length > 0 && inSyncSets.every((nodeIds) => nodeIds.toSorted().join() === running.join());
     }, true);
   }
 }

@@ -4,7 +4,9 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 
@@ -54,13 +56,23 @@ func commitOffset(ctx context.Context, client *kgo.Client, name string, offset i
 	must(err)
 	add := kmsg.NewAddOffsetsToTxnRequest()
 	add.TransactionalID, add.ProducerID, add.ProducerEpoch, add.Group = name, id, epoch, name+"-group"
-	added, err := add.RequestWith(ctx, client)
-	must(err)
+	added := request(ctx, client, &add).(*kmsg.AddOffsetsToTxnResponse)
 	must(kerr.ErrorForCode(added.ErrorCode))
 	commit := kmsg.NewTxnOffsetCommitRequest()
 	commit.TransactionalID, commit.ProducerID, commit.ProducerEpoch, commit.Group = name, id, epoch, add.Group
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: name, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}
-	committed, err := commit.RequestWith(ctx, client)
-	must(err)
+	committed := request(ctx, client, &commit).(*kmsg.TxnOffsetCommitResponse)
 	must(kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode))
+}
+
+// The client does not retry a raw request if the coordinator that it remembers refuses the connection.
+func request(ctx context.Context, client *kgo.Client, request kmsg.Request) kmsg.Response {
+	for attempt := 1; ; attempt++ {
+		response, err := client.Request(ctx, request)
+		var failed *net.OpError
+		if attempt == 5 || !errors.As(err, &failed) || failed.Op != "dial" {
+			must(err)
+			return response
+		}
+	}
 }
