@@ -150,7 +150,8 @@ describe.each(["kafka-3.6", "kafka-4"] as const)("%s", (release) => {
     kafka.inject("TxnOffsetCommit", { kind: "lost-answer" });
     await using consumer = kafka.client.consumer({ group: topic, topics: [topic], until: "end" });
     await consumer.runExactlyOnce({ eachRecord: () => {} });
-    expect(requests.mock.calls.filter(([name]) => name.startsWith("TxnOffsetCommit"))).toHaveLength(3);
+    // With v1, Ottla also rejects the first request over the new connection, because it may be late.
+    expect(requests.mock.calls.filter(([name]) => name.startsWith("TxnOffsetCommit"))).toHaveLength(isV1 ? 4 : 3);
   });
 
   test("offsets of an aborted transaction are not committed by the next one", async () => {
