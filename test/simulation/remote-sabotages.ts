@@ -61,7 +61,7 @@ export const remoteSabotages = {
   /** Extents lack their aborted transactions. */
   "drop-the-aborted-list": [
     {
-      file: "packages/broker/src/remote/new-extent.ts",
+      file: "packages/remote/src/describe-extent.ts",
       intact: "aborted.push({ producerId, firstOffset, endOffset: header.baseOffset });",
       broken: "",
     },

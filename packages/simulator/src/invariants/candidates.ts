@@ -17,6 +17,16 @@ export function checkCandidates(ledger: Ledger, log: string): void {
   const record = ledger.metadata.partitions.get(log)?.record;
   if (record === undefined) return;
   const committed = ledger.committedLog(log);
+  if (committed.awaitsRefill) {
+    if (leaderOf(ledger, record, log) === null) return;
+    const endOffset = committed.agreesUpTo(ledger.observed.replicaLog(record.leader, log));
+    if (committed.skipDamaged(endOffset) < committed.highWatermark)
+      throw new Violation(
+        "B15",
+        `node ${record.leader} leads ${committed.name} with records up to ${endOffset}, but they were uploaded up to ${committed.highWatermark}`,
+      );
+    committed.awaitsRefill = false;
+  }
   for (const nodeId of [...record.isr, ...record.elr]) {
     const node = ledger.node(nodeId);
     const broker = ledger.metadata.brokers.get(nodeId);

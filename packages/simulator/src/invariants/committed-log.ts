@@ -34,6 +34,8 @@ export class CommittedLog {
   logStartOffset = 0;
   /** The leader epoch of the last election that lost records; -1 if there was none. High watermarks of earlier epochs are ignored. */
   lastLossEpoch = -1;
+  /** Whether an election has chosen a replica that lacks uploaded records, and no replica has led since. */
+  awaitsRefill = false;
   /** Below this offset replicas may be compacted, and differ in bytes. */
   compactedTo = 0;
   readonly #latest = new LatestRecords();

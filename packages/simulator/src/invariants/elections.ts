@@ -69,7 +69,12 @@ export class Elections {
         "P21",
         `${committed.name}: node ${record.leader} was elected with a recorded loss from ${endOffset} to ${highWatermark}, but only the disks of nodes ${lacking.join(",") || "none"} lack these records; ${recordText(record)}, the eligible replicas were ${candidates.join(",")}`,
       );
-    this.losses.push({ log, historyLength: this.#eventCount(), fromOffset: endOffset, untilOffset: highWatermark });
-    committed.loseFrom(endOffset, record.leaderEpoch);
+    // What was uploaded is not lost: the elected replica gets it back before it leads (B15).
+    const { upload, startOffset = 0 } = this.#ledger.remoteLogs.get(log) ?? {};
+    const keptTo = Math.max(endOffset, upload?.endOffset ?? 0, startOffset);
+    committed.awaitsRefill = keptTo > endOffset;
+    if (keptTo >= highWatermark) return;
+    this.losses.push({ log, historyLength: this.#eventCount(), fromOffset: keptTo, untilOffset: highWatermark });
+    committed.loseFrom(keptTo, record.leaderEpoch);
   }
 }

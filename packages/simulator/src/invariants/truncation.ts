@@ -14,6 +14,7 @@ import { Violation } from "./violation.ts";
  *   before the old log was removed.
  * - The node is neither in ISR nor in ELR, and its log ends in the part that other replicas have compacted. It starts with an empty log,
  *   because the tombstones that it lacks may have been removed.
+ * - The node was elected without all uploaded records, and replaces its log by them (B15).
  * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed, and the
  * committed records of each partition
  * @param log the key of the partition: its topic id and number
@@ -30,6 +31,7 @@ export function checkTruncation(ledger: Ledger, nodeId: number, log: string, rem
   // The partition's metadata: its replicas, ISR and ELR.
   const record = ledger.metadata.partitions.get(log)?.record;
   if (ledger.observed.damaged(nodeId) || record?.replicas.includes(nodeId) !== true) return;
+  if (committed.awaitsRefill && record.leader === nodeId) return;
   // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
   const mayLead = [...record.isr, ...record.elr, ...record.lastEligible].includes(nodeId);
   const endOffset = ledger.observed.replicaLog(nodeId, log)?.endOffset ?? 0;

@@ -69,6 +69,7 @@ export class RemoteLoad {
     this.checks = invariants.checkRemoteStorage({
       retentionMs: remote.retentionMs,
       wallMs: () => (clocksAgree ? driver.clock.wallMs() : null),
+      monotonicMs: () => driver.clock.monotonicMs(),
       readsItsLog: (group) => group === PROCESSOR_GROUP || purgedGroups.includes(group),
       limitsDeletion: (group) => purgedGroups.includes(group),
     });
@@ -194,13 +195,7 @@ export class RemoteLoad {
   }
 
   #copyBackup(): void {
-    const points = [...this.checks.points.values()];
-    // A restore chooses by time, and a wrong clock may have given a later point an earlier one.
-    const choosable = points.filter(
-      ({ point }) =>
-        point.barrier > this.#firstBarrier &&
-        !points.some((other) => other.point.barrier > point.barrier && other.point.timeMs <= point.timeMs),
-    );
+    const choosable = [...this.checks.points.values()].filter(({ point }) => point.barrier > this.#firstBarrier);
     const chosen = choosable[this.#random.below(Math.max(1, choosable.length))];
     if (chosen !== undefined) this.backup = { ...chosen, objects: new Map(this.checks.objects.byKey) };
   }

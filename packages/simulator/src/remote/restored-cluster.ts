@@ -140,7 +140,7 @@ export class RestoredCluster {
         host: { ...host, disk: diskForPrograms(host) },
         logger: trace.logger("restore"),
         from: STORE_URL,
-        untilMs: backup.point.timeMs,
+        point: backup.point.barrier,
         dataDir: DATA_DIRECTORY,
         nodeId: machine.nodeId,
         address: { host: machine.hostName, port: NODE_PORT },

@@ -11,17 +11,21 @@ export interface RemoteChecksOptions extends GroupRoles {
   readonly retentionMs: number;
   /** The time of all wall clocks; null if some are wrong. */
   wallMs(): number | null;
+  /** The true time. */
+  monotonicMs(): number;
 }
 
 /** A restore point that is in the store. */
 export interface StoredPoint {
   readonly point: pb.RestorePoint;
   readonly barrier: Barrier;
+  /** When it was first stored, by the true time. */
+  readonly storedMs: number;
   /** The objects that it needs. */
   readonly keys: ReadonlySet<string>;
 }
 
-/** Checks each change of the object store, and what the controllers commit about it (B1 to B11 of docs/internals/invariants.md). */
+/** Checks each change of the object store, and what the controllers commit about it (B1 to B11 and B17 of docs/internals/invariants.md). */
 export class RemoteChecks {
   readonly objects = new StoredObjects();
   /** By key. */
@@ -30,7 +34,7 @@ export class RemoteChecks {
   backup: pb.BackupRecord | null = null;
   /** The newest barrier that was completed, with or without a new point. */
   completedBarrier = 0;
-  /** How many objects were written. */
+  /** How many objects were written, without those that say who owns the store. */
   uploads = 0;
   readonly #ledger: Ledger;
   readonly #options: RemoteChecksOptions;
@@ -71,7 +75,7 @@ export class RemoteChecks {
 
   /** Called when a PUT takes effect. */
   onPut(nodeId: number, key: string, bytes: Uint8Array): void {
-    this.uploads += 1;
+    if (!key.startsWith("claims/")) this.uploads += 1;
     this.objects.byKey.set(key, bytes);
     this.#ledger.runCheck(() => {
       const former = this.#written.get(key);
@@ -154,7 +158,7 @@ export class RemoteChecks {
     const barrier = this.#barriers.get(point.barrier);
     if (barrier === undefined) throw new Violation("B2", `the restore point ${point.barrier} was written before its barrier was committed`);
     const keys = checkPoint(point, { ledger: this.#ledger, objects: this.objects, barrier, groups: this.#options });
-    this.points.set(key, { point, barrier, keys });
+    this.points.set(key, { point, barrier, keys, storedMs: this.points.get(key)?.storedMs ?? this.#options.monotonicMs() });
   }
 
   #onPointRemoved(key: string): void {
@@ -164,6 +168,10 @@ export class RemoteChecks {
     const untilMs = (this.#options.wallMs() ?? Infinity) - this.#options.retentionMs;
     if (![...this.points.values()].some(({ point }) => point.barrier > barrier && point.timeMs <= untilMs))
       throw new Violation("B10", `the restore point ${barrier} was removed, but no later one is as old as the retention time`);
+    // The store's clock counts whole milliseconds.
+    const storedUntilMs = this.#options.monotonicMs() - this.#options.retentionMs + 1;
+    if (![...this.points.values()].some(({ point, storedMs }) => point.barrier > barrier && storedMs <= storedUntilMs))
+      throw new Violation("B17", `the restore point ${barrier} was removed, but no later one has been stored for the retention time`);
   }
 
   #checkUnneeded(key: string): void {
