@@ -35,6 +35,18 @@ describe("a log with a gap of offsets that no replica has", () => {
     expect(rig.logged.filter(({ level }) => level === "error")).toEqual([]);
   });
 
+  test("stays given up after a power failure if another gap adjoins it", async () => {
+    const rig = new Rig();
+    const log = await rig.openLog(await rig.open());
+    log.append(batchOf("v"), 1);
+    for (const from of [1, 3]) await rig.run(log.skipTo({ from, until: from + 2, epochs: [], accepted: true }));
+    log.append(batchOf("w"), 1);
+    await rig.run(log.flush());
+    rig.restart("none");
+    const found = await rig.openLog(await rig.open());
+    expect([found.recovery.damaged, (await contentOf(rig, found, 0)).map(([offset]) => offset)]).toEqual([false, [0, 5]]);
+  });
+
   test("is the same after a clean shutdown", async () => {
     const rig = new Rig();
     const directory = await rig.open();

@@ -18,6 +18,17 @@ export interface DamageRange extends DamagedBytes {
   readonly status: DamageStatus;
 }
 
+/** Whether ranges, which are in order, have all offsets of another. Gaps that adjoin are found as one. */
+export function coversOffsets(known: readonly DamageRange[], { from, until }: Pick<DamageRange, "from" | "until">): boolean {
+  let next = from;
+  for (const range of known) {
+    if (range.from > next || range.until < next) continue;
+    if (range.until >= until) return true;
+    next = range.until;
+  }
+  return false;
+}
+
 /** Merges newly found ranges into the known ones, in order of offset. A range that is already known keeps its status. */
 export function mergeDamage(known: readonly DamageRange[], found: readonly DamageRange[]): DamageRange[] {
   const added = found.filter((range) => !known.some((other) => other.from <= range.from && range.until <= other.until));

@@ -7,7 +7,7 @@ import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { Segment, segmentName } from "../segment/segment.ts";
 import type { LogContent } from "./core.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
-import { clipDamage, type DamageRange, logDamage, mergeDamage } from "./damage.ts";
+import { clipDamage, coversOffsets, type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 import { EpochCache } from "./epoch-cache.ts";
 import { listSegmentBases, makeDurable, removeSegments } from "./recover-files.ts";
 import { scanSegment } from "./scan-segment.ts";
@@ -234,7 +234,7 @@ class Recovery {
 
   #addDamage(segmentBase: number, bytes: Omit<DamageRange, "segmentBase" | "status">): void {
     // Skip a range that is recorded already. A gap between segment files, for example, is found again by every recovery.
-    if (this.#damage.some((known) => known.from <= bytes.from && bytes.until <= known.until)) return;
+    if (coversOffsets(this.#damage, bytes)) return;
     const range: DamageRange = { ...bytes, segmentBase, status: "damaged" };
     this.#damage = mergeDamage(this.#damage, [range]);
     logDamage(this.#options.resources.logger, { name: this.#options.name, path: this.#path }, range);
