@@ -17,7 +17,10 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const isOngoing = record?.state === ONGOING && record.producerEpoch === open.producerEpoch;
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
-    const openIn = markers.get(open.producerId)?.partitions ?? (isOngoing ? record.partitions : []);
+    const pending = markers.get(open.producerId);
+    // A marker has the epoch of its transaction or the next one. A later marker must not decide this transaction.
+    const isOfLaterEpoch = pending !== undefined && pending.producerEpoch > open.producerEpoch + 1;
+    const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
     if (includesPartition(openIn) && !(record && isEarlier(record, open))) return ONGOING;
     return record && isCommitted(record, open) ? COMMITTED : ABORTED;
   };

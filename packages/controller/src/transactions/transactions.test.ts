@@ -396,6 +396,18 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect([outcome(rig, producer), outcome(rig, producer, 1)]).toEqual([ABORTED, ONGOING]);
   });
 
+  test("is not the outcome of one in a later epoch, while the partition is to be told of that", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0);
+    const next = rig.end(producer, false, true);
+    if (typeof next === "string") throw new Error(next);
+    rig.confirm(producer);
+    rig.join(next, 0);
+    rig.end(next, true, true);
+    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
+  });
+
   test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {
     const rig = new Rig();
     const producer = rig.begin();
