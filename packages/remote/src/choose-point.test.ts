@@ -49,7 +49,13 @@ test("a time is rejected if the points' order contradicts their times, and the s
     [50, 200],
   ];
   await expect(chosenAt(101, ...copied)).rejects.toThrow(/point 2 has the time .* the later point 3 .* choose one with --point/);
-  expect(await chosenAt(150, ...copied)).toBe(3);
+  await expect(chosenAt(150, ...copied)).rejects.toThrow("because a clock was wrong");
+  expect(await chosenAt(200, ...copied)).toBe(3);
+});
+
+test("a time is rejected if it may be before a point for which the store's clock was behind too", async () => {
+  await expect(chosenAt(101, [100, 100], [50, 50], [110, 110])).rejects.toThrow(/point 1 has the time .* the later point 2/);
+  expect(await chosenAt(110, [100, 100], [50, 50], [110, 110])).toBe(3);
 });
 
 test("a point is chosen by its number", async () => {

@@ -41,6 +41,8 @@ export async function choosePoint(store: ObjectStore, { untilMs, number }: Point
 function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint | undefined {
   let chosen: ListedPoint | undefined;
   let firstLater: ListedPoint | undefined;
+  /** Of the points so far that are not after `untilMs`, the one with the latest time. */
+  let latest: { readonly point: ListedPoint; readonly ms: number } | undefined;
   // Copying a store gives its objects new times, so those count only from a point on whose own time confirms them.
   let hasOriginalTimes = false;
   for (const point of points) {
@@ -53,6 +55,12 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
     if (Math.max(timeMs, storedMs) > untilMs) continue;
     if (firstLater !== undefined) throw ambiguous(untilMs, firstLater, point);
     chosen = point;
+    if (latest === undefined || storedMs > latest.ms) latest = { point, ms: storedMs };
+  }
+  // A store on the node's machine confirms a clock that is behind, and a copy cannot correct it. Nothing says then when the point was made.
+  if (chosen !== undefined && latest !== undefined && untilMs !== Infinity && chosen.timeMs < latest.ms - AGREEMENT_MS) {
+    const { modifiedMs = Infinity } = chosen;
+    if (modifiedMs < latest.ms - AGREEMENT_MS || modifiedMs > untilMs) throw ambiguous(untilMs, latest.point, chosen);
   }
   return chosen;
 }
