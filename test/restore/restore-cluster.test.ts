@@ -64,6 +64,16 @@ describe("the logs", () => {
     expect(end?.offset).toBe(13);
   });
 
+  test("are whole if their topic became tiered between the barrier and the cut", async () => {
+    await using at = new Machines();
+    const remoteStorageUrl = "memory://restored";
+    await writeBackup(at.stores, [{ ...orders, tiered: true }]);
+    await at.restore({ remoteStorageUrl });
+    await at.start([1], [1], { "remote.storage.url": remoteStorageUrl });
+    await at.clock.advance(10_000);
+    expect(await at.read("orders")).toEqual(ORDERS);
+  });
+
   test("of a stream application's time notes are empty", async () => {
     await using at = new Machines();
     const compacted = { ...orders, configs: { "cleanup.policy": "compact" } };
@@ -144,6 +154,16 @@ describe("the cluster", () => {
     at.crash(1);
     await at.start([1]);
     expect(await at.read("orders")).toEqual(ORDERS);
+  });
+
+  test("replicates a log that ends with offsets whose records are lost", async () => {
+    await using at = new Machines();
+    await writeBackup(at.stores, [{ ...orders, replicas: [1, 2], extents: [...orders.extents, 10] }]);
+    await at.restore({ brokers: [1, 2] });
+    await at.start([1, 2], [1]);
+    await at.clock.advance(10_000);
+    const [topic] = await at.clock.run(at.client().admin().describeTopics(["orders"]));
+    expect(topic?.partitions[0]?.inSyncReplicas).toEqual([1, 2]);
   });
 
   test("of one node accepts writes to a topic that had three replicas", async () => {
@@ -249,7 +269,7 @@ describe("a restore is rejected", () => {
 
   test("on a disk that is too small", async () => {
     await using at = new Machines();
-    await writeBackup(at.stores, [{ ...large, tiered: true }]);
+    await writeBackup(at.stores, [{ ...large, configs: { "remote.storage.enable": "true" }, tiered: true }]);
     at.host(1, 10 << 20);
     await expect(at.restore()).rejects.toThrow(/needs 3 MiB for records and 8 MiB to spare .* 10 MiB are free.*--remote-storage-url/);
     expect(await at.clock.run(at.host(1).disk.exists("/data"))).toBe(false);

@@ -7,6 +7,7 @@ import { mergeTopicSettings } from "@ottla/settings";
 import { lastLostSchemaId, leaderEpochAfterRestore, producerIdAfterRestore } from "../cluster/clock-counters.ts";
 import { formatNodeIds, writeEvent } from "../cluster/events.ts";
 import { checkMetadataVersionOfRecord } from "../cluster/metadata-version.ts";
+import { isTieringEnabled } from "../configs/tiering.ts";
 import { directoryIdOf } from "../controller-directory.ts";
 import { installState } from "../install-state.ts";
 import { PendingEntry } from "../state/pending-entry.ts";
@@ -206,7 +207,9 @@ export class RestoredState {
       configs.get("cleanup.policy")?.includes("compact") === true &&
       (groups.get(group) !== undefined || offsets.ofGroup(group) !== undefined);
     const upload = hasTimeNotes ? undefined : source.upload;
-    return { topic: topic.name, cut: cutOf(source), upload, tiered: source.tiered, configs, leaderEpoch };
+    // Tiering may have been turned on between the barrier and the cut. The restored topic would turn it off, and lose what is not on disk.
+    const tiered = source.tiered && isTieringEnabled(configs);
+    return { topic: topic.name, cut: cutOf(source), upload, tiered, configs, leaderEpoch };
   }
 
   /** @param logs null for a broker that starts empty */
