@@ -1,5 +1,6 @@
 import type { runSeed } from "../../packages/quorum/src/raft/simulation/index.ts";
 import { withoutGuard } from "../../scripts/raft-guards.ts";
+import { INCIDENT_SABOTAGES } from "./incident-sabotages.ts";
 import { REMOTE_SABOTAGES } from "./remote-sabotages.ts";
 import {
   kafkaSabotages,
@@ -64,6 +65,7 @@ const CLUSTER_GUARDS = [
   "keep-state-before-the-transaction",
   "time-of-the-fastest",
   ...REMOTE_SABOTAGES,
+  ...INCIDENT_SABOTAGES,
 ] as const satisfies readonly SabotageName[];
 
 export const GUARDS: readonly string[] = [...RAFT_GUARDS, ...CLUSTER_GUARDS];
@@ -144,6 +146,7 @@ function loadFor(name: SabotageName): Load & Pick<Job, "only"> {
     registrars: sabotageRegistrars[name] ?? 0,
     streams: sabotageStreams[name] ?? 0,
     remote: REMOTE_SABOTAGES.some((each) => each === name),
+    incidents: INCIDENT_SABOTAGES.some((each) => each === name),
     ...(only === undefined ? {} : { only }),
     ...(journalBytes === undefined ? {} : { journalBytes }),
   };

@@ -4,7 +4,7 @@ import type { Job } from "./simulator-worker.ts";
 /** The programs that use the cluster, in addition to those that every run has. */
 export type Load = Pick<
   Job,
-  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "windows" | "journalBytes" | "transport"
+  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "incidents" | "windows" | "journalBytes" | "transport"
 > &
   Partial<Pick<Job, "faultsMs">>;
 
@@ -34,7 +34,7 @@ export function mixedLoad(seed: number, transport: Job["transport"]): Load {
 export function regressionSeeds(): ReadonlyMap<number, Load> {
   const text = readFileSync(new URL("regression-seeds.txt", import.meta.url), "utf8");
   return new Map(
-    Array.from(text.matchAll(/^(\d+)((?: --windows| --remote| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
+    Array.from(text.matchAll(/^(\d+)((?: --windows| --remote| --incidents| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
       Number(seed),
       Object.fromEntries(Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => fieldOf(name, value))),
     ]),
@@ -69,6 +69,7 @@ export function commandFor(job: Job, sabotage: string | null): string {
     sharers === undefined ? "" : `--sharers ${sharers}`,
     job.registrars === undefined ? "" : `--registrars ${job.registrars}`,
     job.remote === true ? "--remote" : "",
+    job.incidents === true ? "--incidents" : "",
     journalBytes === undefined ? "" : `--journal ${journalBytes}`,
     faultsMs === 60_000 ? "" : `--seconds ${faultsMs / 1000}`,
     only === undefined ? "" : `--only "${only.join(",")}"`,

@@ -23,6 +23,7 @@ const usage = `npm run simulate -- [options]
   --sharers N       members of a share group, each of which gets single records (0)
   --registrars N    programs that register, import and delete schemas (0)
   --remote          backs up and tiers to an object store that has faults too, and restores half of the seeds; with --mixed all seeds
+  --incidents       runs only the last part of --remote: lost objects and replicas, moved stores, clones, wrong clocks and restores
   --mixed           gives the seeds in turn 2 members, 2 processors, 2 streams or 3 sharers, a third of them 3 registrars, a third an object store, and every fifth one Windows
   --journal BYTES   the size of the write journal, 0 for none (drawn for each seed)
   --seconds N       virtual time with faults (60)
@@ -55,6 +56,7 @@ const { values } = parseArgs({
     registrars: { type: "string", default: "0" },
     journal: { type: "string" },
     remote: { type: "boolean", default: false },
+    incidents: { type: "boolean", default: false },
     mixed: { type: "boolean", default: false },
     workers: { type: "string", default: "2" },
     only: { type: "string" },
@@ -136,6 +138,7 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
     faultsMs: 1000 * countOption("seconds", values.seconds),
     ...loadOf(seed),
     ...(values.remote ? { remote: true } : {}),
+    ...(values.incidents ? { incidents: true } : {}),
     ...(journalBytes === undefined ? {} : { journalBytes }),
     without: leftOut,
     listen: values.trace !== undefined,

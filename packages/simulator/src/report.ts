@@ -23,6 +23,8 @@ export interface SimulationOptions {
   readonly registrars?: number;
   /** Whether the cluster backs up and tiers to an object store; false by default. */
   readonly remote?: boolean;
+  /** Whether to run only the incidents, with which a run with an object store ends; false by default. */
+  readonly incidents?: boolean;
   /** The size of the write journal, 0 for none; drawn from the seed by default. */
   readonly journalBytes?: number;
   /** How long faults are injected, in virtual time. */

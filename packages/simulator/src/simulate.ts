@@ -6,6 +6,7 @@ import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
 import type { FinalRead } from "./history/history.ts";
 import { Recorder } from "./history/recorder.ts";
+import { simulateIncidents, withIncidents } from "./incidents/incidents.ts";
 import { WORKER_GROUP } from "./invariants/group-ownership.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { Violation } from "./invariants/violation.ts";
@@ -59,7 +60,9 @@ const ABORTED_WITHIN_MS = 2_000;
  * and the whole history at the end. The same options always give the same run.
  */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
-  return new Simulation(options).run();
+  if (options.incidents === true) return simulateIncidents(options);
+  const report = await new Simulation(options).run();
+  return options.remote === true && report.findings.length === 0 ? withIncidents(report, options) : report;
 }
 
 /**
