@@ -74,7 +74,7 @@ export class Workload {
       if (decidedAt === undefined) throw new Error(`The transaction of ${record.partition}@${record.offset} has ended without a marker`);
       record.decidedAt = decidedAt;
     }
-    if (random.below(4) === 0) await this.#deleteOldest(ottla, pick(random, [places[0], places[2]]));
+    if (random.below(4) === 0) await this.#deleteOldest(ottla, pick<Place>(random, [places[0], places[2]]));
   }
 
   /** Begins a transaction in all partitions that never ends. The site must be destroyed afterwards. */
