@@ -92,7 +92,8 @@ tests:
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: critical, topic: clicks, partition: "3", first: "5", last: "9" }
-            exp_annotations: { summary: "Offsets 5 to 9 of clicks-3 cannot be read from the object store; `ottla backup status` says what to do" }
+            exp_annotations:
+              { summary: "Offsets 5 to 9 of clicks-3 cannot be read from the object store; `ottla backup status` says what to do" }
 
   - name: the backup's alert names what blocks it, and lasts when that changes
     interval: 15s

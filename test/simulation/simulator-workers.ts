@@ -1,9 +1,10 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { getPriority } from "node:os";
 import type { SimulationReport } from "@ottla/simulator";
 import type { Job } from "./simulator-worker.ts";
 
-/** Real time that one seed may take on a busy machine. */
-const SEED_TIMEOUT_MS = 240_000;
+/** Real time that one seed may take on a busy machine. Under `nice` it may get no processor for as long as other work runs. */
+const SEED_TIMEOUT_MS = getPriority() > 0 ? 7_200_000 : 240_000;
 
 /**
  * A process is replaced after this many seeds. Its heap grows with each, and after some hundred it spends most of its time collecting

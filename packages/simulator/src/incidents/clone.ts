@@ -19,6 +19,11 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   const { store } = site;
   const original = pick(random, ["keeps running", "keeps running", "starts first", "starts later", "starts at the same time"]);
   trace.note(`the cluster is cloned, and the original ${original}`);
+  // Restore points then expire one after the other, so the clone has something to delete from its start on.
+  for (let passedMs = 0; passedMs <= RETENTION_MS; passedMs += RETENTION_MS / 4) {
+    await site.admin.alterConfigs([{ resource: { topic: ARCHIVE_TOPIC }, set: { "max.message.bytes": `${2 ** 20 + passedMs}` } }]);
+    await world.pause(RETENTION_MS / 4);
+  }
   await site.untilBackedUp();
   if (original !== "keeps running") await site.stop();
   const clone = new Site(world, "the clone", store);
@@ -39,7 +44,8 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   }
   await Promise.all([clone.start(), original === "starts at the same time" ? site.start() : null]);
   await world.until("B14", () => (firstWriteMs < Infinity ? null : "the clone has left no trace in the store"));
-  await Promise.all([clone.admin.deleteTopics([ARCHIVE_TOPIC]), original === "starts later" ? site.start() : null]);
+  const startLater = (): Promise<void> => world.pause(random.below(RETENTION_MS / 4)).then(() => site.start());
+  await Promise.all([clone.admin.deleteTopics([ARCHIVE_TOPIC]), original === "starts later" ? startLater() : null]);
   // Two quiet clusters must notice each other too.
   if (random.below(2) === 0) await workload.write(site);
   await world.pause(2 * RETENTION_MS);
