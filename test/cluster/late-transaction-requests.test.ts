@@ -153,6 +153,18 @@ test("a client that stays with its connections never has to retry", async () => 
   expect(await rig.committedOffset()).toBe(4);
 });
 
+test("a client that aborts after every error, and never retries, commits its offsets in the end", async () => {
+  await using rig = await start({ isNamed: true });
+  const { first, producer, once } = rig;
+  const outcomes: ("commit" | "abort")[] = [];
+  for (let offset = 1; offset <= 5; offset++) {
+    await once(first.addOffsets(producer, group));
+    outcomes.push((await once(first.commitOffset(producer, group, input, offset))) === "NONE" ? "commit" : "abort");
+    await rig.end(first, outcomes.at(-1)!);
+  }
+  expect([outcomes, await rig.committedOffset()]).toEqual([["abort", "abort", "commit", "commit", "commit"], 5]);
+});
+
 describe("a late TxnOffsetCommit", () => {
   test("does not commit an aborted offset with the next transaction", async () => {
     await using rig = await start({ isNamed: false });

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Operated, records, RETENTION_MS, STAGING, TIERED } from "./operated.test.kit.ts";
 
 const OTHER = "memory://other";
@@ -35,9 +35,10 @@ test("a staging copy that starts after production writes and deletes nothing, an
   expect([await at.read("archive"), await at.newest()]).toEqual([records(70), { topics: ["archive"], problems: [] }]);
   expect((await at.restore({ nodeId: 5 })).warnings).toEqual([expect.stringContaining("Two copies of the cluster")]);
 
+  await at.stop(STAGING);
   expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
   await at.pass(LATER);
-  expect([await at.status(), await at.status(STAGING)]).toMatchObject([working, givesWay]);
+  expect(await at.status()).toMatchObject(working);
   expect([at.bucket().keys("points/").length, await at.read("archive")]).toEqual([1, records(70)]);
   expect((await at.restore({ nodeId: 6 })).warnings).toEqual([]);
 });
@@ -53,10 +54,56 @@ test("a staging copy that starts first deletes nothing once production is back, 
   expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
   expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
 
+  await at.stop(STAGING);
   expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
   await at.pass(LATER);
-  expect([await at.status(), await at.status(STAGING)]).toMatchObject([working, givesWay]);
+  expect(await at.status()).toMatchObject(working);
   expect([await at.read("archive"), await at.newest()]).toEqual([records(60), { topics: ["archive"], problems: [] }]);
+});
+
+test("a take-over by the wrong cluster deletes nothing while the other runs", async () => {
+  await using at = await copied();
+  await at.startNode(1);
+  await at.pass(1000);
+  await at.startStaging(at.directory);
+  await at.run(at.admin(STAGING).deleteTopics(["archive"]));
+  const before = dataKeys(at);
+  await at.after(at.admin(STAGING).takeOverBackup(), STAGING);
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
+  expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
+});
+
+test("a copy from before a move gives way in the new store, although the old claim was copied there again", async () => {
+  await using at = await copied();
+  at.copyStore(OTHER);
+  await at.startNode(1, { "remote.storage.url": OTHER });
+  await at.pass(2000);
+  at.copyStore(OTHER, (key) => key.startsWith("claims/"));
+  // Another spelling of the same URL.
+  vi.spyOn(at.stores, "bucket").mockReturnValue(at.bucket(OTHER));
+  await at.startStaging(at.directory, { "remote.storage.url": `${OTHER}/` });
+  await at.pass(LATER);
+  expect([await at.status(), await at.status(STAGING)]).toMatchObject([keepsAll, givesWay]);
+});
+
+test("a copy of the store that lacks the newest manifest costs only the newest records", async () => {
+  await using at = await Operated.with({ archive: TIERED });
+  at.copyStore(OTHER);
+  await at.send("archive", 20);
+  await at.pass(1000);
+  await at.restart({ "remote.storage.url": OTHER });
+  expect(await at.after(at.admin().acceptBackupLoss({ topic: "archive" }))).toMatchObject(working);
+  expect((await at.read("archive")).slice(0, 60)).toEqual(records(60));
+});
+
+test("a tiered partition frees no local records while its store is rejected", async () => {
+  await using at = await Operated.with({ archive: { ...TIERED, "local.retention.bytes": "-2" } });
+  await at.restart({ "remote.storage.url": OTHER });
+  await at.run(at.admin().alterConfigs([{ resource: { topic: "archive" }, set: TIERED }]));
+  await at.pass(LATER);
+  expect(await at.after(at.admin().acceptBackupLoss({ topic: "archive" }))).toMatchObject(working);
+  expect(await at.read("archive")).toEqual(records(60));
 });
 
 test("a quiet cluster notices a copy of its running directory, even one with a shorter retention", async () => {

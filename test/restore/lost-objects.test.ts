@@ -183,3 +183,42 @@ test.each([
   await at.start([1]);
   expect([before[0], await at.read("t")]).toEqual([outcome === "commit" ? "0=first" : "2=second", before]);
 });
+
+test("an aborted transaction that begins among given-up offsets, right after another one, stays aborted", async () => {
+  await using at = await Operated.with({});
+  await at.run(at.admin().createTopic({ name: "t", partitions: 1, configs: TIERED }));
+  const producer = at.client().producer({ transactionalId: "x", lingerMs: 0, compression: "none" });
+  const abort = (...sizes: number[]): Promise<unknown> =>
+    producer
+      .transaction(async (tx) => {
+        for (const size of sizes) {
+          for (let count = size < 1000 ? 2 : 1; count > 0; count--) await tx.send("t", { value: "aborted".padEnd(size) });
+          await new Promise<void>((resolve) => at.clock.after(1000, resolve));
+        }
+        throw new Error("aborted");
+      })
+      .catch(() => {});
+  await at.run(abort(1100));
+  await at.run(abort(100, 1100));
+  await at.send("t", 20);
+  await at.pass(3000);
+  const before = await at.read("t");
+  at.bucket().delete((await at.objectsOf("t")).extents.find(({ from, until }) => from === 1 && until > 3)!.key);
+  await at.restart();
+  expect(await at.after(at.admin().acceptBackupLoss({ topic: "t" }))).toMatchObject(working);
+  expect([await at.read("t"), await at.read("t"), await at.newest()]).toMatchObject([before, before, { problems: [] }]);
+});
+
+test("a backup that may not be read is not up to date", async () => {
+  await using at = await Operated.with({ orders: {} }, often);
+  at.stores.fault = ({ kind }) => (kind === "get" ? "refuse" : undefined);
+  await at.pass(3000);
+  expect(await at.status()).toMatchObject({ behind: true, problems: [{ reason: expect.stringContaining("Cannot check the objects") }] });
+});
+
+test("the samples of the regular check reach the last of many small extents", async () => {
+  await using at = await Operated.with({ orders: {} }, { "remote.backup.check.interval.ms": 1000, "remote.backup.check.bytes": 2 ** 21 });
+  at.bucket().damage((await at.objectsOf("orders")).extents.at(-1)!.key);
+  await at.pass(40_000);
+  expect(await at.newest()).toMatchObject({ problems: [] });
+});

@@ -18,8 +18,8 @@ export const incidentSabotages = {
   "lead-without-a-refill": [
     {
       file: "packages/broker/src/remote/refill.ts",
-      intact: "!lacksRemoteLog(remoteLog, log) || hasLaterHistory",
-      broken: "true || hasLaterHistory",
+      intact: "lacksRemoteLog(remoteLog, log) && !hasLaterHistory",
+      broken: "false && !hasLaterHistory",
     },
   ],
   /** B16: the check of the store finds no missing records. */
@@ -28,7 +28,7 @@ export const incidentSabotages = {
   "repair-without-the-log": [{ file: "packages/broker/src/remote/repair.ts", intact: "copy: localCopy(context)", broken: "copy: null" }],
   /** B16: a new store is accepted although it lacks tiered records. */
   "accept-an-incomplete-store": [
-    { file: "packages/controller/src/backup/store-adoption.ts", intact: "this.#requireTiered(findings);", broken: "" },
+    { file: "packages/controller/src/backup/store-adoption.ts", intact: "this.#requireOnlyCopies(findings);", broken: "" },
   ],
   /** B17: restore points expire by the controller's clock alone. */
   "expire-by-one-clock": [{ file: COLLECTOR, intact: "{ ...expiry, storeNowMs }", broken: "expiry" }],
@@ -43,7 +43,9 @@ export const incidentSabotages = {
     },
   ],
   /** B18: a transaction whose marker is given up counts as committed. */
-  "commit-in-a-gap": [{ file: MEND, intact: "openAfter !== null && firstOffset < (lost.abortedFrom ?? Infinity)", broken: "true" }],
+  "commit-in-a-gap": [
+    { file: MEND, intact: "after.baseOffset <= lost.endOffset && firstOffset < (lost.abortedFrom ?? Infinity)", broken: "true" },
+  ],
   /** B18: a restore that accepts a loss does not say what it has left out. */
   "hide-missing-offsets": [{ file: "packages/remote/src/salvage.ts", intact: "dropped.push(...result.dropped);", broken: "" }],
 } satisfies Record<string, readonly Edit[]>;

@@ -133,7 +133,7 @@ export class Broker implements AsyncDisposable {
         peers: this.#replication,
         backup: this.#remoteStorage,
         tiering: this.#tiering,
-        refills: new Refills({ host, config, image, store, controllerLink: () => this.#membership.controllerLink }),
+        refills: new Refills({ host, image, store, controllerLink: () => this.#membership.controllerLink }),
         // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },

@@ -51,8 +51,8 @@ class Auditor {
   readonly #options: AuditOptions;
   readonly #signal: AbortSignal;
   readonly #read: BlobReader;
-  /** The chance of each extent to be downloaded. */
-  readonly #chance: number;
+  /** The part of all records that the sample may have. */
+  readonly #share: number;
   #sampleBytesLeft: number;
   #packs: Listing | null = null;
 
@@ -60,8 +60,8 @@ class Auditor {
     this.#options = options;
     this.#signal = signal;
     this.#read = blobReader(options.store, signal);
-    const bytes = options.logs.reduce((sum, { upload }) => sum + Math.max(upload?.sizeBytes ?? 0, MIN_SAMPLE_BYTES), 0);
-    this.#chance = options.sampleBytes / bytes;
+    const bytes = options.logs.reduce((sum, { upload }) => sum + (upload?.sizeBytes ?? 0), 1);
+    this.#share = options.sampleBytes / bytes;
     this.#sampleBytesLeft = options.sampleBytes;
   }
 
@@ -93,8 +93,11 @@ class Auditor {
 
   /** @returns false if the extent was downloaded, and is damaged */
   async #sample({ blob, aborted, sizeBytes }: pb.Extent): Promise<boolean> {
-    if (this.#sampleBytesLeft <= 0 || this.#options.random.below(CHANCE_STEPS) >= this.#chance * CHANCE_STEPS) return true;
-    this.#sampleBytesLeft -= Math.max(sizeBytes, MIN_SAMPLE_BYTES);
+    const cost = Math.max(sizeBytes, MIN_SAMPLE_BYTES);
+    // The expected costs add up to the limit, so it is not used up by the first partitions.
+    const chance = (this.#share * Math.max(sizeBytes, 1)) / cost;
+    if (this.#sampleBytesLeft <= 0 || this.#options.random.below(CHANCE_STEPS) >= chance * CHANCE_STEPS) return true;
+    this.#sampleBytesLeft -= cost;
     return (await unlessLost(this.#read(blob).then(() => this.#read(aborted)))) !== null;
   }
 

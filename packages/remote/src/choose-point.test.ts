@@ -31,7 +31,10 @@ async function chosenAt(hour: number, ...times: [named: number, stored: number][
 test("a point of a clock that was behind is not chosen for a time before it was stored", async () => {
   expect(await chosenAt(101, [100, 100], [50, 102], [103, 103])).toBe(1);
   expect(await chosenAt(102, [100, 100], [50, 102], [103, 103])).toBe(2);
-  expect(await chosenAt(105, [100, 100], [104, 110])).toBe(1);
+});
+
+test("a time between two copies of a store is rejected, and does not choose the last point of the first copy", async () => {
+  await expect(chosenAt(103, [99, 100], [100, 100], [102, 104], [104, 104])).rejects.toThrow(/restore point 3 .* copied .* --point/);
 });
 
 test("a point of a clock that was ahead does not hide the later ones", async () => {

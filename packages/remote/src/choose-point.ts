@@ -50,6 +50,11 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
     const agrees = Math.abs(modifiedMs - timeMs) <= AGREEMENT_MS;
     hasOriginalTimes ||= agrees;
     const storedMs = hasOriginalTimes && !agrees ? modifiedMs : timeMs;
+    // Its own time fits the order, so it may as well have been copied later as have had a clock that was behind.
+    if (firstLater === undefined && latest !== undefined && latest.ms < timeMs && timeMs <= untilMs && storedMs > untilMs)
+      throw new Error(
+        `Cannot tell whether restore point ${point.barrier} is from before ${isoTime(untilMs)}: it has the time ${isoTime(timeMs)}, but was stored at ${isoTime(storedMs)}, because it was copied or a clock was wrong; see ottla backup list, and choose one with --point`,
+      );
     // Its clock was ahead if it was stored before its own time, and then it says nothing about the later points.
     if (Math.min(storedMs, modifiedMs + AGREEMENT_MS) > untilMs) firstLater ??= point;
     if (Math.max(timeMs, storedMs) > untilMs) continue;

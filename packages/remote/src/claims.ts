@@ -26,7 +26,7 @@ export interface Owner {
   readonly takenOverAt: number;
 }
 
-/** Left by a copy of the cluster that has found an owner that it does not know. It names the copy's own last owner object. */
+/** Left by a copy of the cluster that has found an owner that it does not know. It has the id of the copy's own last owner object. */
 export type Rival = Pick<Owner, "number" | "id">;
 
 type Listed<Content> = Content & { readonly key: string; readonly modifiedMs: number | undefined };

@@ -1,11 +1,11 @@
-// Deletes expired restore points, and the objects that no remaining point needs (ADR 0026).
+// Deletes expired restore points, and the objects that no remaining point needs (B11; ADR 0026).
 //
 // Only the oldest point that is kept, the floor, is read. That is enough because a reference that was dropped never returns, and whatever
 // is committed after the floor has a generation of at least its barrier. So what is garbage for one floor is garbage for all later ones,
 // and a collection may be interrupted anywhere or run beside another one (B10).
 
 import type { Codecs, ObjectStore } from "@ottla/host";
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { type BlobReader, blobReader, unlessLost } from "./blobs.ts";
 import { forEachConcurrently } from "./concurrently.ts";
 import { blobsOfUpload } from "./extents.ts";
@@ -97,6 +97,7 @@ export async function collect(backup: Backup, barrier: number, signal: AbortSign
   const floor = await readOwnPoint(backup, names, signal);
   const isNeeded = floor && (await unlessLost(neededBy(floor.partitions, blobReader(store, signal))));
   if (isNeeded === null) return null;
+  assert(floor?.barrier === barrier, `objects below barrier ${barrier} would be collected by restore point ${floor?.barrier} (B10)`);
   const isGarbage = async (key: string): Promise<boolean> => {
     const parsed = parseDataKey(key);
     return parsed !== null && parsed.generation < barrier && !(await isNeeded(parsed.prefix, key));

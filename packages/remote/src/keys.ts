@@ -17,7 +17,7 @@ export function logPrefix(topicId: Uuid, partition: number): string {
   return `${LOGS}${topicId}-${partition}/`;
 }
 
-/** A new key below {@link PACKS} or a {@link logPrefix}.
+/** A new key below {@link PACKS} or a {@link logPrefix}. It is random, so no object is overwritten (B9).
  * @param generation the newest barrier that the uploader knows */
 export function newDataKey(prefix: string, generation: number, random: Random): string {
   return `${prefix}${padded(generation)}-${uuidFromBytes(random.uuid())}`;

@@ -1,9 +1,9 @@
 // Replaces the extents of a chain whose objects are missing or damaged (ADR 0026).
 
-import { assert, encodeEndMarker, pb, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
+import { assert, emptyBatch, encodeEndMarker, pb, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
 import { type BlobReader, unlessLost } from "./blobs.ts";
 import { describeExtent, describePage, type ExtentRange, type NewExtent } from "./describe-extent.ts";
-import { extentsFrom, readPage } from "./extents.ts";
+import { readPage } from "./extents.ts";
 import { covers, overlaps, type Ranges, unionOf } from "./ranges.ts";
 
 /** Another copy of a partition's newest records. */
@@ -125,7 +125,7 @@ class Mender {
     if (lacksRecords) {
       this.#dropped.push({ from: needed.from, until: copyFrom });
       const epoch = copy !== null && copyFrom < needed.until ? copy.firstEpoch : lost.lastEpoch;
-      await add(gapIn(lost, { from: lost.baseOffset, until: copyFrom, open: end.open }, await this.#openAfter(lost), epoch));
+      await add(gapIn(lost, { from: lost.baseOffset, until: copyFrom, open: end.open }, await this.#startAfter(lost), epoch));
     }
     while (copy !== null && end.endOffset < needed.until)
       await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));
@@ -138,37 +138,55 @@ class Mender {
     if (this.#replacedTo?.endOffset === baseOffset) return this.#replacedTo.open;
     if (level === 0) return open;
     // The summary of a page does not have them.
-    const previous = baseOffset > this.#options.startOffset ? await this.#extentAt(baseOffset - 1) : null;
-    if (previous === null) return [];
+    const previous = baseOffset > this.#options.startOffset ? await this.#firstKnown(this.#chain.extents, baseOffset - 1) : null;
+    if (previous === null || previous.baseOffset >= baseOffset) return [];
     const bytes = await unlessLost(this.#options.read(previous.blob));
     const range = { from: previous.baseOffset, until: baseOffset, open: previous.open };
     return bytes === null ? previous.open : describeExtent(bytes, range, previous.lastEpoch, 0).openAtEnd;
   }
 
-  /** @returns null if they are not known */
-  async #openAfter({ endOffset }: pb.Extent): Promise<pb.TransactionStart[] | null> {
-    return endOffset === this.#chain.endOffset ? this.#chain.open : ((await this.#extentAt(endOffset))?.open ?? null);
+  async #startAfter({ endOffset }: pb.Extent): Promise<ExtentStart> {
+    return (await this.#firstKnown(this.#chain.extents, endOffset)) ?? { baseOffset: this.#chain.endOffset, open: this.#chain.open };
   }
 
-  async #extentAt(offset: number): Promise<pb.Extent | null> {
-    return (await unlessLost(extentsFrom(this.#options.read, this.#chain.extents, offset).next()))?.value ?? null;
+  /** The first extent of level 0 that ends after `offset`, and is in no lost page. */
+  async #firstKnown(extents: readonly pb.Extent[], offset: number): Promise<pb.Extent | null> {
+    for (const extent of extents) {
+      if (extent.endOffset <= offset) continue;
+      if (extent.level === 0) return extent;
+      const found = await this.#firstKnown((await unlessLost(readPage(this.#options.read, extent))) ?? [], offset);
+      if (found !== null) return found;
+    }
+    return null;
   }
 }
 
+/** An offset, and the transactions that are open there. */
+type ExtentStart = Pick<pb.Extent, "baseOffset" | "open">;
+
 /**
- * An extent without records for offsets that are given up. The markers of earlier transactions were among them, so it gets new ones: a
- * producer's next marker would otherwise decide two transactions. One that may have been aborted is aborted.
+ * An extent without records for offsets that are given up (B18). The markers of earlier transactions were among them, so it gets new ones:
+ * a producer's next marker would otherwise decide two transactions. One that may have been aborted is aborted.
+ * @param after the first offset from the end of `lost` on at which the open transactions are known
  */
-function gapIn(lost: pb.Extent, range: ExtentRange, openAfter: readonly pb.TransactionStart[] | null, epoch: number): NewExtent {
+function gapIn(lost: pb.Extent, range: ExtentRange, after: ExtentStart, epoch: number): NewExtent {
+  const { from, until } = range;
+  const leaderEpoch = Math.max(epoch, 0);
+  const nextOf = ({ producerId }: pb.TransactionStart): number =>
+    after.open.find((each) => each.producerId === producerId)?.firstOffset ?? Number.MAX_SAFE_INTEGER;
+  // Each marker must precede the first offset of its producer's next transaction, or a consumer would take it for the end of that one.
   const ended = range.open
-    .filter(({ firstOffset }) => openAfter?.some((each) => each.firstOffset === firstOffset) !== true)
-    .slice(0, range.until - range.from);
-  const markers = ended.map(({ producerId, firstOffset }, at) => {
-    const committed = openAfter !== null && firstOffset < (lost.abortedFrom ?? Infinity);
+    .filter((each) => nextOf(each) !== each.firstOffset)
+    .sort((one, other) => nextOf(one) - nextOf(other))
+    .slice(0, until - from);
+  const parts = ended.map(({ producerId, firstOffset }, at) => {
+    const committed = after.baseOffset <= lost.endOffset && firstOffset < (lost.abortedFrom ?? Infinity);
     const marker = encodeEndMarker({ committed, number: 0 }, { producerId, producerEpoch: 0, timestamp: lost.newestMs });
-    setBaseOffset(marker, range.until - ended.length + at);
-    setLeaderEpoch(marker, Math.max(epoch, 0));
+    setBaseOffset(marker, from + at);
+    setLeaderEpoch(marker, leaderEpoch);
     return marker;
   });
-  return describeExtent(Buffer.concat(markers), range, markers.length === 0 ? -1 : Math.max(epoch, 0), lost.newestMs);
+  if (parts.length > 0 && from + parts.length < until)
+    parts.push(emptyBatch({ baseOffset: until - 1, lastOffset: until - 1, leaderEpoch }));
+  return describeExtent(Buffer.concat(parts), range, parts.length === 0 ? -1 : leaderEpoch, lost.newestMs);
 }

@@ -34,8 +34,14 @@ export class Salvage {
   readonly #random: Random;
   readonly #signal: AbortSignal;
 
-  constructor(source: ObjectStore, { codecs, random }: { readonly codecs: Codecs; readonly random: Random }, signal: AbortSignal) {
-    this.#earlier = new EarlierManifests(source, codecs, 0, signal);
+  /** @param afterBarrier only later restore points replace a lost manifest */
+  constructor(
+    source: ObjectStore,
+    { codecs, random }: { readonly codecs: Codecs; readonly random: Random },
+    signal: AbortSignal,
+    afterBarrier = 0,
+  ) {
+    this.#earlier = new EarlierManifests(source, codecs, afterBarrier, signal);
     this.#random = random;
     this.#signal = signal;
     this.store = {
@@ -77,18 +83,20 @@ export class Salvage {
     };
   }
 
-  /** @throws ObjectStoreError if the store fails */
+  /** @param neededFrom the extents that end before it are left as they are
+   * @throws ObjectStoreError if the store fails */
   async partition(
     topicId: Uuid,
     partition: number,
     upload: pb.RemoteUpload,
     startOffset: number,
+    neededFrom = startOffset,
   ): Promise<{ readonly upload: pb.RemoteUpload; readonly dropped: pb.OffsetRange[] }> {
     const read = blobReader(this.store, this.#signal);
     const manifest = await unlessLost(readManifest(read, upload));
     const before = manifest?.log ?? (await this.#earlier.recover(topicId, partition, upload, startOffset)).chain;
     const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => Promise.resolve(blobs.map((bytes) => this.#keep(bytes)));
-    const all = { suspect: EVERYTHING, givenUp: EVERYTHING, maxExtents: Infinity };
+    const all = { suspect: [{ from: neededFrom, until: Infinity }], givenUp: EVERYTHING, maxExtents: Infinity };
     const { chain, isChanged, dropped } = await mendChain(before, { read, startOffset, ...all, copy: null, write });
     if (!isChanged && manifest !== null && manifest.replacement === undefined) return { upload, dropped };
     const salvaged: pb.RemoteUpload = {
@@ -96,7 +104,7 @@ export class Salvage {
       manifest: this.#keep(pb.Manifest.encode({ log: chain, replacement: undefined })),
       stableOffset: stableOffsetOf(chain),
       lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1,
-      sizeBytes: await sizeFrom(read, chain.extents, startOffset),
+      sizeBytes: await sizeFrom(read, chain.extents, neededFrom),
     };
     return { upload: salvaged, dropped };
   }

@@ -1,6 +1,6 @@
 import type { Log } from "@ottla/log";
 import { batches, type pb } from "@ottla/protocol";
-import { type BlobReader, extentsFrom, readManifest } from "@ottla/remote";
+import { type BlobReader, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
 import type { Replica } from "../partition/replica.ts";
 import type { DownloadedExtent, Downloads } from "../restore/downloads.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
@@ -30,7 +30,8 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const { log: chain } = await readManifest(read, upload);
   const appender = new ExtentAppender({ ...common, until: upload.endOffset, tombstonesRemovedTo: chain.tombstonesRemovedTo });
   // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
-  const neededFrom = tiered ? Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1)) : startOffset;
+  const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
+  const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;
   const differing = log.endOffset > neededFrom ? await firstDiffering(read, chain, Math.max(startOffset, log.startOffset), log) : undefined;
   // Compaction makes batches of its own in each copy, and the log may have records whose tombstones the remote log no longer has.
   const keepsLog =
@@ -57,6 +58,16 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     await log.deleteRecordsTo(startOffset);
   }
   await log.flush();
+}
+
+/** Whether the store has lost records that a log has. */
+async function hasOnlyCopy(log: Log, chain: pb.ExtentChain, startOffset: number, { read, downloads }: RefillSource): Promise<boolean> {
+  const from = Math.max(startOffset, log.startOffset);
+  const readAll = async (): Promise<void> => {
+    const extents = extentsFrom(read, chain.extents, from, ({ baseOffset }) => baseOffset < log.endOffset);
+    for await (const _ of downloads.inOrder(read, extents));
+  };
+  return from < log.endOffset && (await unlessLost(readAll())) === null;
 }
 
 async function firstDiffering(read: BlobReader, chain: pb.ExtentChain, from: number, log: Log): Promise<pb.Extent | undefined> {

@@ -1,8 +1,7 @@
 import { delay, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
-import { blobReader, overlaps, Salvage } from "@ottla/remote";
-import type { NodeConfig } from "@ottla/settings";
+import { blobReader, covers, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";
@@ -14,12 +13,14 @@ import { refillLog } from "./refill-log.ts";
 const LOGS_AT_ONCE = 32;
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 4000;
+/** Records that were given up are dropped because the store fails only after so many attempts in a row have failed. */
+const ATTEMPTS_BEFORE_DROPPING = 3;
 const COMMAND_TIMEOUT_MS = 10_000;
+const { signal: NEVER } = new AbortController();
 const NO_STORE = "this broker has no object store; set remote.storage.url and restart it";
 
 export interface RefillsOptions {
   readonly host: Pick<Host, "codecs" | "random">;
-  readonly config: NodeConfig;
   readonly image: ClusterImage;
   /** Null without remote.storage.url. */
   readonly store: ObjectStore | null;
@@ -40,13 +41,11 @@ export class Refills implements PartitionRefills {
   }
 
   startIfNeeded(replica: Replica, leaderEpoch: number, onDone: () => void): PartitionRefill | null {
-    const { config, image, store } = this.#shared;
-    const { remoteLog, log, environment } = replica;
-    if (remoteLog === undefined || !lacksRemoteLog(remoteLog, log) || hasLaterHistory(remoteLog, log)) return null;
-    // The remote logs of a backup that was turned off stay in the metadata.
-    const isAbandoned = environment.clock.wallMs() - (image.backup?.completeToMs ?? 0) > config.remoteBackupRetentionMs;
-    if (store === null && isAbandoned && !remoteLog.tiered) return null;
-    return new Refill(replica, leaderEpoch, this.#shared, onDone);
+    const { remoteLog, log } = replica;
+    if (remoteLog === undefined) return null;
+    if (lacksRemoteLog(remoteLog, log) && !hasLaterHistory(remoteLog, log)) return new Refill(replica, leaderEpoch, this.#shared, onDone);
+    examineLost(replica, leaderEpoch, this.#shared);
+    return null;
   }
 }
 
@@ -57,6 +56,11 @@ class Refill implements PartitionRefill {
   readonly #leaderEpoch: number;
   readonly #shared: Shared;
   readonly #stop = new AbortController();
+  /** The offsets whose objects the store has lost, and the end of the log when they were looked for. Null while the store fails. */
+  #missing: { readonly ranges: Ranges; readonly logEnd: number } | null = null;
+  /** The attempts in a row in which the store has failed after all was given up. */
+  #failuresAfterGivingUp = 0;
+  #reported = "";
 
   constructor(replica: Replica, leaderEpoch: number, shared: Shared, onDone: () => void) {
     this.#replica = replica;
@@ -78,8 +82,7 @@ class Refill implements PartitionRefill {
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         await this.#shared.slots.run(() => this.#attempt());
-        // If this fails, the next check of the store has the same effect.
-        this.#reportSuccess().catch(() => {});
+        examineLost(this.#replica, this.#leaderEpoch, this.#shared);
         environment.logger.warn(
           { ...about, toEnd: log.endOffset },
           `The log of ${name} continues from the object store at offset ${log.endOffset}`,
@@ -101,29 +104,87 @@ class Refill implements PartitionRefill {
   }
 
   async #fill(): Promise<void> {
-    const { host, downloads } = this.#shared;
-    const { signal } = this.#stop;
-    const replica = this.#replica;
-    const { remoteLog, log, topicId, index } = replica;
+    const { store } = this.#shared;
+    const { remoteLog } = this.#replica;
     // The topic is being deleted, or the backup starts again in another store.
     if (remoteLog === undefined) return;
-    let { store } = this.#shared;
-    let { upload } = remoteLog;
-    if (upload !== undefined && overlaps(remoteLog.damage?.givenUp ?? [], this.#lacking(remoteLog))) {
-      const salvage = new Salvage(failuresAsMissing(store, signal), host, signal);
-      const kept = remoteLog.tiered && log.endOffset < upload.stableOffset ? upload.stableOffset - 1 : log.startOffset;
-      const from = Math.max(remoteLog.startOffset, Math.min(kept, upload.endOffset - 1));
-      ({ upload } = await salvage.partition(topicId, index, upload, from));
-      ({ store } = salvage);
+    try {
+      await this.#fillFrom(store, remoteLog, remoteLog.upload).catch(async (error: unknown) => {
+        if (store === null || !isLost(error)) throw error;
+        await this.#fillWithGaps(store, remoteLog, error);
+      });
+    } catch (error) {
+      if (isLost(error)) this.#failuresAfterGivingUp = 0;
+      else if (store === null || error instanceof ObjectStoreError) return await this.#fillWithoutStore(remoteLog, error);
+      throw error;
     }
+  }
+
+  async #fillFrom(store: ObjectStore | null, remoteLog: pb.RemoteLogRecord, upload: pb.RemoteUpload | undefined): Promise<void> {
+    const { signal } = this.#stop;
+    const replica = this.#replica;
+    const { log } = replica;
     const read = store === null ? () => Promise.reject(new Error(NO_STORE)) : blobReader(store, signal);
-    await refillLog(replica, remoteLog, { upload, read, downloads, signal });
+    await refillLog(replica, remoteLog, { upload, read, downloads: this.#shared.downloads, signal });
     assert(
       !lacksRemoteLog(remoteLog, log),
       `the refilled log of ${replica.name}, which ends at ${log.endOffset}, lacks its remote log (B15)`,
     );
     replica.clampHighWatermark();
     replica.raiseHighWatermark(remoteLog.upload?.endOffset ?? 0);
+  }
+
+  /** Leaves out the lost objects, if an operator has given up all of them (B18).
+   * @throws `cause` if not */
+  async #fillWithGaps(store: ObjectStore, remoteLog: pb.RemoteLogRecord, cause: unknown): Promise<void> {
+    const { endOffset } = this.#replica.log;
+    // The search downloads everything, so it is not repeated in every attempt.
+    if (this.#missing?.logEnd === endOffset && !isGivenUp(remoteLog, this.#missing.ranges)) throw cause;
+    const salvaged = await this.#salvage(store, remoteLog, remoteLog.startOffset);
+    this.#missing = { ranges: salvaged.dropped, logEnd: endOffset };
+    if (!isGivenUp(remoteLog, salvaged.dropped)) throw cause;
+    await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
+    this.#logDropped(salvaged.dropped);
+  }
+
+  /** An operator who has given up all that the log lacks wants the partition back, even if the store is gone for good.
+   * @throws `cause` until then */
+  async #fillWithoutStore(remoteLog: pb.RemoteLogRecord, cause: unknown): Promise<void> {
+    this.#missing = null;
+    if (!isGivenUp(remoteLog, [this.#lacking(remoteLog)]) || ++this.#failuresAfterGivingUp <= ATTEMPTS_BEFORE_DROPPING) throw cause;
+    const store = failuresAsMissing(this.#shared.store, this.#stop.signal);
+    const salvaged = await this.#salvage(store, remoteLog, this.#neededFrom(remoteLog));
+    await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
+    this.#logDropped(salvaged.dropped);
+  }
+
+  async #salvage(
+    store: ObjectStore,
+    remoteLog: pb.RemoteLogRecord,
+    startOffset: number,
+  ): Promise<{ readonly store: ObjectStore; readonly upload: pb.RemoteUpload; readonly dropped: Ranges }> {
+    const { host, image } = this.#shared;
+    const { topicId, index, name } = this.#replica;
+    assert(remoteLog.upload !== undefined, `the store was read for ${name}, which has no upload`);
+    const salvage = new Salvage(store, host, this.#stop.signal, image.backup?.ownership?.foreignTo);
+    const result = await salvage.partition(topicId, index, remoteLog.upload, startOffset, this.#neededFrom(remoteLog));
+    return { ...result, store: salvage.store };
+  }
+
+  #neededFrom({ upload, startOffset, tiered }: pb.RemoteLogRecord): number {
+    const { log } = this.#replica;
+    const { endOffset = 0, stableOffset = 0 } = upload ?? {};
+    const kept = tiered && log.sizeBytes === 0 ? stableOffset - 1 : log.startOffset;
+    return Math.max(startOffset, Math.min(kept, stableOffset - 1, endOffset - 1));
+  }
+
+  #logDropped(dropped: Ranges): void {
+    const { name, environment } = this.#replica;
+    if (dropped.length > 0)
+      environment.logger.error(
+        { partition: name, dropped },
+        `The log of ${name} continues without the store's ${dropped.map(formatRange).join(", ")}, which an operator gave up`,
+      );
   }
 
   /** The uploaded offsets that the log lacks, or at least the last one. */
@@ -142,22 +203,30 @@ class Refill implements PartitionRefill {
     this.whyWaiting = why;
     if (remoteLog?.upload === undefined || this.#replica.refusesWrites) return;
     const lacking = this.#lacking(remoteLog);
-    if (!overlaps(remoteLog.damage?.lost ?? [], lacking)) await this.#report({ examined: [], lost: [lacking], suspect: [] });
-  }
-
-  /** The leader will find out which of the lost offsets the store has. */
-  async #reportSuccess(): Promise<void> {
-    const lost = this.#replica.remoteLog?.damage?.lost ?? [];
-    if (lost.length > 0) await this.#report({ examined: [], lost: [], suspect: lost });
-  }
-
-  #report(damage: pb.DamageReport): Promise<void> {
-    const link = this.#shared.controllerLink();
-    return changeRemoteLog(link, this.#replica, { leaderEpoch: this.#leaderEpoch, damage }, COMMAND_TIMEOUT_MS, this.#stop.signal);
+    const lost = [...(this.#missing?.ranges ?? [lacking])];
+    if (JSON.stringify(lost) === this.#reported) return;
+    // What a store that works has is no longer lost, and no longer given up.
+    const examined = this.#missing === null ? [] : without([lacking], lost);
+    await report(this.#replica, this.#leaderEpoch, this.#shared, { examined, lost, suspect: [] }, this.#stop.signal);
+    this.#reported = JSON.stringify(lost);
   }
 }
 
-/** An operator who has given up the records wants the partition back, even if the store is gone for good. */
+/** Makes a new leader find out which of the offsets that were reported lost it has, or the store has after all. */
+function examineLost(replica: Replica, leaderEpoch: number, shared: Shared): void {
+  const suspect = replica.remoteLog?.damage?.lost ?? [];
+  // If this fails, an operator's repair has the same effect.
+  if (suspect.length > 0) report(replica, leaderEpoch, shared, { examined: [], lost: [], suspect }).catch(() => {});
+}
+
+async function report(replica: Replica, leaderEpoch: number, shared: Shared, damage: pb.DamageReport, signal = NEVER): Promise<void> {
+  await changeRemoteLog(shared.controllerLink(), replica, { leaderEpoch, damage }, COMMAND_TIMEOUT_MS, signal);
+}
+
+function isGivenUp({ damage }: pb.RemoteLogRecord, ranges: Ranges): boolean {
+  return ranges.every((range) => covers(damage?.givenUp ?? [], range));
+}
+
 function failuresAsMissing(store: ObjectStore | null, signal: AbortSignal): ObjectStore {
   const missing = (cause?: unknown): never => {
     signal.throwIfAborted();

@@ -1,4 +1,5 @@
 import type { FoundBatch } from "@ottla/log";
+import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb, ProtocolError } from "@ottla/protocol";
 import { overlaps, readManifest } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
@@ -17,6 +18,7 @@ const COMMAND_TIMEOUT_MS = 10_000;
 
 export interface TieredLeaderComponents extends ReaderComponents {
   controllerLink(): Pick<ControllerLink, "command">;
+  readonly image: Pick<ClusterImage, "backup">;
   readonly signal: AbortSignal;
 }
 
@@ -64,7 +66,8 @@ export class TieredLeader {
     const deletedTo = Math.min(startOffset, highWatermark);
     const upload = remoteLog?.tiered === true && this.#isWanted ? remoteLog.upload : undefined;
     if (upload === undefined || !continuesLog(upload, log)) return deletedTo;
-    // The disk may have the only copy of what the store has lost (B16).
+    // The disk may have the only copy of what the store has lost, or of what a store that the cluster rejects never had (B16).
+    if (this.#components.image.backup?.suspended === true) return deletedTo;
     const { suspect = [], lost = [] } = remoteLog?.damage ?? {};
     const damagedFrom = [...suspect, ...lost].flatMap(({ from, until }) => (until > log.startOffset ? from : []));
     const upTo = Math.min(upload.stableOffset, highWatermark, log.writtenOffset, ...damagedFrom);

@@ -69,6 +69,7 @@ export class Tiering implements PartitionTiering {
       warnings: new ClientWarnings(clock, logger, WARN_EVERY_MS),
       counts: { readBytes: 0 },
       controllerLink,
+      image: components.image,
       signal,
     };
     if (store !== null) this.#checkLater();

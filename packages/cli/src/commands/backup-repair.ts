@@ -21,7 +21,7 @@ The active controller downloads everything that the partitions have in the store
 The command waits for that, and exits with 1 if something is still missing. Ctrl-C ends only the wait.
 
 --accept-loss gives up the offsets of a topic that ottla backup status lists as lost. Consumers then skip them. Records that turn out to be
-in the store or on the leader's disk are kept.
+in the store or on the leader's disk are kept. But a partition that has lost all its replicas does not wait for a store that keeps failing.
 
 Examples:
   ottla backup repair
@@ -29,12 +29,12 @@ Examples:
 
 const takeOverHelp = `
 When a copy of a cluster's data directories is started with the same remote.storage.url, neither of the two deletes anything in the store,
-and at most one writes there. Run this against the cluster that is to keep the store. The other's restore points expire after
-remote.backup.retention.ms, and the records of its tiered topics may then become unreadable.`;
+and at most one writes there. Stop the other, and run this against the cluster that is to keep the store. The other's restore points expire
+after remote.backup.retention.ms, and the records of its tiered topics may then become unreadable.`;
 
 export function backupRepairCommand(context: CommandContext): Command {
   return new Command("repair")
-    .description("check every object of the backup now, and upload again what the brokers still have")
+    .description("check all that the partitions have in the store now, and upload again what the brokers still have")
     .option("--accept-loss", "give up the records of --topic that neither the store nor the leader has", false)
     .option("--topic <name>", "the topic for --accept-loss")
     .option("--partition <number>", "only this partition of the topic")

@@ -1,4 +1,4 @@
-import { type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
+import { type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
@@ -31,9 +31,9 @@ export interface CheckerOptions {
 export class Checker {
   /** When the last check ended, and the last that downloaded everything, by the wall clock; 0 before the first. */
   readonly times = { checkedMs: 0, verifiedMs: 0 };
-  /** Why the last check failed; null if it did not. */
-  failure: string | null = null;
   readonly #options: CheckerOptions;
+  /** Why the last check failed. A store that refuses to be read cannot be restored from; any other failure may be brief. */
+  #failure: { readonly text: string; readonly isRefused: boolean } | null = null;
   /** By the monotonic clock, like `#recheckMs`. */
   #dueMs = 0;
   #recheckMs = 0;
@@ -55,6 +55,10 @@ export class Checker {
   /** Whether an operator who has asked for a repair should wait for more. */
   get isWorking(): boolean {
     return this.#isRequested || this.#hasSuspects || (this.#needsRecheck && this.#setbacks <= 1);
+  }
+
+  get warning(): string | null {
+    return this.#failure?.isRefused === false ? this.#failure.text : null;
   }
 
   /** @param downloadsAll whether the next check reads every record */
@@ -80,6 +84,7 @@ export class Checker {
     const unconfirmed = this.#hasSuspects ? [] : this.#unconfirmed;
     const isPointLost = this.#lostPoint !== 0 && this.#lostPoint === state.backup?.point;
     return [
+      ...(this.#failure?.isRefused === true ? [problem(this.#failure.text)] : []),
       ...damageProblems(state),
       ...unconfirmed.flatMap(({ log, ranges }) => missingProblems(state, log, ranges, () => advice)),
       ...(isPointLost ? [problem("The newest restore point is missing or damaged; a new one is being made")] : []),
@@ -99,7 +104,7 @@ export class Checker {
     this.#requests.done = made;
     this.times.checkedMs = clock.wallMs();
     if (made > done) this.times.verifiedMs = this.times.checkedMs;
-    this.failure = null;
+    this.#failure = null;
   }
 
   onFailed(error: unknown): void {
@@ -107,9 +112,9 @@ export class Checker {
     this.#dueMs = host.clock.monotonicMs() + Math.min(this.#nextPauseMs(), MAX_RETRY_MS);
     this.#recheckMs = this.#dueMs;
     this.#requests.done = this.#requests.made;
-    const failure = `Cannot check the objects in ${store.url}, and will retry: ${messageOf(error)}`;
-    if (this.failure === null) logger.warn({ error }, failure);
-    this.failure = failure;
+    const text = `Cannot check the objects in ${store.url}, and will retry: ${messageOf(error)}`;
+    if (this.#failure === null) logger.warn({ error }, text);
+    this.#failure = { text, isRefused: error instanceof ObjectStoreError && error.kind === "refused" };
   }
 
   #nextPauseMs(): number {

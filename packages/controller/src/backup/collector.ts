@@ -65,7 +65,9 @@ export class Collector {
     const { host, store, claim, retentionMs } = this.#options;
     const { floor, collectedFloor, minFloor, storeId, completeToMs: nowMs } = backup;
     const expiry: Expiry = { committedPoint: backup.point, nowMs, storeNowMs: undefined, retentionMs };
-    const points = floor === backup.point || backup.barrier < backup.keepUntilBarrier ? [] : await listPoints(store, signal);
+    // A lost manifest is replaced from an earlier point.
+    const isDamaged = [...this.#options.replica.state.remoteLogs.all()].some(({ damage }) => damage !== undefined);
+    const points = isDamaged || floor === backup.point || backup.barrier < backup.keepUntilBarrier ? [] : await listPoints(store, signal);
     const mayRise = (points[lastExpired(points, expiry)]?.barrier ?? 0) >= Math.max(floor + 1, minFloor);
     if (!mayRise && collectedFloor === floor) return void (await this.#change(signal, () => ({ collectedMs: nowMs })));
 

@@ -8,13 +8,12 @@ import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Replica } from "../replica.ts";
 import { sameDigest } from "../state/digest.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
-import type { State } from "../state/state.ts";
 import type { ActiveBackup, BackupAction, BackupStatus } from "./active-backup.ts";
 import { Barrier } from "./barrier.ts";
 import { keepUntilBarrier } from "./collector.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
-import { BackupDelayedError, IncompleteStoreError, problem, StoreConflictError, summaryOf } from "./problems.ts";
+import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, summaryOf } from "./problems.ts";
 import { hasStoreChecks } from "./remote-damage.ts";
 import { StoreClaim } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
@@ -39,7 +38,7 @@ export interface CoordinatorOptions {
   readonly counts: { points: number; failedAttempts: number };
 }
 
-/** Makes a restore point in every interval in which the cluster has changed (ADR 0026). */
+/** Makes a restore point in every interval in which the cluster has changed (B12; ADR 0026). */
 export class Coordinator implements ActiveBackup {
   readonly #options: CoordinatorOptions;
   readonly #leadership = new AbortController();
@@ -325,15 +324,4 @@ export class Coordinator implements ActiveBackup {
   #commit<Result>(decide: (entry: PendingEntry) => Result): Promise<Result> {
     return commit(this.#options.replica.proposer, this.#leadership.signal, decide);
   }
-}
-
-function leaderlessPartitions({ topics, brokers }: State): pb.BackupProblem[] {
-  const problems: pb.BackupProblem[] = [];
-  for (const { name, partitions } of topics.all())
-    for (const { partition, leader, replicas } of partitions)
-      if (brokers.get(leader)?.fenced !== false)
-        problems.push(
-          problem(`The partition has no leader; its replicas are on brokers ${replicas.join(", ")}`, { topic: name, partition }),
-        );
-  return problems;
 }

@@ -1,10 +1,22 @@
 import type { pb } from "@ottla/protocol";
 import type { AuditFinding } from "@ottla/remote";
+import type { State } from "../state/state.ts";
 
 export const USE_NEW_PREFIX = "give this cluster a new prefix in remote.storage.url";
 
 export function problem(reason: string, about: Partial<Omit<pb.BackupProblem, "reason">> = {}): pb.BackupProblem {
   return { topic: "", partition: -1, nodeId: -1, offsets: undefined, ...about, reason };
+}
+
+export function leaderlessPartitions({ topics, brokers }: State): pb.BackupProblem[] {
+  const problems: pb.BackupProblem[] = [];
+  for (const { name, partitions } of topics.all())
+    for (const { partition, leader, replicas } of partitions)
+      if (brokers.get(leader)?.fenced !== false)
+        problems.push(
+          problem(`The partition has no leader; its replicas are on brokers ${replicas.join(", ")}`, { topic: name, partition }),
+        );
+  return problems;
 }
 
 /** Describes problems for the log, by the first of them. */

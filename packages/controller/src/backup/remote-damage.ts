@@ -64,8 +64,13 @@ export function missingProblems(
 ): pb.BackupProblem[] {
   const topic = state.topics.get(uuidFromBytes(log.topicId))?.name;
   if (topic === undefined) return [];
+  const some = ranges.length === MAX_RANGES ? "some of the " : "";
   return ranges.map((offsets) =>
-    problem(`Cannot read ${formatRange(offsets)} from the object store: ${advice(topic)}`, { topic, partition: log.partition, offsets }),
+    problem(`Cannot read ${some}${formatRange(offsets)} from the object store: ${advice(topic)}`, {
+      topic,
+      partition: log.partition,
+      offsets,
+    }),
   );
 }
 
@@ -90,5 +95,6 @@ export function damageProblems(state: State): pb.BackupProblem[] {
 }
 
 function waiting({ lost, givenUp }: pb.RemoteDamage): Ranges {
-  return without(lost, givenUp);
+  // The leader drops whole extents, so it can do nothing about a range of which only a part was given up.
+  return lost.filter((range) => !covers(givenUp, range));
 }

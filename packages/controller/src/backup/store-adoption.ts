@@ -1,3 +1,4 @@
+import type { ObjectStore } from "@ottla/host";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import {
   audit,
@@ -15,7 +16,7 @@ import {
 import { writeEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { commit } from "./commit.ts";
-import { IncompleteStoreError, problem, StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
+import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
 import { giveUpCommand, hasStoreChecks, missingProblems } from "./remote-damage.ts";
 import type { StoreClaimOptions } from "./store-claim.ts";
 import type { Survey } from "./store-survey.ts";
@@ -25,8 +26,10 @@ export interface Adoption {
   readonly found: Survey;
   readonly place: number;
   readonly watchMs: number;
-  /** Whether the owners and rivals in the store no longer count. */
-  readonly overrules: boolean;
+  /** Whether an operator has decided for this store. */
+  readonly takesOver: boolean;
+  /** Whether a copy of this cluster has written there. */
+  readonly isForeign: boolean;
 }
 
 /**
@@ -62,17 +65,20 @@ export class StoreAdoption {
    * @throws StoreConflictError, ObjectStoreError */
   async adopt(adoption: Adoption): Promise<number> {
     const { host, logger, store, replica, signal } = this.#options;
-    const { listed, found, overrules } = adoption;
+    const { listed, found } = adoption;
     const { state, proposer } = replica;
     const logs = [...state.remoteLogs.all()];
     const findings = found.store === "same" ? [] : await audit({ store, random: host.random, logs, sampleBytes: 0 }, signal);
-    this.#requireTiered(findings);
+    this.#requireOnlyCopies(findings);
     const manifests = logs.filter(({ upload }) => upload?.manifest !== undefined).length;
     const hasManifests = findings.filter(({ isManifestLost }) => isManifestLost).length < manifests;
     const points = await listPoints(store, signal);
     const isUnknown = listed.claims.length + listed.owners.length + points.length === 0 && !hasManifests;
-    if (isUnknown && !overrules) await this.#rejectUnknownObjects();
+    if (isUnknown && !adoption.takesOver) await this.#rejectUnknownStore(adoption.place);
     const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
+    // A partition that has lost its replicas needs the former store, and has yet to say so.
+    const leaderless = continues || manifests === 0 ? [] : leaderlessPartitions(state);
+    if (leaderless.length > 0) throw new BackupDelayedError(leaderless);
 
     const claim = await this.#writeClaim();
     const outcome = await commit(proposer, signal, (entry) => {
@@ -105,23 +111,28 @@ export class StoreAdoption {
     return outcome.barrier;
   }
 
-  /** Only the store has the older records of tiered partitions (B16). */
-  #requireTiered(findings: readonly AuditFinding[]): void {
+  /** Only the store has the older records of tiered partitions, and those of a partition that has lost its replicas (B16). */
+  #requireOnlyCopies(findings: readonly AuditFinding[]): void {
     const { store, replica } = this.#options;
     const missing = findings
       .map((finding) => ({ ...finding, ranges: without(finding.ranges, finding.log.damage?.givenUp ?? []) }))
-      .filter(({ log, ranges }) => log.tiered && ranges.length > 0);
+      .filter(({ log, ranges }) => (log.tiered || (log.damage?.lost.length ?? 0) > 0) && ranges.length > 0);
     if (missing.length === 0) return;
-    const partitions = `${missing.length} tiered ${missing.length === 1 ? "partition" : "partitions"}`;
-    const reason = `Cannot back up to ${store.url}: it lacks records of ${partitions}; set remote.storage.url to the previous store, or copy all of its objects to this one`;
+    const partitions = `${missing.length} ${missing.every(({ log }) => log.tiered) ? "tiered " : ""}${missing.length === 1 ? "partition" : "partitions"}`;
+    const reason = `Cannot back up to ${store.url}: it lacks records of ${partitions}; ${isDirectory(store) ? "make sure that it is mounted, " : ""}set remote.storage.url to the previous store, or copy all of its objects to this one`;
     const advice = (topic: string): string => `if no store has them any more, give them up with ${giveUpCommand(topic)}`;
     const problems = missing.flatMap(({ log, ranges }) => missingProblems(replica.state, log, ranges, advice));
     throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
   }
 
-  /** They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans. */
-  async #rejectUnknownObjects(): Promise<void> {
-    const { store, signal } = this.#options;
+  async #rejectUnknownStore(place: number): Promise<void> {
+    const { store, replica, signal } = this.#options;
+    // The backup would go to the local disk, and be hidden by the next mount.
+    if (isDirectory(store) && replica.state.backup?.ownership?.place === place)
+      throw this.#conflict(
+        "it no longer has this cluster's backup; mount it, or if the backup is gone for good, begin a new one with ottla backup take-over",
+      );
+    // They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans.
     for (const prefix of [LOGS, PACKS])
       for await (const { key } of store.list(prefix, "", signal))
         throw this.#conflict(
@@ -148,11 +159,16 @@ export class StoreAdoption {
   }
 }
 
+function isDirectory({ url }: ObjectStore): boolean {
+  return url.startsWith("file:");
+}
+
 const AGAIN = ", which does not have its earlier backup; everything is uploaded again";
 
 function ownershipAfter({ state }: PendingEntry, adoption: Adoption, claimMs: number | undefined, barrier: number): pb.StoreOwnership {
-  const { found, place, watchMs, overrules } = adoption;
+  const { found, place, watchMs, takesOver, isForeign } = adoption;
   const former = state.backup?.ownership ?? pb.StoreOwnership.create({ watchMs });
-  const overruled = { number: found.lastNumber, takenOverAt: found.lastNumber + 1, foreignTo: barrier };
-  return { ...former, place, claimMs: claimMs ?? 0, ...(overrules && overruled) };
+  const overruled = (takesOver || found.store === "copy") && { number: found.lastNumber, takenOverAt: found.lastNumber + 1 };
+  const mayHaveForeignPoints = isForeign || found.hasRival;
+  return { ...former, place, claimMs: claimMs ?? 0, ...overruled, foreignTo: mayHaveForeignPoints ? barrier : former.foreignTo };
 }

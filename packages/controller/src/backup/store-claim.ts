@@ -106,8 +106,8 @@ export class StoreClaim {
       const adopts = takesOver || found.store !== "same";
       if (adopts) {
         this.#deletesFromMs = null;
-        const overrules = takesOver || found.store === "copy";
-        this.#ownPointsTo = await this.#adoption.adopt({ listed, found, place: this.#place, overrules, watchMs: this.watchMs });
+        const own = { place: this.#place, watchMs: this.watchMs };
+        this.#ownPointsTo = await this.#adoption.adopt({ listed, found, ...own, takesOver, isForeign });
         ({ listed, found } = await this.#look());
       }
       if (hasStoreChecks(replica.state) && (this.#deletesFromMs === null || this.#ownOwnerIn(listed) === undefined))
@@ -163,10 +163,12 @@ export class StoreClaim {
   }
 
   /** Asks the copy of the cluster that owns the store to delete nothing. */
-  async #giveWay({ rivals }: Ownership): Promise<StoreConflictError> {
+  async #giveWay({ owners, rivals }: Ownership): Promise<StoreConflictError> {
     const { store, replica, signal } = this.#options;
     const { backup } = replica.state;
-    const rival = { number: backup?.ownership?.number ?? 0, id: backup?.ownership?.ids.at(-1) ?? "0".repeat(32) };
+    // A copy that still runs objects again after a take-over, because the operator may have given the command to the wrong cluster.
+    const ownNumber = Math.max(backup?.ownership?.number ?? 0, ...owners.map(({ takenOverAt }) => takenOverAt));
+    const rival = { number: ownNumber, id: backup?.ownership?.ids.at(-1) ?? "0".repeat(32) };
     if (backup !== null && !rivals.some(({ number, id }) => number === rival.number && id === rival.id)) {
       // A controller that has lost its leadership takes its successor for a copy, but it cannot commit.
       await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: hasStoreChecks(entry.state) })));
@@ -174,7 +176,7 @@ export class StoreClaim {
       await writeRival(store, rival, signal).catch(() => {});
     }
     return new StoreConflictError(
-      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. To make it the owner, run ottla backup take-over; otherwise ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics`,
+      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over; what only the other needs then expires`,
     );
   }
 

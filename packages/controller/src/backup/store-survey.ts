@@ -32,7 +32,9 @@ export function survey({ claims, owners, rivals }: Ownership, backup: pb.BackupR
   // A take-over says nothing about the owners of another store.
   const overruledBelow = isSame ? (known?.takenOverAt ?? 0) : 0;
   const foreign = owners.filter(({ number, id }) => number === newest && number >= overruledBelow && known?.ids.includes(id) !== true);
-  const isCopy = claim !== undefined && !hasSameTime && known?.place !== place && foreign.every((owner) => owner.place !== place);
+  // With a claim that this cluster does not know, a later state of it has moved there.
+  const isCopy =
+    claim !== undefined && claims.length === 1 && !hasSameTime && known?.place !== place && foreign.every((owner) => owner.place !== place);
   return {
     store: isSame ? "same" : isCopy ? "copy" : "other",
     hasForeignOwner: foreign.length > 0,

@@ -52,7 +52,7 @@ export class Upkeep {
   }
 
   warnings(): string[] {
-    const failure = this.#checker.failure ?? this.#watchFailure;
+    const failure = this.#checker.warning ?? this.#watchFailure;
     return failure === null ? [] : [failure];
   }
 

@@ -1,6 +1,7 @@
 import type { LogToRestore } from "@ottla/broker";
 import type { RestoredPartition } from "@ottla/controller";
 import { messageOf } from "@ottla/host";
+import { assert } from "@ottla/protocol";
 import { type BlobReader, emptyChain, extentsFrom, forEachConcurrently, readManifest, sizeFrom } from "@ottla/remote";
 import { type NodeConfig, topicSettings } from "@ottla/settings";
 
@@ -29,6 +30,7 @@ export async function planLogs(
       return { ...common, chain: emptyChain, startOffset: cut.endOffset, sizeBytes: 0 };
     try {
       const { log: chain } = await readManifest(read, upload);
+      assert(chain.endOffset >= cut.endOffset, `the manifest of ${name} ends at ${chain.endOffset}, before its cut ${cut.endOffset} (B1)`);
       let { startOffset } = cut;
       if (staysTiered(partition)) {
         // The last batch is always on disk: the leader compares its epoch with that of the upload.

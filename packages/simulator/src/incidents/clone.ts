@@ -55,7 +55,14 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   }
   await workload.checkAll(site, "B14");
 
-  if (random.below(2) === 0) clone.destroy();
+  if (random.below(2) === 0) {
+    trace.note("the clone takes the store over by mistake");
+    await clone.admin.takeOverBackup();
+    await world.pause(2 * RETENTION_MS);
+  }
+  clone.destroy();
+  // Its last requests may still take effect.
+  await world.pause(1_000);
   trace.note("the original takes the store over");
   isTakenOver = true;
   await site.admin.takeOverBackup();
@@ -73,6 +80,5 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   });
   await checkIntact(world, site, "B14");
   await workload.checkAll(site, "B14");
-  clone.destroy();
   store.onChange = null;
 }

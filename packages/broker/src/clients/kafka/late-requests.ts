@@ -8,6 +8,8 @@ import type { ClientConnection } from "../client-connection.ts";
  * behind the request, or one retransmission later.
  */
 const CLOSE_WAIT_MS = 500;
+/** A client whose offsets were rejected this often in a row aborts instead of retrying, and an abort ends its lease. */
+const REJECTIONS_MAX = 2;
 const ENTRIES_PER_CONNECTION_MAX = 1000;
 const PRODUCERS_MAX = 100_000;
 
@@ -17,8 +19,8 @@ type NumberedReply = Pick<pb.JoinTransactionReply, "number" | "isStale">;
 interface Learned {
   /** By producer id and epoch, the number of the transaction that the next request belongs to. */
   readonly numbers: BoundedMap<string, number>;
-  /** By producer id and group. */
-  readonly leases: BoundedMap<string, number>;
+  /** By producer id and group: the lease, and how many commits in a row were rejected. */
+  readonly leases: BoundedMap<string, { readonly id: number; readonly rejections: number }>;
 }
 
 /**
@@ -69,16 +71,24 @@ export class LateRequests {
     const key = `${producerId} ${group}`;
     // kafkajs retries TxnOffsetCommit only after UNKNOWN_TOPIC_OR_PARTITION: it has other names for the coordinator's errors than it looks for.
     const staleError = connection.softwareName === "" ? "UNKNOWN_TOPIC_OR_PARTITION" : "COORDINATOR_LOAD_IN_PROGRESS";
-    return { id: leases.get(key) ?? 0, staleError, onGranted: (id) => void leases.set(key, id) };
+    const { id = 0, rejections = 0 } = leases.get(key) ?? {};
+    const onReply: OffsetLease["onReply"] = async ({ lease, isStale }) => {
+      const isTrusted = isStale && rejections >= REJECTIONS_MAX;
+      leases.set(key, { id: lease || (leases.get(key)?.id ?? 0), rejections: isStale && !isTrusted ? rejections + 1 : 0 });
+      return isTrusted && (await this.#staysOpen(connection));
+    };
+    return { id, staleError, onReply };
   }
 
   async #seemsInUse(connection: ClientConnection, key: string): Promise<boolean> {
-    if (this.#isReplaced(connection, key)) return false;
-    const isOpen = await delay(this.#clock, CLOSE_WAIT_MS, connection.context.signal).then(
+    return !this.#isReplaced(connection, key) && (await this.#staysOpen(connection)) && !this.#isReplaced(connection, key);
+  }
+
+  #staysOpen({ context }: ClientConnection): Promise<boolean> {
+    return delay(this.#clock, CLOSE_WAIT_MS, context.signal).then(
       () => true,
       () => false,
     );
-    return isOpen && !this.#isReplaced(connection, key);
   }
 
   #isReplaced({ openedMs }: ClientConnection, key: string): boolean {

@@ -21,7 +21,8 @@ export interface OffsetLease {
   readonly id: number;
   /** The error after which this client sends the offsets again. */
   readonly staleError: ErrorName;
-  onGranted(id: number): void;
+  /** @returns whether the offsets were rejected, but may be sent again at once with the new lease */
+  onReply(reply: Pick<pb.CommitTopicOffsetsReply, "lease" | "isStale">): Promise<boolean>;
 }
 
 export type CommitOffsetsRequest = pb.CommitOffsetsCall & { readonly lease?: OffsetLease | undefined };
@@ -72,9 +73,11 @@ async function relayCommit(
   // Below this metadata.version a controller may not know the command that groups the offsets by topic.
   if (components.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
-  const command = { group, retentionMs, transaction, topics: byTopic(offsets), lease: lease?.id };
-  const { refused, lease: granted, isStale } = await relay(components, context, "commitTopicOffsets", command, { member });
-  if (granted !== 0) lease?.onGranted(granted);
+  const send = (id: number | undefined): Promise<pb.CommitTopicOffsetsReply> =>
+    relay(components, context, "commitTopicOffsets", { group, retentionMs, transaction, topics: byTopic(offsets), lease: id }, { member });
+  let reply = await send(lease?.id);
+  if (lease && (await lease.onReply(reply))) reply = await send(reply.lease);
+  const { refused, isStale } = reply;
   if (lease && isStale) {
     const error = new ProtocolError(lease.staleError, "The offsets may belong to an earlier transaction; send them again");
     return offsets.map((offset) => refusedOffset(offset, error));
