@@ -171,9 +171,9 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 
 Java's client up to 3.9, librdkafka and kafkajs use transactions v1, in which a request does not say which transaction it belongs to. On Kafka, a request that is delayed until the client has given up on it acts on the next transaction (KAFKA-17754): committed records are lost, or aborted records and offsets are committed. Ottla rejects such an EndTxn, TxnOffsetCommit, AddPartitionsToTxn or AddOffsetsToTxn. Clients need no change.
 
-After a reconnect or a change of coordinator, a current request looks like a late one. The broker then rejects it once, and the client retries without telling the application. The first TxnOffsetCommit after an abort or a failover of the controllers is retried too.
+After a reconnect or a change of coordinator, a current request looks like a late one. The broker then rejects it once, and the client retries without telling the application. The first TxnOffsetCommit after an abort or a failover of the controllers is retried too. A client that aborts instead of retrying succeeds with its third transaction, whose TxnOffsetCommit waits 500 ms.
 
-| Request | Client that names its software in ApiVersions (Java, librdkafka, franz-go) | Other clients (kafkajs) |
+| Request | Client that names its software in ApiVersions (Java, librdkafka, franz-go) | Other clients (kafkajs, @platformatic/kafka) |
 |---|---|---|
 | EndTxn, AddPartitionsToTxn, AddOffsetsToTxn | \`CONCURRENT_TRANSACTIONS\` | The request waits 500 ms. It is rejected only if its connection closes meanwhile, or the producer has used a newer connection to that broker. |
 | TxnOffsetCommit | \`COORDINATOR_LOAD_IN_PROGRESS\` | \`UNKNOWN_TOPIC_OR_PARTITION\`, the only error after which kafkajs retries. kafkajs logs it. |
@@ -182,6 +182,7 @@ A late request can still act on the next transaction in these cases. Transaction
 
 - The client does not name its software, has retried the request at another broker, and the old connection stays open for 500 ms after the request arrives. This cannot tear a transaction of kafkajs, which never retries EndTxn.
 - Two late requests of one producer arrive over the same connection, the second after the broker has responded to the first. The second counts as a retry. A client that closes its connection after a timeout, and sends one request at a time, cannot cause this.
+- The last two TxnOffsetCommit requests on a connection were rejected, the third is late, and the connection stays open for 500 ms.
 - The application commits a transaction although sending its offsets has failed. These offsets may then be committed with the next one.
 - A proxy sends the requests of several client connections over one connection to the broker.
 - The broker or the active controller runs an earlier build.

@@ -1,3 +1,5 @@
+import { Ottla } from "@ottla/client";
+import { silentLogger } from "@ottla/host";
 import { describe, expect, test } from "vitest";
 import { COMPACTED, COMPACTION_MS, Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
 
@@ -221,4 +223,16 @@ test("the samples of the regular check reach the last of many small extents", as
   at.bucket().damage((await at.objectsOf("orders")).extents.at(-1)!.key);
   await at.pass(40_000);
   expect(await at.newest()).toMatchObject({ problems: [] });
+});
+
+test("a job worker that reaches lost records logs why it gets no more", async () => {
+  await using at = await Operated.with({ jobs: TIERED });
+  at.bucket().delete((await at.objectsOf("jobs")).extents[1]!.key);
+  const errors: string[] = [];
+  const logger = { ...silentLogger, error: (_: unknown, message: string) => void errors.push(message) };
+  const ottla = new Ottla({ bootstrap: "node-1:9093", host: at.machine("worker"), logger });
+  const running = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" }).run({ eachRecord: () => {} });
+  await at.pass(5000);
+  await at.run(Promise.all([ottla.close(), running]));
+  expect(errors).toEqual([expect.stringContaining("the object is missing")]);
 });

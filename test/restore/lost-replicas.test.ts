@@ -82,7 +82,7 @@ test.each([
   prepare(at);
   await at.startNode(2, settings);
   await elect(at);
-  expect((await at.status()).problems[0]).toMatchObject({ topic: "t", offsets: { from: 0, until: 60 } });
+  expect((await at.status()).problems).toContainEqual(expect.objectContaining({ topic: "t", offsets: { from: 0, until: 60 } }));
   await expect(at.run(at.client().producer({ deliveryTimeoutMs: 1000 }).send("t", { value: "early" }))).rejects.toThrow("does not lead");
   at.stores.down = false;
   await at.stop(2);

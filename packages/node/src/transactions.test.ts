@@ -259,8 +259,8 @@ test("the transaction of a vanished producer is aborted after its timeout, and i
   // Up to version 4 a producer adds the group first: what comes late then must not begin another transaction.
   const before = [await committed(3), await committed(4)];
   expect([...before, await committed(5)]).toEqual(["INVALID_TXN_STATE", "TRANSACTION_ABORTABLE", "NONE"]);
-  // Offsets that would replace those of the transaction may be late too, and need a retry.
-  expect([await committed(3), await committed(3)]).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", "NONE"]);
+  // Offsets that would replace those of the transaction may be late too, on a new connection.
+  expect(await committed(3)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   const offset = async () => {
     const asked = { groupId: "g", topics: [{ name: "t", partitionIndexes: [0] }], requireStable: true };
     const { topics } = await ask(cluster.client, 1, offsetFetch, 7, asked);

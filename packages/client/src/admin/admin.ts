@@ -439,12 +439,12 @@ export class Admin {
   /** Starts a check of every object in the store, after which the leaders upload again what is missing or damaged. The work goes on while
    * {@link describeBackup} has `working`. */
   async repairBackup(options: CallOptions = {}): Promise<void> {
-    await alterBackup(this.#cluster, "repairBackup", { case: "repair", value: true }, callLimits(options));
+    await alterBackup(this.#cluster, "repairBackup", { repair: true }, callLimits(options));
   }
 
   /** Starts to make this cluster the owner of a store that a copy of it has used too. The copy's restore points and objects then expire. */
   async takeOverBackup(options: CallOptions = {}): Promise<void> {
-    await alterBackup(this.#cluster, "takeOverBackup", { case: "takeOver", value: true }, callLimits(options));
+    await alterBackup(this.#cluster, "takeOverBackup", { takeOver: true }, callLimits(options));
   }
 
   /** Gives up the offsets of a topic that {@link describeBackup} lists as lost, so that consumers skip them. Records that turn out to be in
@@ -454,7 +454,7 @@ export class Admin {
     { topic, partition }: { readonly topic: string; readonly partition?: number | undefined },
     options: CallOptions = {},
   ): Promise<BackupProblem[]> {
-    return await alterBackup(this.#cluster, "acceptBackupLoss", { case: "acceptLoss", value: { topic, partition } }, callLimits(options));
+    return await alterBackup(this.#cluster, "acceptBackupLoss", { acceptLoss: { topic, partition } }, callLimits(options));
   }
 
   /** Returns the events of the cluster, oldest first. The cluster keeps about a thousand.

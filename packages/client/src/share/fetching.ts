@@ -1,5 +1,5 @@
 import { delay, messageOf } from "@ottla/runtime";
-import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { errorName, errors, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
@@ -13,6 +13,7 @@ const RESPONSE_TIMEOUT_MS = 5_000;
 const MAX_BYTES = 4 * 1024 * 1024;
 /** The backoff after a fetch that failed or was refused. */
 const RETRY_MS = 200;
+const LOG_EVERY_MS = 10_000;
 
 export interface FetchingOptions {
   readonly cluster: Cluster;
@@ -48,6 +49,7 @@ export class ShareFetcher {
   readonly #epochs = new Map<number, number>();
   #assigned: readonly pb.TopicPartitions[] = [];
   #ended = false;
+  #logsAgainMs = 0;
 
   constructor(options: FetchingOptions) {
     this.#options = options;
@@ -144,20 +146,15 @@ export class ShareFetcher {
     requested: readonly NamedPartition[],
     { partitions, lockMs, deliveryLimit }: pb.ShareFetchAnswer,
   ): Promise<boolean> {
-    const { cluster, settings, onRecords } = this.#options;
+    const { cluster, onRecords } = this.#options;
     let isRefused = false;
     const records: HeldRecord[] = [];
     for (const fetched of partitions) {
       const topicId = uuidFromBytes(fetched.topicId);
       if (fetched.errorCode !== 0) {
         isRefused = true;
-        const error = errorName(fetched.errorCode);
         cluster.metadata.applyLeaderHint(topicId, fetched.partition, fetched.leader);
-        if (!new ProtocolError(error, fetched.errorMessage).retriable)
-          cluster.logger.error(
-            { group: settings.group, partition: fetched.partition, error: fetched.errorMessage },
-            `cannot fetch records for a share group: ${fetched.errorMessage}`,
-          );
+        this.#logRefusal(cluster.metadata.topicById(topicId)?.name ?? topicId, fetched);
         continue;
       }
       const source = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
@@ -165,5 +162,18 @@ export class ShareFetcher {
     }
     onRecords(records, lockMs, epoch);
     return isRefused;
+  }
+
+  /** A storage error counts as retriable, but lasts until an operator acts if the records are lost. */
+  #logRefusal(topic: string, { partition, errorCode, errorMessage }: pb.SharedPartition): void {
+    const { cluster, settings } = this.#options;
+    const error = errorName(errorCode);
+    const nowMs = cluster.host.clock.monotonicMs();
+    if ((errors[error].retriable && error !== "KAFKA_STORAGE_ERROR") || nowMs < this.#logsAgainMs) return;
+    this.#logsAgainMs = nowMs + LOG_EVERY_MS;
+    cluster.logger.error(
+      { group: settings.group, topic, partition, error: errorMessage },
+      `cannot fetch records for a share group: ${errorMessage}`,
+    );
   }
 }

@@ -11,7 +11,7 @@ export interface BackupStatus {
   readonly isWorking: boolean;
 }
 
-export type BackupAction = NonNullable<pb.AlterBackupCall["action"]["case"]>;
+export type BackupAction = keyof pb.AlterBackupCall;
 
 /** What the active controller does about the backup during one leadership. */
 export interface ActiveBackup {

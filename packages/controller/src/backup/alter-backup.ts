@@ -4,17 +4,17 @@ import { formatRange, unionOf } from "@ottla/remote";
 import { writeEvent } from "../cluster/events.ts";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
-import { findPartition } from "../topics/find-topic.ts";
 import { problem } from "./problems.ts";
 import { writeSuspect } from "./remote-damage.ts";
 
 /** An operator's decision about the backup. The work follows in the background. */
-export function alterBackup(context: Context, { action }: pb.AlterBackupCall): pb.AlterBackupAnswer {
+export function alterBackup(context: Context, { repair, takeOver, acceptLoss: loss }: pb.AlterBackupCall): pb.AlterBackupAnswer {
   const { entry, backup } = context;
   requireMetadataVersion(entry.state, METADATA_VERSION_WITH_STORE_CHECKS, "A backup can be repaired or taken over");
-  if (action.case === undefined) throw new ProtocolError("INVALID_REQUEST", "Cannot alter the backup: the call names no action");
-  if (action.case === "acceptLoss") return { givenUp: acceptLoss(context, action.value) };
-  if (backup?.request(action.case) !== true)
+  if ([repair, takeOver, loss].filter(Boolean).length !== 1)
+    throw new ProtocolError("INVALID_REQUEST", "Cannot alter the backup: set exactly one of repair, takeOver and acceptLoss");
+  if (loss !== undefined) return { givenUp: acceptLoss(context, loss) };
+  if (backup?.request(repair ? "repair" : "takeOver") !== true)
     throw new ProtocolError(
       "INVALID_CONFIG",
       "Cannot alter the backup: the active controller has no remote.storage.url; give every node the same value, and restart them",
@@ -25,9 +25,13 @@ export function alterBackup(context: Context, { action }: pb.AlterBackupCall): p
 function acceptLoss({ entry, backup }: Context, { topic: name, partition }: pb.AcceptBackupLoss): pb.BackupProblem[] {
   const { state } = entry;
   const topic = state.topics.byName(name);
-  if (topic === undefined)
-    throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Cannot give up records of "${name}": there is no such topic`);
-  const partitions = partition === undefined ? topic.partitions : [findPartition(state, topic.idBytes, partition)];
+  const partitions = topic?.partitions.filter((each) => each.partition === (partition ?? each.partition)) ?? [];
+  // Clients would retry UNKNOWN_TOPIC_OR_PARTITION until their timeout.
+  if (partitions.length === 0)
+    throw new ProtocolError(
+      "INVALID_TOPIC_EXCEPTION",
+      `Cannot give up records of "${name}": ${topic === undefined ? "there is no such topic" : `it has no partition ${partition}`}`,
+    );
   const givenUp = partitions.flatMap((record) => {
     const log = state.remoteLogs.get(uuidFromBytes(record.topicId), record.partition);
     if (log === undefined) return [];
@@ -36,7 +40,10 @@ function acceptLoss({ entry, backup }: Context, { topic: name, partition }: pb.A
     writeSuspect(entry, log, ranges, true);
     const text = `An operator gave up what is missing of ${name}-${record.partition} in the object store: ${ranges.map(formatRange).join(", ")}`;
     writeEvent(entry, "backup", { partition: record }, text);
-    return ranges.map((offsets) => problem(`Gave up ${formatRange(offsets)}`, { topic: name, partition: record.partition, offsets }));
+    const about = { topic: name, partition: record.partition };
+    return ranges.map((offsets) =>
+      problem(`Gave up what neither the store nor the leader has of ${formatRange(offsets)}`, { ...about, offsets }),
+    );
   });
   if (givenUp.length > 0) backup?.request("acceptLoss");
   return givenUp;

@@ -1,4 +1,4 @@
-import { delay, type Host, type Logger, messageOf, type ObjectStore } from "@ottla/host";
+import { delay, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { writePoint } from "@ottla/remote";
@@ -90,7 +90,7 @@ export class Coordinator implements ActiveBackup {
     return {
       url: store.url,
       lagMs,
-      problems: this.#failure instanceof IncompleteStoreError ? problems : [...this.#upkeep.problems(), ...problems],
+      problems: this.#withDamage(problems),
       warnings: [...this.#claim.warnings(), ...this.#upkeep.warnings()],
       ...this.#upkeep.checkTimes,
       isWorking:
@@ -315,6 +315,14 @@ export class Coordinator implements ActiveBackup {
     if (failure instanceof BackupDelayedError) return isLate ? failure.problems : [];
     if (failure instanceof IncompleteStoreError) return failure.problems;
     return failure === null ? [] : [problem(messageOf(failure))];
+  }
+
+  #withDamage(problems: readonly pb.BackupProblem[]): readonly pb.BackupProblem[] {
+    if (this.#failure instanceof IncompleteStoreError) return problems;
+    // While the store fails, records only seem lost, so that comes first.
+    return this.#failure instanceof ObjectStoreError
+      ? [...problems, ...this.#upkeep.problems()]
+      : [...this.#upkeep.problems(), ...problems];
   }
 
   #lateMs(): number {

@@ -81,7 +81,7 @@ export function giveUpCommand(topic: string): string {
 /** The offsets that wait for an operator. */
 export function lostProblems(state: State): pb.BackupProblem[] {
   const advice = (topic: string): string =>
-    `the leader lacks the records too. Put the objects back and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
+    `the leader lacks the records too. Make the objects available again and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
   return [...state.remoteLogs.all()].flatMap((log) => (log.damage ? missingProblems(state, log, waiting(log.damage), advice) : []));
 }
 

@@ -120,7 +120,8 @@ export class StoreAdoption {
     if (missing.length === 0) return;
     const partitions = `${missing.length} ${missing.every(({ log }) => log.tiered) ? "tiered " : ""}${missing.length === 1 ? "partition" : "partitions"}`;
     const reason = `Cannot back up to ${store.url}: it lacks records of ${partitions}; ${isDirectory(store) ? "make sure that it is mounted, " : ""}set remote.storage.url to the previous store, or copy all of its objects to this one`;
-    const advice = (topic: string): string => `if no store has them any more, give them up with ${giveUpCommand(topic)}`;
+    const advice = (topic: string): string =>
+      `if no store has them any more, upload what the leader has and give up the rest with ${giveUpCommand(topic)}`;
     const problems = missing.flatMap(({ log, ranges }) => missingProblems(replica.state, log, ranges, advice));
     throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
   }

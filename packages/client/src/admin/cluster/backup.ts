@@ -24,12 +24,13 @@ export async function describeBackup(cluster: Cluster, limits: CallLimits): Prom
 export async function alterBackup(
   cluster: Cluster,
   name: string,
-  action: pb.AlterBackupCall["action"],
+  action: Partial<pb.AlterBackupCall>,
   limits: CallLimits,
 ): Promise<BackupProblem[]> {
   await requireGrpc(cluster, name, limits);
+  const value = { repair: false, takeOver: false, acceptLoss: undefined, ...action };
   try {
-    return (await cluster.call("alterBackup", { case: "alterBackup", value: { action } }, limits)).givenUp.map(toProblem);
+    return (await cluster.call("alterBackup", { case: "alterBackup", value }, limits)).givenUp.map(toProblem);
   } catch (cause) {
     if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_REQUEST") throw cause;
     const why = "a node runs an Ottla that cannot repair or take over a backup; upgrade all nodes";

@@ -5643,28 +5643,28 @@ export const BackupProblem: MessageType<BackupProblem> = messageType<BackupProbl
   },
 });
 
-/** Starts work on the backup. It goes on after the answer, for as long as DescribeBackupAnswer has `is_working`. */
+/** Starts work on the backup. It goes on after the answer, for as long as DescribeBackupAnswer has `is_working`. Set exactly one field. */
 export interface AlterBackupCall {
-  action:
-    | { case: "repair"; value: boolean }
-    | { case: "takeOver"; value: boolean }
-    | { case: "acceptLoss"; value: AcceptBackupLoss }
-    | { case: undefined };
+  /** Reads everything that the partitions have in the store. Brokers upload again what is missing or damaged. */
+  repair: boolean;
+  /** Makes this cluster the owner of a store that a copy of it uses too. */
+  takeOver: boolean;
+  acceptLoss: AcceptBackupLoss | undefined;
 }
 export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBackupCall>({
-  empty: () => ({ action: { case: undefined } }),
+  empty: () => ({ repair: false, takeOver: false, acceptLoss: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlterBackupCall");
       switch (tag) {
         case 8:
-          m.action = { case: "repair", value: r.bool("AlterBackupCall.repair") };
+          m.repair = r.bool("AlterBackupCall.repair");
           break;
         case 16:
-          m.action = { case: "takeOver", value: r.bool("AlterBackupCall.takeOver") };
+          m.takeOver = r.bool("AlterBackupCall.takeOver");
           break;
         case 26:
-          m.action = { case: "acceptLoss", value: r.message(AcceptBackupLoss, "AlterBackupCall.acceptLoss") };
+          m.acceptLoss = r.message(AcceptBackupLoss, "AlterBackupCall.acceptLoss");
           break;
         default:
           r.skip(tag, "AlterBackupCall");
@@ -5672,18 +5672,9 @@ export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBa
     }
   },
   write: (w, m) => {
-    switch (m.action.case) {
-      case "repair":
-        w.bool(m.action.value).tag(8);
-        break;
-      case "takeOver":
-        w.bool(m.action.value).tag(16);
-        break;
-      case "acceptLoss":
-        w.message(m.action.value, AcceptBackupLoss, "AlterBackupCall.acceptLoss").tag(26);
-        break;
-      case undefined:
-    }
+    if (m.acceptLoss !== undefined) w.message(m.acceptLoss, AcceptBackupLoss, "AlterBackupCall.acceptLoss").tag(26);
+    if (m.takeOver) w.bool(m.takeOver).tag(16);
+    if (m.repair) w.bool(m.repair).tag(8);
   },
 });
 
