@@ -128,7 +128,10 @@ describe("a restore that accepts loss", () => {
     const keys = at.bucket().keys();
     await expect(at.restore({ remoteStorageUrl })).rejects.toThrow(key);
     const { missing } = await at.restore({ remoteStorageUrl, acceptLoss: true });
-    expect([missing, at.bucket().keys()]).toEqual([[{ topic: "debug", partition: 0, fromOffset: from, untilOffset: until }], keys]);
+    expect([missing, at.bucket().keys()]).toEqual([
+      [{ topic: "debug", partition: 0, fromOffset: from, untilOffset: until, abortedFrom: [] }],
+      keys,
+    ]);
     await at.startNode(1, { "remote.storage.url": remoteStorageUrl ?? "" });
     await at.pass(3 * RETENTION_MS);
     expect([await at.read("debug"), await at.read("payments")]).toEqual([records(60, { from, until }), records(60)]);
@@ -141,7 +144,9 @@ describe("a restore that accepts loss", () => {
     await at.pass(1000);
     at.bucket().delete((await at.objectsOf("orders")).manifest);
     at.loseAll();
-    expect((await at.restore({ acceptLoss: true })).missing).toEqual([{ topic: "orders", partition: 0, fromOffset: 60, untilOffset: 62 }]);
+    expect((await at.restore({ acceptLoss: true })).missing).toEqual([
+      { topic: "orders", partition: 0, fromOffset: 60, untilOffset: 62, abortedFrom: [] },
+    ]);
     await at.start([1]);
     expect(await at.read("orders")).toEqual(records(60));
     await at.send("orders", 2);
@@ -206,6 +211,7 @@ test("an aborted transaction that begins among given-up offsets, right after ano
   await at.pass(3000);
   const before = await at.read("t");
   at.bucket().delete((await at.objectsOf("t")).extents.find(({ from, until }) => from === 1 && until > 3)!.key);
+  expect((await at.restore({ nodeId: 5, acceptLoss: true })).missing).toMatchObject([{ fromOffset: 1, abortedFrom: [0] }]);
   await at.restart();
   expect(await at.after(at.admin().acceptBackupLoss({ topic: "t" }))).toMatchObject(working);
   expect([await at.read("t"), await at.read("t"), await at.newest()]).toMatchObject([before, before, { problems: [] }]);

@@ -47,7 +47,7 @@ export const incidentSabotages = {
     { file: MEND, intact: "after.baseOffset <= lost.endOffset && firstOffset < (lost.abortedFrom ?? Infinity)", broken: "true" },
   ],
   /** B18: a restore that accepts a loss does not say what it has left out. */
-  "hide-missing-offsets": [{ file: "packages/remote/src/salvage.ts", intact: "dropped.push(...result.dropped);", broken: "" }],
+  "hide-missing-offsets": [{ file: "packages/remote/src/salvage.ts", intact: "of result.dropped)", broken: "of [])" }],
 } satisfies Record<string, readonly Edit[]>;
 
 export const INCIDENT_SABOTAGES = Object.keys(incidentSabotages) as (keyof typeof incidentSabotages)[];

@@ -13,7 +13,7 @@ export { DamagedObjectError } from "./errors.ts";
 export { abortedWithin, blobsOfUpload, emptyChain, extentsFrom, type Manifest, readManifest, readPage, sizeFrom } from "./extents.ts";
 export { findTopic } from "./find-topic.ts";
 export { logPrefix, LOGS, newDataKey, PACKS, type PointName } from "./keys.ts";
-export { type LocalCopy, mendChain, writeExtent } from "./mend.ts";
+export { abortedText, type LocalCopy, mendChain, writeExtent } from "./mend.ts";
 export { type IsCommitted, outcomesAt } from "./outcomes.ts";
 export { type PointTopic, topicsOf } from "./point-topics.ts";
 export { cutOf, type ListedPoint, listPoints, readPoint, writePoint } from "./points.ts";

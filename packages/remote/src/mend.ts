@@ -39,11 +39,18 @@ export interface Mended {
   readonly lost: pb.OffsetRange[];
   /** The chain has no records for them any more. */
   readonly dropped: pb.OffsetRange[];
+  /** The first offsets of the transactions that count as aborted, because their markers were dropped. */
+  readonly abortedFrom: number[];
 }
 
 /** @throws ObjectStoreError if the store fails; the errors of `copy` and `write` */
 export async function mendChain(chain: pb.ExtentChain, options: MendOptions): Promise<Mended> {
   return await new Mender(chain, options).run();
+}
+
+/** What to say, after the dropped offsets, about the transactions that went with them. */
+export function abortedText(abortedFrom: readonly number[]): string {
+  return abortedFrom.length === 0 ? "" : `; the transactions that began at offsets ${abortedFrom.join(", ")} count as aborted`;
 }
 
 /** Stores an extent that is not empty with the list of its aborted transactions. */
@@ -58,6 +65,7 @@ class Mender {
   readonly #options: MendOptions;
   readonly #lost: pb.OffsetRange[] = [];
   readonly #dropped: pb.OffsetRange[] = [];
+  readonly #abortedFrom: number[] = [];
   #examinedCount = 0;
   #examinedTo = Infinity;
   /** Where the last replacement ends. */
@@ -78,6 +86,7 @@ class Mender {
       examinedTo: this.#examinedTo,
       lost: unionOf(this.#lost),
       dropped: unionOf(this.#dropped),
+      abortedFrom: this.#abortedFrom,
     };
   }
 
@@ -125,7 +134,9 @@ class Mender {
     if (lacksRecords) {
       this.#dropped.push({ from: needed.from, until: copyFrom });
       const epoch = copy !== null && copyFrom < needed.until ? copy.firstEpoch : lost.lastEpoch;
-      await add(gapIn(lost, { from: lost.baseOffset, until: copyFrom, open: end.open }, await this.#startAfter(lost), epoch));
+      const gap = gapIn(lost, { from: lost.baseOffset, until: copyFrom, open: end.open }, await this.#startAfter(lost), epoch);
+      this.#abortedFrom.push(...gap.aborted.map(({ firstOffset }) => firstOffset));
+      await add(gap);
     }
     while (copy !== null && end.endOffset < needed.until)
       await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));

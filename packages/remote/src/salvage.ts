@@ -6,7 +6,7 @@ import { stableOffsetOf } from "./describe-extent.ts";
 import { EarlierManifests } from "./earlier-manifests.ts";
 import { readManifest, sizeFrom } from "./extents.ts";
 import { newDataKey, PACKS } from "./keys.ts";
-import { mendChain } from "./mend.ts";
+import { mendChain, type Mended } from "./mend.ts";
 import { topicsOf } from "./point-topics.ts";
 import { cutOf } from "./points.ts";
 
@@ -20,6 +20,8 @@ export interface MissingOffsets {
   readonly fromOffset: number;
   /** Exclusive. */
   readonly untilOffset: number;
+  /** The first offsets of earlier transactions that count as aborted, because their markers were among these offsets. */
+  readonly abortedFrom: readonly number[];
 }
 
 /**
@@ -65,21 +67,24 @@ export class Salvage {
     isWanted: (topic: string) => boolean = () => true,
   ): Promise<{ readonly point: pb.RestorePoint; readonly missing: MissingOffsets[] }> {
     const partitions = topicsOf(point).flatMap(({ name, partitions: all }) =>
-      all.flatMap(({ stored }) => (stored !== undefined && isWanted(name) ? { topic: name, stored, dropped: [] as pb.OffsetRange[] } : [])),
+      all.flatMap(({ stored }) => (stored !== undefined && isWanted(name) ? { topic: name, stored, missing: [] as MissingOffsets[] } : [])),
     );
     const salvaged = new Map<pb.PointPartition, pb.PointPartition>();
-    await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ stored, dropped }) => {
+    await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ topic, stored, missing }) => {
       if (stored.upload === undefined) return;
       const { topicId, partition, startOffset } = cutOf(stored);
       const result = await this.partition(uuidFromBytes(topicId), partition, stored.upload, startOffset);
       salvaged.set(stored, { ...stored, upload: result.upload });
-      dropped.push(...result.dropped);
+      let previousFrom = -1;
+      for (const { from, until } of result.dropped) {
+        const abortedFrom = result.abortedFrom.filter((offset) => previousFrom <= offset && offset < from);
+        missing.push({ topic, partition, fromOffset: from, untilOffset: until, abortedFrom });
+        previousFrom = from;
+      }
     });
     return {
       point: { ...point, partitions: point.partitions.map((each) => salvaged.get(each) ?? each) },
-      missing: partitions.flatMap(({ topic, stored, dropped }) =>
-        dropped.map(({ from, until }) => ({ topic, partition: cutOf(stored).partition, fromOffset: from, untilOffset: until })),
-      ),
+      missing: partitions.flatMap(({ missing }) => missing),
     };
   }
 
@@ -91,14 +96,14 @@ export class Salvage {
     upload: pb.RemoteUpload,
     startOffset: number,
     neededFrom = startOffset,
-  ): Promise<{ readonly upload: pb.RemoteUpload; readonly dropped: pb.OffsetRange[] }> {
+  ): Promise<Pick<Mended, "dropped" | "abortedFrom"> & { readonly upload: pb.RemoteUpload }> {
     const read = blobReader(this.store, this.#signal);
     const manifest = await unlessLost(readManifest(read, upload));
     const before = manifest?.log ?? (await this.#earlier.recover(topicId, partition, upload, startOffset)).chain;
     const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => Promise.resolve(blobs.map((bytes) => this.#keep(bytes)));
     const all = { suspect: [{ from: neededFrom, until: Infinity }], givenUp: EVERYTHING, maxExtents: Infinity };
-    const { chain, isChanged, dropped } = await mendChain(before, { read, startOffset, ...all, copy: null, write });
-    if (!isChanged && manifest !== null && manifest.replacement === undefined) return { upload, dropped };
+    const { chain, isChanged, dropped, abortedFrom } = await mendChain(before, { read, startOffset, ...all, copy: null, write });
+    if (!isChanged && manifest !== null && manifest.replacement === undefined) return { upload, dropped, abortedFrom };
     const salvaged: pb.RemoteUpload = {
       ...upload,
       manifest: this.#keep(pb.Manifest.encode({ log: chain, replacement: undefined })),
@@ -106,7 +111,7 @@ export class Salvage {
       lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1,
       sizeBytes: await sizeFrom(read, chain.extents, neededFrom),
     };
-    return { upload: salvaged, dropped };
+    return { upload: salvaged, dropped, abortedFrom };
   }
 
   #keep(bytes: Uint8Array): pb.BlobRef {

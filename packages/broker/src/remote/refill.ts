@@ -1,7 +1,7 @@
 import { delay, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
-import { blobReader, covers, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
+import { abortedText, blobReader, covers, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";
@@ -31,6 +31,8 @@ interface Shared extends RefillsOptions {
   readonly slots: Limiter;
   readonly downloads: Downloads;
 }
+
+type Salvaged = Awaited<ReturnType<Salvage["partition"]>> & { readonly store: ObjectStore };
 
 /** Keeps a replica that has lost uploaded records from leading until it has them back from the object store (B15). */
 export class Refills implements PartitionRefills {
@@ -144,7 +146,7 @@ class Refill implements PartitionRefill {
     this.#missing = { ranges: salvaged.dropped, logEnd: endOffset };
     if (!isGivenUp(remoteLog, salvaged.dropped)) throw cause;
     await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
-    this.#logDropped(salvaged.dropped);
+    this.#logDropped(salvaged);
   }
 
   /** An operator who has given up all that the log lacks wants the partition back, even if the store is gone for good.
@@ -155,14 +157,10 @@ class Refill implements PartitionRefill {
     const store = failuresAsMissing(this.#shared.store, this.#stop.signal);
     const salvaged = await this.#salvage(store, remoteLog, this.#neededFrom(remoteLog));
     await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
-    this.#logDropped(salvaged.dropped);
+    this.#logDropped(salvaged);
   }
 
-  async #salvage(
-    store: ObjectStore,
-    remoteLog: pb.RemoteLogRecord,
-    startOffset: number,
-  ): Promise<{ readonly store: ObjectStore; readonly upload: pb.RemoteUpload; readonly dropped: Ranges }> {
+  async #salvage(store: ObjectStore, remoteLog: pb.RemoteLogRecord, startOffset: number): Promise<Salvaged> {
     const { host, image } = this.#shared;
     const { topicId, index, name } = this.#replica;
     assert(remoteLog.upload !== undefined, `the store was read for ${name}, which has no upload`);
@@ -178,12 +176,12 @@ class Refill implements PartitionRefill {
     return Math.max(startOffset, Math.min(kept, stableOffset - 1, endOffset - 1));
   }
 
-  #logDropped(dropped: Ranges): void {
+  #logDropped({ dropped, abortedFrom }: Salvaged): void {
     const { name, environment } = this.#replica;
     if (dropped.length > 0)
       environment.logger.error(
         { partition: name, dropped },
-        `The log of ${name} continues without the store's ${dropped.map(formatRange).join(", ")}, which an operator gave up`,
+        `The log of ${name} continues without the store's ${dropped.map(formatRange).join(", ")}, which an operator gave up${abortedText(abortedFrom)}`,
       );
   }
 

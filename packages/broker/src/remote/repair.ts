@@ -2,6 +2,7 @@
 
 import { type pb, shellQuote } from "@ottla/protocol";
 import {
+  abortedText,
   type EarlierManifests,
   emptyChain,
   formatRange,
@@ -112,11 +113,11 @@ async function mend(
   const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => writeBlobs(context, blobs);
   const mended = await mendChain(chain, { read, startOffset, suspect, givenUp, maxExtents, copy: localCopy(context), write });
   const { name, environment } = leader.replica;
-  const { dropped } = mended;
+  const { dropped, abortedFrom } = mended;
   if (dropped.length > 0)
     environment.logger.error(
       { partition: name, dropped },
-      `Dropping ${dropped.map(formatRange).join(", ")} of ${name}, which an operator gave up`,
+      `Dropping ${dropped.map(formatRange).join(", ")} of ${name}, which an operator gave up${abortedText(abortedFrom)}`,
     );
   return mended;
 }

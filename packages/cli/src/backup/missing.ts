@@ -1,4 +1,4 @@
-import { formatRange, type MissingOffsets } from "@ottla/remote";
+import { abortedText, formatRange, type MissingOffsets } from "@ottla/remote";
 
 /** What a restore with --accept-loss says about the records that it has left out. */
 export function missingLines(missing: readonly MissingOffsets[]): string[] {
@@ -6,8 +6,8 @@ export function missingLines(missing: readonly MissingOffsets[]): string[] {
   return [
     "These records are missing. A transaction that may have been aborted among them counts as aborted, and a compacted topic may have older values:",
     ...missing.map(
-      ({ topic, partition, fromOffset, untilOffset }) =>
-        `  ${topic}-${partition}: ${formatRange({ from: fromOffset, until: untilOffset })}`,
+      ({ topic, partition, fromOffset, untilOffset, abortedFrom }) =>
+        `  ${topic}-${partition}: ${formatRange({ from: fromOffset, until: untilOffset })}${abortedText(abortedFrom)}`,
     ),
   ];
 }

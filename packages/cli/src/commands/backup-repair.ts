@@ -9,6 +9,8 @@ import { showJson } from "../output/show.ts";
 import { backupStatusText } from "./backup-status.ts";
 
 const POLL_MS = 250;
+const TAKEN_OVER =
+  "Records that only another copy of this cluster has uploaded are deleted after remote.backup.retention.ms. Until then, ottla restore --point can restore them\n";
 
 interface RepairFlags extends ClusterFlags {
   readonly acceptLoss: boolean;
@@ -56,6 +58,7 @@ export function backupTakeOverCommand(context: CommandContext): Command {
       withClient(clusterOptions(flags, context), async (ottla) => {
         await ottla.admin().takeOverBackup({ signal: context.signal });
         await showOutcome(ottla.admin(), flags, context);
+        context.terminal.error(TAKEN_OVER);
       }),
     );
 }

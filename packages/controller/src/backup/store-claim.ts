@@ -176,7 +176,7 @@ export class StoreClaim {
       await writeRival(store, rival, signal).catch(() => {});
     }
     return new StoreConflictError(
-      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over; what only the other needs then expires`,
+      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over. That gives up the records that only the other has uploaded; ottla restore into an empty directory keeps them`,
     );
   }
 
