@@ -4,6 +4,7 @@ import { Operated, records, RETENTION_MS, STAGING, TIERED } from "./operated.tes
 const OTHER = "memory://other";
 const LATER = 3 * RETENTION_MS;
 const givesWay = { problems: [{ reason: expect.stringContaining("ottla backup take-over") }] };
+const needsConsent = { problems: [{ reason: expect.stringContaining("--accept-loss. That gives up the records of archive-0") }] };
 const keepsAll = { behind: false, warnings: [expect.stringContaining("A copy of this cluster")] };
 const working = { behind: false, problems: [], warnings: [] };
 
@@ -68,7 +69,8 @@ test("a take-over by the wrong cluster deletes nothing while the other runs", as
   await at.startStaging(at.directory);
   await at.run(at.admin(STAGING).deleteTopics(["archive"]));
   const before = dataKeys(at);
-  await at.after(at.admin(STAGING).takeOverBackup(), STAGING);
+  expect(await at.after(at.admin(STAGING).takeOverBackup(), STAGING)).toMatchObject(needsConsent);
+  await at.after(at.admin(STAGING).takeOverBackup({ acceptLoss: true }), STAGING);
   await at.pass(LATER);
   expect([await at.status(), await at.status(STAGING)]).toMatchObject([givesWay, keepsAll]);
   expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
@@ -150,8 +152,8 @@ test("a directory that is put back takes the store over, and the later restore p
   await at.replace(1, at.directory);
   await at.startNode(1);
   await at.pass(1000);
-  expect(await at.status()).toMatchObject(givesWay);
-  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(working);
+  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(needsConsent);
+  expect(await at.after(at.admin().takeOverBackup({ acceptLoss: true }))).toMatchObject(working);
   await at.pass(RETENTION_MS - 1000);
   expect(at.bucket().keys("points/")).toContain(later);
   await at.pass(LATER);
@@ -221,4 +223,15 @@ test("the objects of an expired restore point outlive it by one collection, so t
   expect(at.bucket().keys("logs/")).toEqual(objects);
   await at.pass(3000);
   expect(at.bucket().keys("logs/")).toEqual([]);
+});
+
+test("a broker that has a copy of the controllers' store uploads nothing, and the status says so", async () => {
+  await using at = await Operated.with({});
+  at.copyStore(OTHER);
+  await at.startNode(2, { "remote.storage.url": OTHER });
+  await at.run(at.admin().createTopic({ name: "archive", assignments: [[2]], configs: TIERED }));
+  await at.send("archive", 60);
+  await at.pass(LATER);
+  expect((await at.status()).problems).toMatchObject([{ reason: expect.stringContaining("give all nodes the same remote.storage.url") }]);
+  expect(at.bucket(OTHER).keys("logs/")).toEqual([]);
 });

@@ -1,6 +1,7 @@
 // The empty objects whose names say who writes to a store (docs/internals/formats/remote-storage.md).
 
 import type { ObjectStore } from "@ottla/host";
+import { crc32c } from "@ottla/protocol";
 import { CLAIMS, padded } from "./keys.ts";
 
 /** The version of the store's layout. */
@@ -35,6 +36,11 @@ export interface Ownership {
   readonly claims: Listed<Claim>[];
   readonly owners: Listed<Owner>[];
   readonly rivals: Listed<Rival>[];
+}
+
+/** A hash of remote.storage.url. The whole setting counts, because the options of a URL name the server. */
+export function placeOf(url: string): number {
+  return crc32c(new TextEncoder().encode(url));
 }
 
 export async function writeClaim(store: ObjectStore, { clusterId, storeId }: Claim, signal: AbortSignal): Promise<void> {

@@ -3,7 +3,7 @@
 export { audit, type AuditFinding } from "./audit.ts";
 export { type BlobReader, blobReader, isLost, unlessLost } from "./blobs.ts";
 export { choosePoint, type PointChoice } from "./choose-point.ts";
-export { listOwnership, type Ownership, sharedStoreWarnings, writeClaim, writeOwner, writeRival } from "./claims.ts";
+export { listOwnership, type Ownership, placeOf, sharedStoreWarnings, writeClaim, writeOwner, writeRival } from "./claims.ts";
 export { collect, type Expiry, findFloor, lastExpired, removePointsBefore } from "./collect.ts";
 export { committedBatches, type StoredBatch } from "./committed-batches.ts";
 export { forEachConcurrently } from "./concurrently.ts";

@@ -368,7 +368,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     describeTraffic: [{}],
     describeEvents: [{ afterNumber: 0, limit: 1 }],
     describeBackup: [{}],
-    alterBackup: [{ repair: true, takeOver: false, acceptLoss: undefined }],
+    alterBackup: [{ repair: true, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined }],
     describeQuorum: [{}],
     createAcls: [{ acls: [], force: false, withIneffective: false }],
     deleteAcls: [{ filters: [], force: false, validateOnly: true }],

@@ -1,6 +1,7 @@
 import { abortable, type Clock, type Codecs, type Logger, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
+import { placeOf } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import type { ControllerLink } from "../membership/link.ts";
 import type { BackupHolds } from "../partition/environment.ts";
@@ -59,6 +60,7 @@ export class RemoteStorage implements BackupHolds {
     this.#options = options;
     this.#uploader = new Uploader({
       store,
+      place: placeOf(config.remoteStorageUrl),
       clock,
       random,
       codecs,

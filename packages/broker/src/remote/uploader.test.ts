@@ -25,7 +25,7 @@ async function uploading(objectBytes: number, overrides: Record<string, string> 
       state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered, uploadEpoch: 0, damage: undefined };
     return { outcomes: changes.map(() => ({ errorCode: 0, errorMessage: "" })) };
   };
-  const uploader = new Uploader({ store, clock, random, codecs, objectBytes, signal, commit });
+  const uploader = new Uploader({ store, place: 0, clock, random, codecs, objectBytes, signal, commit });
   const read = blobReader(store, signal);
   const goal = (isExact: boolean) => {
     const leader = partition.requireLeader();

@@ -15,6 +15,8 @@ const MANIFESTS_AT_ONCE = 32;
 
 export interface UploaderOptions {
   readonly store: ObjectStore;
+  /** The hash of this broker's remote.storage.url. */
+  readonly place: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly codecs: Codecs;
@@ -53,6 +55,8 @@ export class Uploader {
    * @throws when the store or the controllers fail */
   async runRound(wanted: readonly UploadGoal[], { storeId, barrier: generation, ownership }: pb.BackupRecord): Promise<UploadFailure[]> {
     const { store, clock, random, codecs, objectBytes, signal, commit } = this.#options;
+    // A copy of the store has the same claim, so only the URL tells the two apart.
+    if (ownership !== undefined && ownership.place !== this.#options.place) throw otherStoreError(store);
     await this.#verifyStore(
       storeId,
       wanted.some((goal) => suspectsOf(goal).length > 0),
@@ -123,10 +127,13 @@ export class Uploader {
   async #verifyStore(storeId: string, isRepair: boolean): Promise<void> {
     const { store, signal } = this.#options;
     if (this.#verifiedStoreId === storeId && !isRepair) return;
-    if (!(await listOwnership(store, signal)).claims.some((claim) => claim.storeId === storeId))
-      throw new Error(
-        `${store.url} is not the object store that the controllers use: give all nodes the same remote.storage.url, and if it is a directory, one that they share`,
-      );
+    if (!(await listOwnership(store, signal)).claims.some((claim) => claim.storeId === storeId)) throw otherStoreError(store);
     this.#verifiedStoreId = storeId;
   }
+}
+
+function otherStoreError({ url }: ObjectStore): Error {
+  return new Error(
+    `${url} is not the object store that the controllers use: give all nodes the same remote.storage.url, and if it is a directory, one that they share`,
+  );
 }

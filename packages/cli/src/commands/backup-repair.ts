@@ -9,8 +9,6 @@ import { showJson } from "../output/show.ts";
 import { backupStatusText } from "./backup-status.ts";
 
 const POLL_MS = 250;
-const TAKEN_OVER =
-  "Records that only another copy of this cluster has uploaded are deleted after remote.backup.retention.ms. Until then, ottla restore --point can restore them\n";
 
 interface RepairFlags extends ClusterFlags {
   readonly acceptLoss: boolean;
@@ -53,12 +51,12 @@ export function backupRepairCommand(context: CommandContext): Command {
 export function backupTakeOverCommand(context: CommandContext): Command {
   return new Command("take-over")
     .description("make this cluster the owner of an object store that a copy of it has used too")
+    .option("--accept-loss", "also if the store has records that only the copy has uploaded", false)
     .addHelpText("after", takeOverHelp)
-    .action((flags: ClusterFlags) =>
+    .action((flags: Pick<RepairFlags, "acceptLoss"> & ClusterFlags) =>
       withClient(clusterOptions(flags, context), async (ottla) => {
-        await ottla.admin().takeOverBackup({ signal: context.signal });
+        await ottla.admin().takeOverBackup({ acceptLoss: flags.acceptLoss, signal: context.signal });
         await showOutcome(ottla.admin(), flags, context);
-        context.terminal.error(TAKEN_OVER);
       }),
     );
 }

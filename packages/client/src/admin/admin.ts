@@ -442,9 +442,11 @@ export class Admin {
     await alterBackup(this.#cluster, "repairBackup", { repair: true }, callLimits(options));
   }
 
-  /** Starts to make this cluster the owner of a store that a copy of it has used too. The copy's restore points and objects then expire. */
-  async takeOverBackup(options: CallOptions = {}): Promise<void> {
-    await alterBackup(this.#cluster, "takeOverBackup", { takeOver: true }, callLimits(options));
+  /** Starts to make this cluster the owner of a store that a copy of it has used too. The copy's restore points and objects then expire.
+   * If the store has records that only the copy has uploaded, that needs `acceptLoss`. */
+  async takeOverBackup(options: CallOptions & { readonly acceptLoss?: boolean } = {}): Promise<void> {
+    const action = options.acceptLoss === true ? { takeOverWithLoss: true } : { takeOver: true };
+    await alterBackup(this.#cluster, "takeOverBackup", action, callLimits(options));
   }
 
   /** Gives up the offsets of a topic that {@link describeBackup} lists as lost, so that consumers skip them. Records that turn out to be in

@@ -8,13 +8,19 @@ import { problem } from "./problems.ts";
 import { writeSuspect } from "./remote-damage.ts";
 
 /** An operator's decision about the backup. The work follows in the background. */
-export function alterBackup(context: Context, { repair, takeOver, acceptLoss: loss }: pb.AlterBackupCall): pb.AlterBackupAnswer {
+export function alterBackup(
+  context: Context,
+  { repair, takeOver, takeOverWithLoss, acceptLoss: loss }: pb.AlterBackupCall,
+): pb.AlterBackupAnswer {
   const { entry, backup } = context;
   requireMetadataVersion(entry.state, METADATA_VERSION_WITH_STORE_CHECKS, "A backup can be repaired or taken over");
-  if ([repair, takeOver, loss].filter(Boolean).length !== 1)
-    throw new ProtocolError("INVALID_REQUEST", "Cannot alter the backup: set exactly one of repair, takeOver and acceptLoss");
+  if ([repair, takeOver, takeOverWithLoss, loss].filter(Boolean).length !== 1)
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      "Cannot alter the backup: set exactly one of repair, takeOver, takeOverWithLoss and acceptLoss",
+    );
   if (loss !== undefined) return { givenUp: acceptLoss(context, loss) };
-  if (backup?.request(repair ? "repair" : "takeOver") !== true)
+  if (backup?.request(repair ? "repair" : takeOver ? "takeOver" : "takeOverWithLoss") !== true)
     throw new ProtocolError(
       "INVALID_CONFIG",
       "Cannot alter the backup: the active controller has no remote.storage.url; give every node the same value, and restart them",

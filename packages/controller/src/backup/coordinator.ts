@@ -15,7 +15,7 @@ import { backupOf, changeBackup, commit } from "./commit.ts";
 import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
 import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, summaryOf } from "./problems.ts";
 import { hasStoreChecks } from "./remote-damage.ts";
-import { StoreClaim } from "./store-claim.ts";
+import { StoreClaim, type TakeOver } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
 import { Upkeep } from "./upkeep.ts";
 
@@ -60,7 +60,7 @@ export class Coordinator implements ActiveBackup {
   /** Ends the pause before the next attempt. */
   #wake = new AbortController();
   /** An operator's request that the store be acquired again, until that has been tried. */
-  #reclaim: { readonly takesOver: boolean } | null = null;
+  #reclaim: { readonly takeOver: TakeOver } | null = null;
   #requestedMs = -Infinity;
 
   constructor(options: CoordinatorOptions) {
@@ -101,8 +101,9 @@ export class Coordinator implements ActiveBackup {
   request(action: BackupAction): true {
     this.#requestedMs = this.#options.host.clock.monotonicMs();
     if (action === "repair") this.#upkeep.requestRepair();
-    if (action === "takeOver" || !this.#hasClaim) {
-      this.#reclaim = { takesOver: action === "takeOver" || this.#reclaim?.takesOver === true };
+    const takeOver = action === "takeOver" || action === "takeOverWithLoss" ? action : null;
+    if (takeOver !== null || !this.#hasClaim) {
+      this.#reclaim = { takeOver: takeOver ?? this.#reclaim?.takeOver ?? null };
       this.#reacquire();
     }
     return true;
@@ -218,7 +219,7 @@ export class Coordinator implements ActiveBackup {
   async #acquire(): Promise<void> {
     const reclaim = this.#reclaim;
     try {
-      this.#upkeep.onAcquired(await this.#claim.acquire(reclaim?.takesOver === true));
+      this.#upkeep.onAcquired(await this.#claim.acquire(reclaim?.takeOver ?? null));
     } catch (error) {
       // The status must have the outcome by the time that the request is no longer pending.
       this.#failure = error;

@@ -1,14 +1,15 @@
 import { type Host, Limiter, type Logger, type ObjectStore } from "@ottla/host";
 import { assert, pb, uuidFromBytes } from "@ottla/protocol";
-import { listOwnership, listPoints, type Ownership, writeOwner, writeRival } from "@ottla/remote";
+import { listOwnership, listPoints, type Ownership, placeOf, writeOwner, writeRival } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
 import type { Replica } from "../replica.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
+import { ForeignRecords } from "./foreign-records.ts";
 import { StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
 import { hasStoreChecks } from "./remote-damage.ts";
 import { StoreAdoption } from "./store-adoption.ts";
-import { placeOf, type Survey, survey } from "./store-survey.ts";
+import { type Survey, survey } from "./store-survey.ts";
 
 const MAX_WATCH_MS = 600_000;
 const WATCHES_PER_RETENTION = 4;
@@ -17,6 +18,9 @@ const WATCHES_BEFORE_DELETING = 3;
 /** An owner object whose request seemed to fail may still appear. */
 const REMEMBERED_OWNERS = 16;
 const MAX_CLOCK_DIFFERENCE_MS = 300_000;
+
+/** An operator's decision that a copy of this cluster has to give way; null without one. */
+export type TakeOver = "takeOver" | "takeOverWithLoss" | null;
 
 export interface StoreClaimOptions {
   readonly host: Host;
@@ -35,6 +39,7 @@ export class StoreClaim {
   readonly #options: StoreClaimOptions;
   readonly #place: number;
   readonly #adoption: StoreAdoption;
+  readonly #foreignRecords: ForeignRecords;
   /** A listing is compared with the state, so neither may change meanwhile. */
   readonly #oneAtATime = new Limiter(1);
   /** This cluster has written no point at a later barrier, not even by a request that seemed to fail. */
@@ -51,6 +56,7 @@ export class StoreClaim {
     this.#options = options;
     this.#place = placeOf(config.remoteStorageUrl);
     this.#adoption = new StoreAdoption(options);
+    this.#foreignRecords = new ForeignRecords(options.store, options.host.codecs);
     this.#ownPointsTo = replica.state.backup?.barrier ?? 0;
   }
 
@@ -93,16 +99,19 @@ export class StoreClaim {
   }
 
   /** Claims the store unless this cluster has.
-   * @param takesOver whether an operator has decided that a copy of this cluster has to give way
    * @returns whether the store is another one than before, or was taken over
    * @throws StoreConflictError, ObjectStoreError */
-  acquire(takesOver: boolean): Promise<boolean> {
+  acquire(takeOver: TakeOver): Promise<boolean> {
     return this.#oneAtATime.run(async () => {
       const { replica, signal } = this.#options;
       let { listed, found } = await this.#look();
       if (listed.claims.length === 0) await this.#adoption.rejectBackupOfOther();
       const isForeign = found.hasForeignOwner || (await this.#hasLaterPoints());
-      if (isForeign && !takesOver && found.store !== "copy") throw await this.#giveWay(listed);
+      const takesOver = takeOver !== null;
+      if (isForeign && found.store !== "copy" && takeOver !== "takeOverWithLoss") {
+        const foreign = await this.#foreignRecords.find(replica.state, signal);
+        if (!takesOver || foreign.length > 0) throw await this.#giveWay(listed, foreign);
+      }
       const adopts = takesOver || found.store !== "same";
       if (adopts) {
         this.#deletesFromMs = null;
@@ -162,8 +171,9 @@ export class StoreClaim {
     return modifiedMs;
   }
 
-  /** Asks the copy of the cluster that owns the store to delete nothing. */
-  async #giveWay({ owners, rivals }: Ownership): Promise<StoreConflictError> {
+  /** Asks the copy of the cluster that owns the store to delete nothing.
+   * @param foreign the partitions with records that only that copy has uploaded */
+  async #giveWay({ owners, rivals }: Ownership, foreign: readonly string[]): Promise<StoreConflictError> {
     const { store, replica, signal } = this.#options;
     const { backup } = replica.state;
     // A copy that still runs objects again after a take-over, because the operator may have given the command to the wrong cluster.
@@ -175,8 +185,13 @@ export class StoreClaim {
       // A copy may have credentials that only read. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }
+    const more = foreign.length > 1 ? ` and ${foreign.length - 1} more partitions` : "";
+    const loss =
+      foreign.length === 0
+        ? ""
+        : ` --accept-loss. That gives up the records of ${foreign[0]}${more} that only the other has; ottla restore into an empty directory keeps them`;
     return new StoreConflictError(
-      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over. That gives up the records that only the other has uploaded; ottla restore into an empty directory keeps them`,
+      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over${loss}`,
     );
   }
 

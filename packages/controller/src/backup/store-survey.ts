@@ -1,6 +1,6 @@
 // What the claims and owner objects of a store say to a cluster (ADR 0026).
 
-import { crc32c, type pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import type { Ownership } from "@ottla/remote";
 
 export interface Survey {
@@ -16,11 +16,6 @@ export interface Survey {
   readonly hasRival: boolean;
   /** The highest number of an owner object or a rival. */
   readonly lastNumber: number;
-}
-
-/** The whole setting counts, because the options of a URL name the server. */
-export function placeOf(url: string): number {
-  return crc32c(new TextEncoder().encode(url));
 }
 
 export function survey({ claims, owners, rivals }: Ownership, backup: pb.BackupRecord | null, place: number): Survey {

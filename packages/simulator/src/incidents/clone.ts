@@ -57,7 +57,7 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
 
   if (random.below(2) === 0) {
     trace.note("the clone takes the store over by mistake");
-    await clone.admin.takeOverBackup();
+    await clone.admin.takeOverBackup({ acceptLoss: true });
     await world.pause(2 * RETENTION_MS);
   }
   clone.destroy();

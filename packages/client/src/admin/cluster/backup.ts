@@ -28,7 +28,7 @@ export async function alterBackup(
   limits: CallLimits,
 ): Promise<BackupProblem[]> {
   await requireGrpc(cluster, name, limits);
-  const value = { repair: false, takeOver: false, acceptLoss: undefined, ...action };
+  const value = { repair: false, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined, ...action };
   try {
     return (await cluster.call("alterBackup", { case: "alterBackup", value }, limits)).givenUp.map(toProblem);
   } catch (cause) {

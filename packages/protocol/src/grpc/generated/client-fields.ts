@@ -138,7 +138,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   DescribeBackupCall: {  },
   DescribeBackupAnswer: { enabled: "bool", url: "string", intervalMs: "uint64", retentionMs: "uint64", newestPointMs: "uint64", oldestPointMs: "uint64", lagMs: "uint64", storedBytes: "uint64", remoteLogBytes: "uint64", tieredBytes: "uint64", tieredPartitions: "uint32", problems: "BackupProblem[]", problemCount: "uint32", warnings: "string[]", checkedMs: "uint64", isWorking: "bool", verifiedMs: "uint64" },
   BackupProblem: { topic: "string", partition: "sint32", nodeId: "sint32", reason: "string", offsets: "OffsetRange?" },
-  AlterBackupCall: { repair: "bool", takeOver: "bool", acceptLoss: "AcceptBackupLoss?" },
+  AlterBackupCall: { repair: "bool", takeOver: "bool", acceptLoss: "AcceptBackupLoss?", takeOverWithLoss: "bool" },
   AcceptBackupLoss: { topic: "string", partition: "uint32?" },
   AlterBackupAnswer: { givenUp: "BackupProblem[]" },
   DescribeQuorumCall: {  },

@@ -5650,9 +5650,11 @@ export interface AlterBackupCall {
   /** Makes this cluster the owner of a store that a copy of it uses too. */
   takeOver: boolean;
   acceptLoss: AcceptBackupLoss | undefined;
+  /** Like `take_over`, also if that gives up records that only the copy has uploaded. */
+  takeOverWithLoss: boolean;
 }
 export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBackupCall>({
-  empty: () => ({ repair: false, takeOver: false, acceptLoss: undefined }),
+  empty: () => ({ repair: false, takeOver: false, acceptLoss: undefined, takeOverWithLoss: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlterBackupCall");
@@ -5666,12 +5668,16 @@ export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBa
         case 26:
           m.acceptLoss = r.message(AcceptBackupLoss, "AlterBackupCall.acceptLoss");
           break;
+        case 32:
+          m.takeOverWithLoss = r.bool("AlterBackupCall.takeOverWithLoss");
+          break;
         default:
           r.skip(tag, "AlterBackupCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.takeOverWithLoss) w.bool(m.takeOverWithLoss).tag(32);
     if (m.acceptLoss !== undefined) w.message(m.acceptLoss, AcceptBackupLoss, "AlterBackupCall.acceptLoss").tag(26);
     if (m.takeOver) w.bool(m.takeOver).tag(16);
     if (m.repair) w.bool(m.repair).tag(8);
