@@ -29,7 +29,7 @@ export { RecordCheck, type RecordTimes } from "./batch/record-times.ts";
 export { DELIVER_AT, type DecodedRecord, type Header, type RecordToEncode, type RecordView } from "./batch/record.ts";
 export { findRecordIndexes, keylessRecords, MAX_INVALID_RECORDS } from "./batch/records-where.ts";
 export { type AcceptsSchema, type RecordWithoutSchema, SchemaIdScan } from "./batch/schema-id-scan.ts";
-export { provesCorruption } from "./batch/unreadable.ts";
+export { DecodeLimitError, provesCorruption } from "./batch/unreadable.ts";
 export { producedBatchError, validateBatch } from "./batch/validate.ts";
 
 export * as kafka from "./kafka/index.ts";

@@ -24,7 +24,10 @@ export interface BatchHeader {
   readonly isControl: boolean;
   readonly lastOffsetDelta: number;
   readonly lastOffset: number;
+  /** Kafka stores timestamps beyond 2^53 too, such as nanoseconds. They are rounded. */
   readonly baseTimestamp: number;
+  /** Only set if `baseTimestamp` is rounded. The other records' timestamps count from it. */
+  readonly exactBaseTimestamp?: bigint | undefined;
   readonly maxTimestamp: number;
   /** The id of an idempotent producer; -1 for a non-idempotent producer, whose epoch and sequences have no meaning. */
   readonly producerId: number;
@@ -65,8 +68,6 @@ export function readHeader(view: DataView, at: number): BatchHeader {
   if (baseOffset < 0 || lastOffsetDelta < 0 || !Number.isSafeInteger(lastOffset))
     throw corrupt(at, `base offset ${baseOffset} or last offset delta ${lastOffsetDelta} is out of range`);
   if (recordCount < 0) throw corrupt(at, `the record count ${recordCount} is negative`);
-  if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(maxTimestamp))
-    throw corrupt(at, `timestamps ${baseTimestamp} and ${maxTimestamp}, beyond 2^53 - 1`);
   if (!Number.isSafeInteger(producerId)) throw corrupt(at, `producer id ${producerId}, beyond 2^53 - 1`);
 
   const baseSequence = view.getInt32(at + field.baseSequence);
@@ -85,6 +86,7 @@ export function readHeader(view: DataView, at: number): BatchHeader {
     lastOffsetDelta,
     lastOffset,
     baseTimestamp,
+    exactBaseTimestamp: Number.isSafeInteger(baseTimestamp) ? undefined : view.getBigInt64(at + field.baseTimestamp),
     maxTimestamp,
     producerId,
     producerEpoch: view.getInt16(at + field.producerEpoch),

@@ -79,7 +79,7 @@ export class RecordCursor {
    * @throws ProtocolError CORRUPT_MESSAGE */
   next(): boolean {
     const reader = this.#reader;
-    const { recordCount, baseOffset, baseTimestamp, lastOffsetDelta, timestampType, maxTimestamp } = this.#header;
+    const { recordCount, baseOffset, baseTimestamp, exactBaseTimestamp, lastOffsetDelta, timestampType, maxTimestamp } = this.#header;
     if (this.#count === recordCount) {
       reader.finish();
       return false;
@@ -87,7 +87,10 @@ export class RecordCursor {
     const number = this.#count++;
     this.from = reader.at;
     reader.enter();
-    const timestamp = baseTimestamp + reader.varint();
+    const timestamp =
+      exactBaseTimestamp === undefined && !reader.isAtHugeVarint
+        ? baseTimestamp + reader.varint()
+        : Number((exactBaseTimestamp ?? BigInt(baseTimestamp)) + reader.bigVarint());
     const offsetDelta = reader.varint();
     if (offsetDelta < this.#minOffsetDelta || offsetDelta > lastOffsetDelta)
       throw reader.corrupt(`record ${number} has offset delta ${offsetDelta}, expected ${this.#minOffsetDelta} to ${lastOffsetDelta}`);
@@ -103,7 +106,6 @@ export class RecordCursor {
     reader.skipHeaders(this.headerCount);
     reader.leave();
     this.until = reader.at;
-    if (!Number.isSafeInteger(timestamp)) throw reader.corrupt(`record ${number} has timestamp ${timestamp}, beyond 2^53 - 1`);
     this.offset = baseOffset + offsetDelta;
     this.timestamp = timestampType === "append" ? maxTimestamp : timestamp;
     return true;

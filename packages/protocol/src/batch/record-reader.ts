@@ -86,6 +86,24 @@ export class RecordReader {
     return this.#longVarint();
   }
 
+  /** Whether the next number has more than seven bytes, and so may be beyond 2^53. */
+  get isAtHugeVarint(): boolean {
+    for (let at = this.#at; at < this.#at + 7; at++) if (at >= this.#end || (this.#bytes[at] as number) < 128) return false;
+    return true;
+  }
+
+  /** As {@link varint}, for all 64 bits. */
+  bigVarint(): bigint {
+    const from = this.#at;
+    let zigzag = 0n;
+    for (let shift = 0n; shift < 70n && this.#at < this.#end; shift += 7n) {
+      const byte = this.#bytes[this.#at++] as number;
+      zigzag |= BigInt(byte & 127) << shift;
+      if (byte < 128) return (zigzag >> 1n) ^ -(zigzag & 1n);
+    }
+    throw this.corrupt(`the number at byte ${from} is cut off or has more than 64 bits`);
+  }
+
   /** Reads a length and that many bytes; the length -1 means null. */
   nullableBytes(): Uint8Array | null {
     const length = this.skipNullableBytes();

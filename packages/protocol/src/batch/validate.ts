@@ -27,6 +27,8 @@ export function validateBatch(bytes: Uint8Array, limits: { readonly maxBytes: nu
     throw refusal("CORRUPT_MESSAGE", "its CRC-32C does not match its bytes: it was corrupted in transit; send it again");
   checkCodec(view);
   const header = asInvalidRecord(() => readHeader(view, 0));
+  if (!Number.isSafeInteger(header.baseTimestamp) || !Number.isSafeInteger(header.maxTimestamp))
+    throw refusal("INVALID_RECORD", `it has the timestamps ${header.baseTimestamp} and ${header.maxTimestamp}, beyond 2^53 - 1`);
   checkNumbering(header);
   checkAttributes(header);
   checkProducer(header);
