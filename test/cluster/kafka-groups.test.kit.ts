@@ -149,8 +149,9 @@ export async function groupRig() {
       await clock.runUntil(() => some.every(({ held }) => held.size === total / some.length));
     },
     committed: async (): Promise<number[]> => (await clock.run(admin.fetchGroupOffsets("g"))).map(({ offset }) => offset),
-    async restartNode(): Promise<void> {
+    async restartNode(downMs = 0): Promise<void> {
       host.kill();
+      if (downMs > 0) await clock.advance(downMs);
       host = host.restart();
       node = await clock.run(Node.start({ host, config, logger: silentLogger }));
     },

@@ -284,3 +284,16 @@ test.each<[Options, string]>([
   await using ottla = new Ottla({ bootstrap: "127.0.0.1:9092" });
   expect(() => ottla.consumer({ group: "g", topics: ["t"], ...options })).toThrow(`Cannot use ${text}`);
 });
+
+test("a member that waits for a dead one to expire outlasts a short outage at the moment of its deadline", async () => {
+  await using rig = await groupRig();
+  const options = { groupProtocol: "classic", sessionTimeoutMs: 60_000 } as const;
+  const dead = rig.start(options);
+  await rig.settled([dead]);
+  dead.kill();
+  const waiting = rig.start(options);
+  await rig.clock.advance(28_500);
+  await rig.restartNode(3_000);
+  await rig.clock.runUntil(() => waiting.held.size === PARTITIONS, 120_000);
+  expect(waiting.events).toEqual([`got ${PARTITIONS}`]);
+});

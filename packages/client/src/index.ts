@@ -75,6 +75,7 @@ export type {
   Attempt,
   ConsumerBatch,
   ConsumerLag,
+  ConsumerStall,
   ConsumerRecord,
   ExactlyOnceOptions,
   OnDecodeError,

@@ -154,3 +154,12 @@ export interface ConsumerLag {
   readonly total: number;
   readonly partitions: readonly (TopicPartition & { readonly lag: number })[];
 }
+
+/** A partition in which a consumer makes no progress. */
+export interface ConsumerStall extends TopicPartition {
+  readonly stalledMs: number;
+  /** What it waits for: the application's callback or loop, a broker, an open transaction, a codec, or the end of a rebalance. */
+  readonly cause: "processing" | "fetch" | "transaction" | "codec" | "rebalance";
+  /** A sentence for people. */
+  readonly reason: string;
+}

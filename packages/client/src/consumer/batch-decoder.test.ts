@@ -72,3 +72,18 @@ test.each(["records", "unread batches"])(
     expect(headerCounts).toEqual([MAX_DECODED_HEADERS, 1]);
   },
 );
+
+test("a batch that expands beyond maxDecompressedBytes names the option, and is read with a larger one", async () => {
+  await using cluster = await clusterWith([[recordWith(0, new Uint8Array(2000))]]);
+  const sizes: number[] = [];
+  const read = (maxDecompressedBytes: number) =>
+    cluster.run(
+      cluster
+        .client()
+        .consumer({ ...ALL, maxDecompressedBytes })
+        .run({ eachRecord: ({ value }) => void sizes.push(value!.length) }),
+    );
+  await expect(read(2008)).rejects.toThrow("raise the option maxDecompressedBytes");
+  await read(2009);
+  expect(sizes).toEqual([2000]);
+});

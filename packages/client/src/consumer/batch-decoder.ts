@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/runtime";
-import { openBatch, type RecordCursor, view } from "@ottla/protocol";
+import { MAX_DECOMPRESSED_BYTES, openBatch, type RecordCursor, view } from "@ottla/protocol";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
 import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";
 import { corruptBatchError, UnreadBatch, unreadableRecordError } from "./unread-batch.ts";
@@ -31,13 +31,15 @@ interface Unfinished {
 /** Decodes the fetched batches of one consumer, a limited number of records at a time. */
 export class BatchDecoder {
   readonly #compression: Codecs;
+  readonly #limits: { readonly maxOutputBytes: number };
   /** There is only one, because each may hold 64 MiB. A batch that loses this place is decompressed again. */
   #unfinished: Unfinished | null = null;
   /** The first offset that was not decoded, for each batch that is decoded in part. The partition's position may still be before it. */
   readonly #resumeOffsets = new WeakMap<FetchedBatch, number>();
 
-  constructor(compression: Codecs) {
+  constructor(compression: Codecs, maxDecompressedBytes = MAX_DECOMPRESSED_BYTES) {
     this.#compression = compression;
+    this.#limits = { maxOutputBytes: maxDecompressedBytes };
   }
 
   /** The partition whose first batch is decoded only in part. */
@@ -56,12 +58,13 @@ export class BatchDecoder {
     do {
       const batch = partition.batches[0];
       if (batch === undefined) break;
+      partition.begunBatch = batch;
       const resumed = this.#takeUnfinished(batch);
       const [countBefore, offsetBefore] = [decoded.records.length, decoded.nextOffset];
       let cursor: RecordCursor;
       let stop: Stop;
       try {
-        cursor = resumed ?? (await openBatch(batch.bytes, 0, this.#compression));
+        cursor = resumed ?? (await openBatch(batch.bytes, 0, this.#compression, this.#limits));
         if (partition.generation !== generation) break; // a seek has discarded the buffer meanwhile
         const from = Math.max(partition.position, this.#resumeOffsets.get(batch) ?? 0);
         stop = isLazy
@@ -81,6 +84,7 @@ export class BatchDecoder {
         break;
       }
       partition.batches.shift();
+      partition.begunBatch = null;
       partition.bufferedBytes -= batch.bytes.length;
       bytes += batch.bytes.length;
       expandedBytes += cursor.bytes.length;

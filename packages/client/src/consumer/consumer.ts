@@ -6,13 +6,14 @@ import type { OffsetTransaction } from "../producer/transactions/coordinator.ts"
 import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
-import { measureLag } from "../telemetry/lag.ts";
+import { measureLag, type PartitionValue } from "../telemetry/lag.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { ClassicAssignor } from "../kafka/groups/assignor.ts";
 import type { Topic } from "../topic/topic.ts";
 import type {
   ConsumerBatch,
   ConsumerLag,
+  ConsumerStall,
   ExactlyOnceOptions,
   RunOptions,
   SeekTarget,
@@ -29,6 +30,7 @@ import type { PartitionSource } from "./partition-source.ts";
 import type { Partitions } from "./partitions.ts";
 import { Reader } from "./reader.ts";
 import { checkTarget, consumerSettings, type ConsumerSettings } from "./settings.ts";
+import { StallWatch } from "./stall-watch.ts";
 import type { UnreadBatch } from "./unread-batch.ts";
 
 const LAST_COMMIT_TIMEOUT_MS = 5_000;
@@ -53,6 +55,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #groupPartitions: GroupPartitions | null;
   /** Delivers the records to the application's loop or `run` callback. */
   readonly #reader: Reader<R>;
+  readonly #stallWatch: StallWatch;
   /** `onAssigned`, `onRevoked` and `onLost`. */
   readonly #rebalanceScope: CallbackScope;
   readonly #closing = new AbortController();
@@ -88,6 +91,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
             rebalanceScope: this.#rebalanceScope,
           });
     this.#source = this.#groupPartitions ?? new AssignedPartitions({ ...source, commits: this.#commits });
+    this.#stallWatch = new StallWatch(cluster, this.#settings, this.#source);
     this.#reader = new Reader({
       cluster,
       group,
@@ -96,7 +100,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onDecodeError: this.#settings.onDecodeError,
       closing: this.#closing.signal,
       signal: options.signal,
-      onActiveChange: (isActive) => this.#groupPartitions?.setReaderActive(isActive),
+      onActiveChange: (isActive) => {
+        this.#groupPartitions?.setReaderActive(isActive);
+        if (isActive && !this.#closing.signal.aborted) this.#stallWatch.start();
+        else this.#stallWatch.stop();
+      },
       // `runExactlyOnce` calls this once every former process with the same transactional id is fenced.
       onFenced: (transactionalId) => this.#groupPartitions?.takeOver(transactionalId),
       // The reader calls this after `close`, once the last record is processed, to get that record committed. A group member commits it
@@ -261,13 +269,15 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     return { total: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions };
   }
 
-  /** Reports the lag of this consumer as a metric until it is closed.
+  /** Reports the lag and the stalls of this consumer as metrics until it is closed.
    * @internal */
   reportLag(telemetry: Telemetry): void {
     const { group, isolation } = this.#settings;
     const { signal } = this.#closing;
     const partitions = (): readonly Partition[] => (this.#source.hasStarted ? this.#source.partitions.all : []);
     onAbort(signal, telemetry.lag.add({ group, measure: () => measureLag(this.#cluster, partitions(), isolation, signal) }));
+    const stalled = async (): Promise<PartitionValue[]> => this.stalls().map((stall) => ({ ...stall, value: stall.stalledMs / 1000 }));
+    onAbort(signal, telemetry.stalled.add({ group, measure: stalled }));
   }
 
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
@@ -291,9 +301,19 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "Cannot commit while runExactlyOnce processes records: it commits their offsets with its transaction",
       );
     const offsetsToStore = await this.#offsetsToStore(offsets);
+    for (const each of offsetsToStore) this.#warnOfSkippedRecords(each);
     // Set before the commit is sent, so that an automatic commit that begins meanwhile does not overwrite it with an older offset.
     for (const { partition, offset } of offsetsToStore) partition.processed = Math.max(partition.processed, offset);
     await commits.commitOffsets(offsetsToStore);
+  }
+
+  /** With kafkajs, this is how a batch is ended early. Here the application may also just be committing later than it reads. */
+  #warnOfSkippedRecords({ partition: { openBatch, paused, redeliverFrom, topic }, offset }: OffsetToStore): void {
+    if (openBatch === null || !paused || redeliverFrom !== null || offset < openBatch.firstOffset || offset > openBatch.lastOffset) return;
+    this.#cluster.warnOnce(
+      { group: this.#settings.group, topic: topic.name },
+      `a part of a batch of topic "${topic.name}" was committed while its partition was paused. The rest of that batch is not delivered again unless you call consumer.redeliver(record)`,
+    );
   }
 
   /** Commits as {@link commit} does, with a transaction.
@@ -337,6 +357,30 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   resume(partitions?: readonly TopicPartition[]): void {
     this.#source.pause(partitions, false);
+  }
+
+  /**
+   * Ends the batch in progress early: this record and the later ones of its batch do not count as processed, and are delivered again. Call
+   * it in `eachBatch` or a loop over {@link batches}, and then return. To wait before they come again, {@link pause} the partition too.
+   * @throws OptionError if the record is not in a batch that is being processed
+   */
+  redeliver({ topic, partition: number, offset }: TopicPartitionOffset): void {
+    const partition = this.#source.partitions.all.find((each) => each.topic.name === topic && each.partition === number);
+    // After a seek, or once another member has the partition, the rest of the batch does not count anyway.
+    if (partition === undefined || (partition.openBatch?.generation ?? partition.generation) !== partition.generation) return;
+    const batch = partition.openBatch;
+    if (batch === null || !(Number.isInteger(offset) && offset >= batch.firstOffset && offset <= batch.lastOffset)) {
+      const why =
+        batch === null ? "no batch of it is being processed" : `the batch has offsets ${batch.firstOffset} to ${batch.lastOffset}`;
+      throw new OptionError("offset", `Cannot redeliver ${partition.label} from offset ${offset}: ${why}; use seek for other records`);
+    }
+    batch.redeliverFrom = offset;
+    partition.position = offset;
+  }
+
+  /** The partitions that have made no progress for 30 s although they are not paused, with the reason. The consumer logs them too. */
+  stalls(): ConsumerStall[] {
+    return this.#stallWatch.stalls;
   }
 
   /** Continues the partition at the target. */
@@ -386,6 +430,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   async #close(): Promise<void> {
     this.#commits?.stopTimer();
+    this.#stallWatch.stop();
     this.#closing.abort(new ClosedError("go on consuming", "this consumer"));
     const isProcessing = this.#source.partitions.all.some(({ processing }) => processing.isActive);
     const committed = this.#commitLast();

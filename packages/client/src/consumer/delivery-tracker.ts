@@ -88,8 +88,15 @@ export class DeliveryTracker {
   /** Marks the last record or batch as processed. */
   markProcessed(): void {
     if (this.#unfinished === null) return;
-    const { cursor, nextOffset } = this.#unfinished;
+    const { cursor } = this.#unfinished;
     const { partition } = cursor;
+    const { redeliverFrom } = partition;
+    const nextOffset = redeliverFrom ?? this.#unfinished.nextOffset;
+    if (redeliverFrom !== null) {
+      const index = cursor.records.findIndex(({ offset }) => offset >= redeliverFrom);
+      this.#budget.left += cursor.index - index;
+      cursor.index = index;
+    }
     // Advance the processed offset, but never move it back. It is ahead already if the reader committed records explicitly, then failed,
     // and is now getting them again.
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
@@ -137,6 +144,8 @@ export class DeliveryTracker {
     try {
       const records = partition.codecs === null ? raw : decodeRecords(partition, raw);
       this.#delivered(cursor, index + records.length);
+      const [firstOffset, lastOffset] = [raw[0]?.offset ?? 0, raw[records.length - 1]?.offset ?? -1];
+      partition.openBatch = { generation: cursor.generation, firstOffset, lastOffset, redeliverFrom: null };
       return { topic: partition.topic.name, partition: partition.partition, records, highWatermark };
     } catch (error) {
       this.#noteBadRecord(cursor, error);
@@ -193,6 +202,8 @@ export class DeliveryTracker {
 
   /** Called when the reader stops: records that were not delivered are kept for the next reader. */
   release(): void {
+    // A loop that is left after `redeliver` continues there.
+    if ((this.#processing?.redeliverFrom ?? null) !== null) this.markProcessed();
     if (this.#cursor !== null) this.#source.partitions.giveBack(this.#cursor);
     this.#cursor = null;
     this.#bad = null;
@@ -226,6 +237,8 @@ export class DeliveryTracker {
   #stopProcessing(): void {
     const partition = this.#processing;
     this.#processing = null;
-    partition?.processing.ended();
+    if (partition === null) return;
+    partition.openBatch = null;
+    partition.processing.ended();
   }
 }

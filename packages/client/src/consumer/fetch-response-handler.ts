@@ -74,15 +74,16 @@ export class FetchResponseHandler {
       if (fetchState.token !== token) continue;
       fetchState.drop();
       // If the fetch went to a preferred read replica, ask the leader next, without a delay. If it went to the leader, back off.
-      if (!fetchState.readReplica.fallBackToLeader(cluster.host.clock.monotonicMs())) this.backOff(partition);
+      if (!fetchState.readReplica.fallBackToLeader(cluster.host.clock.monotonicMs())) this.backOff(partition, messageOf(error));
     }
   }
 
   /** Delays the next fetch of the partition.
    * @returns the monotonic time of the next attempt */
-  backOff(partition: Partition): number {
+  backOff(partition: Partition, why: string): number {
     const { clock, random } = this.#options.cluster.host;
     const { fetchState, topic, partition: number } = partition;
+    fetchState.lastError = why;
     // The leader and its epoch are remembered, because a new leader is tried without the delay.
     fetchState.leadershipAtFailure = this.#options.cluster.metadata.leadership(topic.id, number);
     fetchState.retryAtMs = clock.monotonicMs() + backoffMs(random, ++fetchState.failures, RETRY);
@@ -98,7 +99,7 @@ export class FetchResponseHandler {
     // Discard an answer from an older leader epoch than the consumer knows (-1 means unknown). The broker has missed a change of leader, so
     // the answer may contain records that the new leader does not have.
     if (cached !== undefined && answer.leaderEpoch >= 0 && answer.leaderEpoch < cached.leaderEpoch) {
-      this.backOff(partition);
+      this.backOff(partition, `the broker has leader epoch ${answer.leaderEpoch}, and the metadata ${cached.leaderEpoch}`);
       return metadata.requestRefresh();
     }
     if (answer.divergesAt !== undefined) {
@@ -129,7 +130,7 @@ export class FetchResponseHandler {
     const reaction = reactionToFetchError(partition, answer, cluster.host.clock.monotonicMs(), cluster);
     if (reaction === "out-of-range") return onOutOfRange(partition);
     if (reaction !== "retry") return onFailed(partition, reaction);
-    this.backOff(partition);
+    this.backOff(partition, answer.errorMessage || errorName(answer.errorCode));
     cluster.metadata.applyLeaderHint(partition.topic.id, partition.partition, answer.leader);
   }
 }

@@ -15,6 +15,13 @@ export class FetchState {
   leadershipAtFailure: string | null = null;
   /** The monotonic time at which the current series of storage errors began. */
   storageErrorsSinceMs: number | null = null;
+  /** Why the last fetch failed or was not sent; null after a success. */
+  lastError: string | null = null;
+  successes = 0;
+  /** The high watermark in the last response, also if an open transaction hides the records before it. */
+  logEndOffset = -1;
+  /** Since when the reader has not been able to take from the buffer, and the batch that has been first in it. */
+  waiting: { batch: object | undefined; readonly sinceMs: number } | null = null;
 
   /** Called when a fetch is sent.
    * @returns its token */
@@ -23,7 +30,10 @@ export class FetchState {
     return ++this.token;
   }
 
-  succeeded(): void {
+  succeeded(logEndOffset: number): void {
+    this.successes++;
+    this.lastError = null;
+    this.logEndOffset = logEndOffset;
     this.failures = 0;
     this.storageErrorsSinceMs = null;
   }

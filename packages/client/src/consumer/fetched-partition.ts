@@ -34,7 +34,7 @@ export function bufferBatches(
 ): { bytes: number; error: ConsumeError | null } {
   const before = partition.bufferedBytes;
   let error: ConsumeError | null = null;
-  partition.fetchState.succeeded();
+  partition.fetchState.succeeded(answer.highWatermark);
   partition.highWatermark = isolation === 1 ? answer.lastStableOffset : answer.highWatermark;
   const aborted = new AbortedRecords(answer.aborted);
   try {

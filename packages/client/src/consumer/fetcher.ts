@@ -6,6 +6,7 @@ import type { ConsumeError } from "../errors.ts";
 import { FetchResponseHandler, type SentPartition } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
 import type { Partition } from "./partition.ts";
+import { BLOCKED_AFTER_MS, PrefetchBudget } from "./prefetch-budget.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
 /**
@@ -24,7 +25,9 @@ const PARTITION_REQUEST_BYTES = 72;
 interface Fetch {
   readonly kind: "backlog" | "idle";
   readonly node: number;
-  readonly maxBytes: number;
+  readonly expectedBytes: number;
+  /** Whether the leader must answer itself. */
+  readonly isFromLeader: boolean;
   readonly sent: readonly SentPartition[];
 }
 
@@ -47,16 +50,15 @@ export class Fetcher {
   readonly #responses: FetchResponseHandler;
   #partitions: Partition[] = [];
   readonly #inFlight = new Set<Fetch>();
-  #bufferedBytes = 0;
-  /** The most bytes that the fetches in flight may return. */
-  #expectedBytes = 0;
+  readonly #budget: PrefetchBudget;
   #scheduled = false;
   #timer: Timer | null = null;
   readonly #closing = new AbortController();
 
   constructor(options: FetcherOptions) {
     this.#options = options;
-    this.#responses = new FetchResponseHandler({ ...options, onBuffered: (bytes) => (this.#bufferedBytes += bytes) });
+    this.#budget = new PrefetchBudget(options.settings.prefetchBytes);
+    this.#responses = new FetchResponseHandler({ ...options, onBuffered: (bytes) => (this.#budget.bufferedBytes += bytes) });
   }
 
   add(partitions: readonly Partition[]): void {
@@ -70,7 +72,7 @@ export class Fetcher {
 
   /** Called when bytes have left the buffer. */
   onBufferFreed(bytes: number): void {
-    this.#bufferedBytes -= bytes;
+    this.#budget.bufferedBytes -= bytes;
     this.schedule();
   }
 
@@ -120,10 +122,11 @@ export class Fetcher {
     const nowMs = cluster.host.clock.monotonicMs();
     const byNode = new Map<number, Partition[]>();
     let nextRetryMs = Number.POSITIVE_INFINITY;
+    const blocked = this.#budget.update(this.#partitions, nowMs);
     for (const partition of this.#partitions) {
       const { readReplica, retryAtMs } = partition.fetchState;
       const isFetchInFlight = partition.fetchState.node !== null;
-      if (!partition.hasFetchOffset || partition.stopped || isFetchInFlight || partition.isFullyFetched) continue;
+      if (!partition.hasFetchOffset || blocked.has(partition) || isFetchInFlight || partition.isFullyFetched) continue;
       // A partition is fetched at most about two responses ahead of the reader.
       if (partition.bufferedBytes >= 2 * settings.maxPartitionBytes) continue;
       if (retryAtMs > nowMs) {
@@ -137,10 +140,14 @@ export class Fetcher {
       const node = readReplica.node ?? leader;
       if (node < 0 || cluster.connection(node) === undefined) {
         cluster.metadata.requestRefresh();
-        nextRetryMs = Math.min(nextRetryMs, this.#responses.backOff(partition));
+        nextRetryMs = Math.min(nextRetryMs, this.#responses.backOff(partition, "the partition has no leader"));
       } else if (byNode.get(node)?.push(partition) === undefined) byNode.set(node, [partition]);
     }
-    for (const [node, partitions] of byNode) this.#fetchAll(node, partitions);
+    // Long polls go first, because a backlog takes all the room that there is.
+    for (const [node, partitions] of byNode) for (const each of this.#apart(partitions, nowMs)) this.#fetchIdle(node, each);
+    for (const [node, partitions] of byNode) for (const each of this.#apart(partitions, nowMs)) this.#fetchBacklog(node, each);
+    // Partitions that use up the budget may turn out to be blocked.
+    if (byNode.size > 0 && this.#budget.roomBytes <= 0) nextRetryMs = Math.min(nextRetryMs, nowMs + BLOCKED_AFTER_MS);
     this.#timer?.cancel();
     this.#timer = nextRetryMs === Number.POSITIVE_INFINITY ? null : cluster.host.clock.after(nextRetryMs - nowMs, () => this.schedule());
   }
@@ -150,19 +157,33 @@ export class Fetcher {
     return node !== null && this.#options.cluster.connection(node)?.suspect !== false;
   }
 
-  #fetchAll(node: number, partitions: readonly Partition[]): void {
+  /** Kafka's request has one rack for all its partitions, so those that must not be sent to a replica need a request without one. */
+  #apart(partitions: readonly Partition[], nowMs: number): (readonly Partition[])[] {
+    const { cluster, settings } = this.#options;
+    if (settings.rack === "" || cluster.knownProtocol !== "kafka") return [partitions];
+    return [true, false].map((wanted) => partitions.filter((each) => each.fetchState.readReplica.mustFetchFromLeader(nowMs) === wanted));
+  }
+
+  get #partitionsPerRequest(): number {
+    return Math.floor(this.#options.cluster.maxRequestBytes / PARTITION_REQUEST_BYTES);
+  }
+
+  #fetchBacklog(node: number, partitions: readonly Partition[]): void {
     const { maxBytes, maxPartitionBytes } = this.#options.settings;
     const backlog = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark > fetchOffset);
-    const fitInRequest = Math.floor(this.#options.cluster.maxRequestBytes / PARTITION_REQUEST_BYTES);
-    const maxPartitionsPerFetch = Math.min(fitInRequest, Math.max(1, Math.floor(maxBytes / maxPartitionBytes)));
+    const maxPartitionsPerFetch = Math.min(this.#partitionsPerRequest, Math.max(1, Math.floor(maxBytes / maxPartitionBytes)));
     // The backlog is spread over `MAX_BACKLOG_FETCHES` requests, or more if they would exceed `maxBytes`.
     const partitionsPerFetch = Math.min(maxPartitionsPerFetch, Math.ceil(backlog.length / MAX_BACKLOG_FETCHES));
     for (let from = 0; from < backlog.length; from += partitionsPerFetch)
       this.#fetch("backlog", node, backlog.slice(from, from + partitionsPerFetch), maxBytes);
+  }
+
+  #fetchIdle(node: number, partitions: readonly Partition[]): void {
+    const { maxBytes, maxPartitionBytes } = this.#options.settings;
     const idle = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark <= fetchOffset);
-    // Long polls reserve little of the buffer, so that a backlog can use the rest.
-    for (let from = 0; from < idle.length; from += fitInRequest)
-      this.#fetch("idle", node, idle.slice(from, from + fitInRequest), Math.min(maxBytes, maxPartitionBytes));
+    const count = this.#partitionsPerRequest;
+    for (let from = 0; from < idle.length; from += count)
+      this.#fetch("idle", node, idle.slice(from, from + count), Math.min(maxBytes, maxPartitionBytes));
   }
 
   #fetch(kind: Fetch["kind"], node: number, partitions: readonly Partition[], limitBytes: number): void {
@@ -170,24 +191,19 @@ export class Fetcher {
     const connection = cluster.connection(node);
     // Long polls have their own limit. Each is followed by the next at once, so with a shared limit they could starve the backlog fetches.
     const count = this.#fetchesAt(node, kind).length;
-    const maxBytes = Math.min(
-      limitBytes,
-      partitions.length * settings.maxPartitionBytes,
-      settings.prefetchBytes - this.#bufferedBytes - this.#expectedBytes,
-    );
-    if (connection === undefined || count >= (kind === "idle" ? MAX_IDLE_FETCHES : MAX_BACKLOG_FETCHES)) return;
-    // Wait while buffered and expected bytes use up `prefetchBytes`. With nothing buffered or expected, a fetch is always sent.
-    if (maxBytes <= 0 && this.#bufferedBytes + this.#expectedBytes > 0) return;
+    const maxBytes = Math.min(limitBytes, partitions.length * settings.maxPartitionBytes, this.#budget.roomBytes);
+    if (connection === undefined || maxBytes <= 0 || count >= (kind === "idle" ? MAX_IDLE_FETCHES : MAX_BACKLOG_FETCHES)) return;
     // These partitions come last next time, so that all get their turn.
     const fetching = new Set(partitions);
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
     // `begin` marks a fetch as in flight. It returns a token, with which the response handler detects that the fetch was dropped meanwhile.
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
-    const request = (): FetchRequest => fetchRequest(cluster, settings, Math.max(1, maxBytes), partitions);
-    const fetch = { kind, node, maxBytes, sent };
-    this.#inFlight.add(fetch);
-    this.#expectedBytes += maxBytes;
+    const request = (): FetchRequest => fetchRequest(cluster, settings, maxBytes, partitions);
     const sentMs = cluster.host.clock.monotonicMs();
+    const isFromLeader = partitions.some(({ fetchState }) => fetchState.readReplica.mustFetchFromLeader(sentMs));
+    const fetch = { kind, node, expectedBytes: kind === "idle" ? 0 : maxBytes, isFromLeader, sent };
+    this.#inFlight.add(fetch);
+    this.#budget.expectedBytes += fetch.expectedBytes;
     connection.transport
       .fetch(request, {
         timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS[cluster.knownProtocol ?? "grpc"] + connection.backoffMs,
@@ -201,7 +217,7 @@ export class Fetcher {
           this.#release(fetch);
           const hasWaited = cluster.host.clock.monotonicMs() - sentMs >= settings.maxWaitMs / 2;
           const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);
-          if (wasQuiet && cluster.knownProtocol === "kafka" && awaited(fetch).length > 0) this.#mergeLongPolls(node);
+          if (wasQuiet && cluster.knownProtocol === "kafka" && awaited(fetch).length > 0) this.#mergeLongPolls(fetch);
           // Only the first partition with records may exceed the limits of a fetch, so a large batch further back would never fit.
           const leftOut = this.#responses.onResponse(sent, response);
           if (leftOut.size > 0) this.#partitions = moveToFront(this.#partitions, leftOut);
@@ -223,15 +239,16 @@ export class Fetcher {
 
   /** Makes room for other fetches. */
   #release(fetch: Fetch): void {
-    if (this.#inFlight.delete(fetch)) this.#expectedBytes -= fetch.maxBytes;
+    if (this.#inFlight.delete(fetch)) this.#budget.expectedBytes -= fetch.expectedBytes;
   }
 
   /**
    * Abandons the long polls at a broker, so that the next one has all their partitions. On Kafka each needs a connection, and partitions
    * that have caught up at different times would stay apart forever.
    */
-  #mergeLongPolls(node: number): void {
-    for (const { partition } of this.#fetchesAt(node, "idle").flatMap(awaited)) partition.fetchState.drop();
+  #mergeLongPolls({ node, isFromLeader }: Fetch): void {
+    const others = this.#fetchesAt(node, "idle").filter((fetch) => fetch.isFromLeader === isFromLeader);
+    for (const { partition } of others.flatMap(awaited)) partition.fetchState.drop();
   }
 }
 

@@ -24,8 +24,13 @@ interface ReadOptions {
   readonly maxBytes?: number;
   /** The size limit for one partition in a fetch response. 1 MiB by default. */
   readonly maxPartitionBytes?: number;
-  /** The limit for bytes that are fetched ahead of processing, for all partitions together. 16 MiB by default. */
+  /**
+   * The limit for bytes that are fetched ahead of processing, for all partitions together. 16 MiB by default. Partitions that are paused or
+   * wait for a retry keep as much again.
+   */
   readonly prefetchBytes?: number;
+  /** The size limit of a batch after decompression. Reading fails at a larger one. 64 MiB by default. */
+  readonly maxDecompressedBytes?: number;
   /**
    * `end`: stop at the offsets that were the end of the partitions at the start. A consumer that shares `topics` with others stops once the
    * group has committed everything up to there: until then it waits for the others, and takes over the partitions of members that leave.
@@ -73,7 +78,7 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   readonly group: string;
   /**
    * The topics to read; those that do not exist yet are read once they do. A regular expression subscribes to every topic whose name
-   * contains a match. The cluster evaluates it, in RE2's syntax; in a classic group the consumer does.
+   * contains a match. The cluster evaluates it if RE2 can; otherwise, and in a classic group, the consumer does.
    */
   readonly topics: readonly T[] | RegExp;
   /**

@@ -17,6 +17,14 @@ export interface FetchedBatch {
   readonly bytes: Uint8Array;
 }
 
+interface OpenBatch {
+  /** That of the partition when the batch was delivered. */
+  readonly generation: number;
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  redeliverFrom: number | null;
+}
+
 /** Decoded records of one partition. Those before `index` have been delivered. */
 export interface Cursor {
   readonly partition: Partition;
@@ -81,6 +89,10 @@ export class Partition {
   failure: ConsumeError | null = null;
   readonly batches: FetchedBatch[] = [];
   bufferedBytes = 0;
+  /** The last batch that the decoder has begun. While it is in `batches`, some of its records may have been handed on. */
+  begunBatch: FetchedBatch | null = null;
+  /** The offsets of the batch that the application is processing, and the first of them that it wants again. */
+  openBatch: OpenBatch | null = null;
   /** Decoded records that were not delivered before the reader stopped or the partition was paused. */
   undelivered: Cursor | null = null;
   /** The records between `undelivered` and `batches`. */
@@ -176,6 +188,11 @@ export class Partition {
     return this.#gap.until === this.highWatermark ? this.#gap.from : this.highWatermark;
   }
 
+  /** The offset from which the application wants the batch in progress again; null if it does not. */
+  get redeliverFrom(): number | null {
+    return this.openBatch?.generation === this.generation ? this.openBatch.redeliverFrom : null;
+  }
+
   /** Whether nothing of the partition may be fetched or delivered at present. */
   get stopped(): boolean {
     return this.paused || this.suspended;
@@ -235,6 +252,21 @@ export class Partition {
     return freed;
   }
 
+  /** Discards the batches that are not decoded yet, which are then fetched again.
+   * @returns how many bytes that freed in the buffer */
+  discardBuffer(): number {
+    if (!this.hasFetchOffset) return 0;
+    const discarded = this.batches.splice(this.batches[0] === this.begunBatch ? 1 : 0);
+    const [first] = discarded;
+    if (first === undefined) return 0;
+    this.fetchState.drop();
+    this.fetchOffset = Math.max(first.header.baseOffset, this.position);
+    this.#epochs.truncate(this.fetchOffset);
+    const freed = discarded.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    this.bufferedBytes -= freed;
+    return freed;
+  }
+
   /** Discards the position and everything that was fetched, until {@link seek} sets a new one.
    * @returns how many bytes that freed in the buffer */
   clearPosition(): number {
@@ -248,6 +280,7 @@ export class Partition {
     this.startsBeyondEnd = false;
     this.batches.length = 0;
     this.bufferedBytes = 0;
+    this.begunBatch = null;
     this.undelivered = null;
     this.codecWait?.cancel();
     this.codecWait = null;

@@ -57,10 +57,9 @@ export class Partitions {
       onFailed: (partition, error) => this.#fail(partition, error),
     });
     this.#ready = new ReadyPartitions(
-      cluster,
-      signal,
+      options,
       (bytes) => this.#fetcher.onBufferFreed(bytes),
-      () => this.#wake(),
+      (partition) => this.markReady(partition),
     );
     const close = (): void => {
       this.#fetcher.close();
@@ -180,6 +179,8 @@ export class Partitions {
   /** Called when the partition may have records to deliver. */
   markReady(partition: Partition): void {
     this.#ready.add(partition);
+    // A blocked partition is not fetched.
+    if (partition.fetchState.waiting !== null) this.#fetcher.schedule();
     this.#wake();
   }
 

@@ -20,6 +20,11 @@ export class ReadEpochs {
     return this.#starts.findLast(({ from }) => from < offset)?.epoch ?? -1;
   }
 
+  /** Called when the records from `offset` on will be fetched again. */
+  truncate(offset: number): void {
+    this.#starts = this.#starts.filter(({ from }) => from < offset);
+  }
+
   /** Forgets all epochs and starts again at `offset`.
    * @param epoch the epoch of the record before it, -1 if unknown */
   reset(offset: number, epoch: number): void {

@@ -163,7 +163,7 @@ export class Reader<R> {
       settings,
       budget: this.#budget,
       signals: signal === undefined ? [closing] : [closing, signal],
-      process: (task, runEnding) => cluster.callbacks.track(attempts.process(task, runEnding)),
+      process: (task, runEnding, pause) => cluster.callbacks.track(attempts.process(task, runEnding, pause)),
     });
     this.#parallel = true;
     try {

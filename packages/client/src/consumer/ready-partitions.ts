@@ -3,12 +3,20 @@ import type { ConsumeError } from "../errors.ts";
 import { BatchDecoder } from "./batch-decoder.ts";
 import { CodecWait } from "./codec-wait.ts";
 import type { Cursor, Partition } from "./partition.ts";
+import type { ConsumerSettings } from "./settings.ts";
+
+interface ReadyPartitionsOptions {
+  readonly cluster: Cluster;
+  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes">;
+  /** Aborts when the consumer closes. */
+  readonly signal: AbortSignal;
+}
 
 /** Chooses the partition whose records are delivered next: partitions with buffered records take turns. */
 export class ReadyPartitions {
   readonly #cluster: Cluster;
   readonly #decoder: BatchDecoder;
-  readonly #wake: () => void;
+  readonly #onDecodable: (partition: Partition) => void;
   readonly #freed: (bytes: number) => void;
   readonly #ready = new Set<Partition>();
   readonly #closing: AbortSignal;
@@ -17,12 +25,16 @@ export class ReadyPartitions {
   decodesLazily = false;
 
   /** @param freed called with the number of bytes that left the buffer
-   * @param wake called when a partition no longer waits for a codec */
-  constructor(cluster: Cluster, closing: AbortSignal, freed: (bytes: number) => void, wake: () => void) {
+   * @param onDecodable called when a partition no longer waits for a codec */
+  constructor(
+    { cluster, settings, signal }: ReadyPartitionsOptions,
+    freed: (bytes: number) => void,
+    onDecodable: (partition: Partition) => void,
+  ) {
     this.#cluster = cluster;
-    this.#decoder = new BatchDecoder(cluster.host.codecs);
-    this.#closing = closing;
-    this.#wake = wake;
+    this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes);
+    this.#closing = signal;
+    this.#onDecodable = onDecodable;
     this.#freed = freed;
   }
 
@@ -105,11 +117,10 @@ export class ReadyPartitions {
     const { partition } = cursor;
     const { ready, wait } = CodecWait.split(cursor, from);
     partition.codecWait = wait;
+    // The partition may be fetched again.
+    if (partition.fetchState.waiting !== null) this.#freed(0);
     if (this.#closing.aborted) wait?.cancel();
-    void wait?.run(this.#cluster.topicCodecs).then(() => {
-      this.add(partition);
-      this.#wake();
-    });
+    void wait?.run(this.#cluster.topicCodecs).then(() => this.#onDecodable(partition));
     return ready ?? "obsolete";
   }
 }

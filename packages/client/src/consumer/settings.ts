@@ -1,3 +1,4 @@
+import { MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
@@ -38,6 +39,7 @@ export interface ConsumerSettings {
   readonly maxBytes: number;
   readonly maxPartitionBytes: number;
   readonly prefetchBytes: number;
+  readonly maxDecompressedBytes: number;
   /** Empty if the option is left out. */
   readonly rack: string;
   readonly untilEnd: boolean;
@@ -48,7 +50,7 @@ export interface ConsumerSettings {
 
 const OPTIONS = [
   ...["assign", "topics", "group", "shareGroup", "offsetReset", "autoCommit", "autoCommitIntervalMs", "isolation", "maxWaitMs", "minBytes"],
-  ...["maxBytes", "maxPartitionBytes", "prefetchBytes", "until", "count", "signal", "rack", "onDecodeError"],
+  ...["maxBytes", "maxPartitionBytes", "prefetchBytes", "maxDecompressedBytes", "until", "count", "signal", "rack", "onDecodeError"],
 ];
 const OPTIONS_OF_MEMBERS = [
   "instanceId",
@@ -114,6 +116,11 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     maxBytes: wholeNumberOption("maxBytes", options.maxBytes, 4 * MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
     maxPartitionBytes: wholeNumberOption("maxPartitionBytes", options.maxPartitionBytes, MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
     prefetchBytes: wholeNumberOption("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" }),
+    maxDecompressedBytes: wholeNumberOption("maxDecompressedBytes", options.maxDecompressedBytes, MAX_DECOMPRESSED_BYTES, {
+      min: KIB,
+      max: 2 * GIB - 1,
+      unit: "bytes",
+    }),
     rack,
     onDecodeError: onDecodeErrorSetting(options.onDecodeError),
     untilEnd: enumOption<"end" | "never">("until", options.until, "never", ["end"]) === "end",

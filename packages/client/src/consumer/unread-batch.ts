@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import type { BatchHeader, RecordCursor, RecordView } from "@ottla/protocol";
+import { type BatchHeader, DecodeLimitError, type RecordCursor, type RecordView } from "@ottla/protocol";
 import { ConsumeError } from "../errors.ts";
 import { KeyValueDecoder } from "./key-value-decoder.ts";
 import type { Partition } from "./partition.ts";
@@ -87,7 +87,8 @@ export function corruptBatchError(
   { baseOffset, lastOffset }: BatchHeader,
   cause: unknown,
 ): ConsumeError {
-  const why = `Cannot read ${label} at offset ${baseOffset}: ${messageOf(cause)}; seek to offset ${lastOffset + 1} to skip the batch`;
+  const raise = cause instanceof DecodeLimitError ? "raise the option maxDecompressedBytes, or " : "";
+  const why = `Cannot read ${label} at offset ${baseOffset}: ${messageOf(cause)}; ${raise}seek to offset ${lastOffset + 1} to skip the batch`;
   return new ConsumeError("CORRUPT_MESSAGE", topic.name, partition, why, cause);
 }
 

@@ -24,6 +24,7 @@ export interface Instruments {
   readonly processDuration: ReturnType<Meter["createHistogram"]>;
   readonly delay: ReturnType<Meter["createHistogram"]>;
   readonly lag: ReturnType<Meter["createObservableGauge"]>;
+  readonly stalled: ReturnType<Meter["createObservableGauge"]>;
 }
 
 export function createInstruments(meter: Meter): Instruments {
@@ -40,6 +41,7 @@ export function createInstruments(meter: Meter): Instruments {
     processDuration: meter.createHistogram("messaging.process.duration", seconds("Duration of processing.", DURATION_BUCKETS_S)),
     delay: meter.createHistogram("ottla.consumer.delay", seconds("Time from a record's timestamp to its delivery.", DELAY_BUCKETS_S)),
     lag: meter.createObservableGauge("ottla.consumer.lag", records("Records of a partition that are not processed yet.")),
+    stalled: meter.createObservableGauge("ottla.consumer.stalled", { description: "Time without progress in a partition.", unit: "s" }),
   };
 }
 

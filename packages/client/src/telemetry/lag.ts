@@ -2,7 +2,7 @@ import { deadline } from "@ottla/runtime";
 import { abortable, createChildSignal } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
-import type { ConsumerLag } from "../consumer/api.ts";
+import type { TopicPartition } from "../consumer/api.ts";
 import { offsetsAt } from "../consumer/locate.ts";
 import type { Partition } from "../consumer/partition.ts";
 import type { Attributes, Gauge, GaugeResult } from "./api.ts";
@@ -11,15 +11,19 @@ import { destinationAttributes, PARTITION } from "./conventions.ts";
 /** The export of all the application's metrics waits for the lag, so a broker that is down must not hold it up for long. */
 const MEASURE_TIMEOUT_MS = 2_000;
 
-export interface LagSource {
-  readonly group: string | null;
-  measure(): Promise<ConsumerLag["partitions"]>;
+export interface PartitionValue extends TopicPartition {
+  readonly value: number;
 }
 
-/** Reports the lag of the open consumers whenever the SDK collects metrics. */
-export class LagGauge {
+export interface GaugeSource {
+  readonly group: string | null;
+  measure(): Promise<PartitionValue[]>;
+}
+
+/** Reports a value for each partition of the open consumers whenever the SDK collects metrics. */
+export class PartitionGauge {
   readonly #gauge: Gauge;
-  readonly #sources = new Set<LagSource>();
+  readonly #sources = new Set<GaugeSource>();
   /**
    * The series of the last report. The SDK goes on exporting the last value of a series, so one whose partition has gone to another process
    * has to be set to 0.
@@ -31,7 +35,7 @@ export class LagGauge {
   }
 
   /** @returns a function that ends the reports */
-  add(source: LagSource): () => void {
+  add(source: GaugeSource): () => void {
     if (this.#isIdle) this.#gauge.addCallback(this.#observe);
     this.#sources.add(source);
     return () => {
@@ -49,10 +53,10 @@ export class LagGauge {
     const current = new Map<string, Attributes>();
     for (const { source, partitions } of measured) {
       if (!this.#sources.has(source)) continue;
-      for (const { topic, partition, lag } of partitions) {
+      for (const { topic, partition, value } of partitions) {
         const attributes = { ...destinationAttributes(topic, source.group), [PARTITION]: String(partition) };
         current.set(JSON.stringify(attributes), attributes);
-        result.observe(lag, attributes);
+        result.observe(value, attributes);
       }
     }
     for (const [series, attributes] of this.#reported) if (!current.has(series)) result.observe(0, attributes);
@@ -70,7 +74,7 @@ export async function measureLag(
   partitions: readonly Partition[],
   isolation: 0 | 1,
   closing: AbortSignal,
-): Promise<ConsumerLag["partitions"]> {
+): Promise<PartitionValue[]> {
   using ended = createChildSignal(closing);
   const limit = deadline(cluster.host.clock, MEASURE_TIMEOUT_MS, "Measuring the lag", ended.signal);
   const requests = partitions.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
@@ -79,6 +83,6 @@ export async function measureLag(
   return partitions.flatMap((each) => {
     const end = ends?.get(each) ?? each.highWatermark;
     if (end < 0 || each.processed < 0) return [];
-    return { topic: each.topic.name, partition: each.partition, lag: Math.max(0, end - each.processed) };
+    return { topic: each.topic.name, partition: each.partition, value: Math.max(0, end - each.processed) };
   });
 }

@@ -17,7 +17,7 @@ import {
   SpanKind,
   TOMBSTONE,
 } from "./conventions.ts";
-import { LagGauge } from "./lag.ts";
+import { PartitionGauge } from "./lag.ts";
 import { Operation } from "./operation.ts";
 import { contextOf } from "./propagation.ts";
 import { SendSpan } from "./send-span.ts";
@@ -40,7 +40,8 @@ export interface ProcessOptions {
 /** Creates the spans and metrics of one client or stream application.
  * @internal */
 export class Telemetry {
-  readonly lag: LagGauge;
+  readonly lag: PartitionGauge;
+  readonly stalled: PartitionGauge;
   readonly #api: OpenTelemetryApi;
   readonly #clock: Clock;
   readonly #clientId: string;
@@ -59,7 +60,8 @@ export class Telemetry {
     this.#clientId = clientId;
     this.#tracer = api.trace.getTracer(SCOPE, version);
     this.#instruments = createInstruments(api.metrics.getMeter(SCOPE, version));
-    this.lag = new LagGauge(this.#instruments.lag);
+    this.lag = new PartitionGauge(this.#instruments.lag);
+    this.stalled = new PartitionGauge(this.#instruments.stalled);
   }
 
   /**

@@ -79,7 +79,7 @@ export class GroupPartitions implements PartitionSource {
     this.#handover = new Handover({ ...options, partitions: this.partitions, member: () => this.#member, onReady });
     const { clock } = cluster.host;
     const { partitions } = this;
-    this.#progressWatch = new ProgressWatch({ clock, logger: cluster.logger, group, partitions, onNoReader: () => this.#leaveWhileIdle() });
+    this.#progressWatch = new ProgressWatch({ clock, group, onNoReader: () => this.#leaveWhileIdle() });
     this.#endDetector = options.settings.untilEnd ? new GroupEndDetector({ ...options, partitions }) : null;
     this.#missingTopicsWatch = options.settings.untilEnd ? null : new MissingTopicsWatch(cluster, group, signal);
     this.#noPartitionsWatch = new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal);
@@ -176,8 +176,9 @@ export class GroupPartitions implements PartitionSource {
 
   async #start(): Promise<void> {
     const { cluster, group, signal } = this.#options;
-    const newLimit = () => deadline(cluster.host.clock, cluster.requestTimeoutMs, "Joining the group", signal);
-    let limit = newLimit();
+    const { clock } = cluster.host;
+    const newLimit = (ms: number) => deadline(clock, ms, "Joining the group", signal);
+    let limit = newLimit(cluster.requestTimeoutMs);
     // `limit.signal` also aborts when the consumer's own `signal` does, which is no timeout.
     const hasTimedOut = (): boolean => limit.signal.aborted && !signal.aborted;
     this.partitions.setFailure(null);
@@ -188,11 +189,12 @@ export class GroupPartitions implements PartitionSource {
       await this.#chooseProtocol(limit.signal);
       const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
       this.#member.join();
-      // A killed process may block the join until its session expires, which may take longer than `requestTimeoutMs`. So a timeout only
-      // starts a new deadline while the member waits for others. The member or its coordinator limits that wait.
+      // A killed process may block the join until its session expires, which may take longer than `requestTimeoutMs`. So that time counts
+      // from when the member last waited for others. The member or its coordinator limits that wait.
       const extendOrRethrow = (error: unknown): void => {
-        if (!hasTimedOut() || !this.#member.waitsForOthers) throw error;
-        limit = newLimit();
+        const leftMs = Math.ceil(this.#member.waitedForOthersMs + cluster.requestTimeoutMs - clock.monotonicMs());
+        if (!hasTimedOut() || leftMs <= 0) throw error;
+        limit = newLimit(leftMs);
       };
       for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
       this.hasStarted = true;

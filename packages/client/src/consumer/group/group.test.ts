@@ -398,7 +398,9 @@ describe("a member of a group", () => {
     const consumer = client.consumer({ group: "g", topics: ["t"], rebalanceTimeoutMs: 20_000 });
     void consumer.run({ eachRecord: ({ offset }) => (offset === 1 ? new Promise<void>(() => {}) : undefined) });
     await cluster.clock.advance(120_000);
-    expect(errors).toEqual(["the record of t-0 at offset 1 has been in progress for more than 20000 ms: its callback may be stuck"]);
+    expect(errors).toEqual([
+      "the consumer has made no progress in t-0 for 30 s: the record at offset 1 is still being processed or retried",
+    ]);
   });
 
   test("reads to the end of its partitions with until: end", async () => {

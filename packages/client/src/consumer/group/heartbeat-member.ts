@@ -6,7 +6,8 @@ import { SUSPECT_AFTER_MS } from "../../connection/pending-requests.ts";
 import type { Committer } from "../commits.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
-import { notMemberError, refusalError } from "./member-errors.ts";
+import { watchMatchedTopics } from "./matched-topics.ts";
+import { deniedTopicsHint, notMemberError, refusalError } from "./member-errors.ts";
 import type { Member, MemberOptions } from "./member.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };
@@ -44,6 +45,8 @@ export class HeartbeatMember implements Member {
   readonly #waitingForAnswer = new Set<() => void>();
   /** How many times in a row the cluster has refused the instance id, because a former process still holds it. */
   #instanceRefusals = 0;
+  /** Set while the member waits until the session of a former process with the same instance id has expired. */
+  waitedForOthersMs = Number.NEGATIVE_INFINITY;
   removalCount = 0;
   failure: unknown = null;
   afterHeartbeat: Committer["afterHeartbeat"] = () => Promise.resolve();
@@ -53,11 +56,6 @@ export class HeartbeatMember implements Member {
     this.#requests = new HeartbeatRequests(options.settings);
     this.#confirmation = new Confirmation(options.cluster.host.clock);
     this.#id = this.#newId();
-  }
-
-  /** Whether the member waits until the session of a former process with the same instance id has expired. */
-  get waitsForOthers(): boolean {
-    return this.#instanceRefusals > 0;
   }
 
   async confirmMembership(): Promise<void> {
@@ -134,6 +132,7 @@ export class HeartbeatMember implements Member {
     this.#heartbeats?.abort();
     this.#heartbeats = null;
     this.#requests.clearHeld();
+    this.#requests.matched = null;
     this.#instanceRefusals = 0;
     this.#setEpoch(JOIN_EPOCH);
     this.#wake();
@@ -173,10 +172,16 @@ export class HeartbeatMember implements Member {
           // Log only the second refusal: at the first, the former process may just be leaving.
           if (++this.#instanceRefusals === 2) this.#logInstanceInUse();
           refusedSinceMs ??= startedMs;
+          this.waitedForOthersMs = clock.monotonicMs();
           if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
           await this.#pause(INSTANCE_RETRY_MS, signal);
         } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.usesTaskAssignor) {
           this.#requests.disableTaskAssignor();
+        } else if (error instanceof ProtocolError && error.error === "INVALID_REGULAR_EXPRESSION" && this.#requests.sendsPattern) {
+          await abortable(this.#matchTopics(signal), signal).catch(() => {});
+        } else if (error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED") {
+          const hint = await deniedTopicsHint(this.#options.cluster, this.#options.settings, signal);
+          return signal.aborted ? undefined : this.#giveUp(error, hint);
         } else if (error instanceof ProtocolError && error.retriable) {
           await this.#pause(backoffMs(this.#options.cluster.host.random, ++failures, RETRY), signal);
         } else return this.#giveUp(error);
@@ -244,10 +249,22 @@ export class HeartbeatMember implements Member {
     return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid()));
   }
 
-  #giveUp(cause: unknown): void {
+  /** Resolves once the topics are known. They are watched until the heartbeats end. */
+  #matchTopics(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const onNames = (names: readonly string[]): void => {
+        this.#requests.matched = names;
+        this.#wake();
+        resolve();
+      };
+      void watchMatchedTopics(this.#options.cluster, this.#options.settings, onNames, signal);
+    });
+  }
+
+  #giveUp(cause: unknown, hint = this.#hintFor(cause instanceof ProtocolError ? cause.error : null)): void {
     const { settings, onRefused } = this.#options;
     this.stop();
-    onRefused(refusalError(settings, cause, this.#hintFor(cause instanceof ProtocolError ? cause.error : null)));
+    onRefused(refusalError(settings, cause, hint));
   }
 
   #hintFor(error: ErrorName | null): string {

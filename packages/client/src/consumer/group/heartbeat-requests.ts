@@ -29,6 +29,8 @@ export class HeartbeatRequests {
   /** Whether `held` has changed since the last heartbeat. */
   #heldChanged = false;
   #tasksChanged = false;
+  #matched: readonly string[] | null = null;
+  #matchedChanged = false;
   /** Whether the cluster runs a version without the assignor "tasks". */
   #isTaskAssignorUnsupported = false;
   /** Whether joining may replace a former process with the same instance id, even if the session of that process has not expired. */
@@ -61,9 +63,19 @@ export class HeartbeatRequests {
     this.#tasksChanged = true;
   }
 
+  /** The topics to subscribe to in place of a regular expression that the cluster cannot evaluate; null to send the expression. */
+  set matched(names: readonly string[] | null) {
+    this.#matched = names;
+    this.#matchedChanged = names !== null;
+  }
+
+  get sendsPattern(): boolean {
+    return this.#settings.pattern !== "" && this.#matched === null;
+  }
+
   /** Whether there is a change that no heartbeat has reported. */
   get hasChanges(): boolean {
-    return this.#heldChanged || this.#tasksChanged;
+    return this.#heldChanged || this.#tasksChanged || this.#matchedChanged;
   }
 
   /** Whether heartbeats name the assignor "tasks", which older clusters do not know. */
@@ -89,12 +101,12 @@ export class HeartbeatRequests {
     const { names, pattern, rebalanceTimeoutMs } = this.#settings;
     const assignor = this.usesTaskAssignor ? "tasks" : serverAssignor(this.#settings);
     const held = { topics: memberEpoch === JOIN_EPOCH ? [] : union(this.#held, this.#acknowledged) };
-    const subscription = { topics: [...names], pattern, assignor };
+    const subscription = { topics: [...(this.#matched ?? names)], pattern: this.sendsPattern ? pattern : "", assignor };
     const allFields = { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: this.#tasks };
     const changedFields = { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: this.#tasks }) };
-    this.#heldChanged = false;
-    this.#tasksChanged = false;
-    return this.#request(memberId, { memberEpoch, waitMs, ...(isFull ? allFields : changedFields) });
+    const fields = isFull || this.#matchedChanged ? allFields : changedFields;
+    [this.#heldChanged, this.#tasksChanged, this.#matchedChanged] = [false, false, false];
+    return this.#request(memberId, { memberEpoch, waitMs, ...fields });
   }
 
   /** Builds the heartbeat that leaves the group. A static member leaves only temporarily, unless its option `returns` is false. */

@@ -1,5 +1,6 @@
 import { messageOf } from "@ottla/runtime";
-import { ProtocolError, type ErrorName } from "@ottla/protocol";
+import { errorName, ProtocolError, type ErrorName } from "@ottla/protocol";
+import type { Cluster } from "../../connection/cluster.ts";
 import { GroupError } from "../../errors.ts";
 import type { GroupSettings } from "./settings.ts";
 
@@ -17,4 +18,13 @@ export function refusalError({ group, instanceId }: GroupSettings, cause: unknow
 export function notMemberError({ group }: GroupSettings, cause: unknown): GroupError {
   const why = "this consumer is not a member at present, and its partitions go to other members";
   return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit for group "${group}": ${why}`, cause);
+}
+
+/** Kafka's response to a heartbeat does not say which topic the user may not describe, but its metadata does. */
+export async function deniedTopicsHint(cluster: Cluster, { names }: GroupSettings, signal: AbortSignal): Promise<string> {
+  if (cluster.knownProtocol !== "kafka") return "";
+  const value = { names: [...names], topicIds: [], allTopics: false, allowAutoCreation: false };
+  const { topics = [] } = (await cluster.call("metadata", { case: "metadata", value }, { signal }).catch(() => null)) ?? {};
+  const denied = topics.filter(({ errorCode }) => errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED").map(({ name }) => `"${name}"`);
+  return denied.length === 0 ? "" : ` The user needs the permission Read on topic ${denied.join(", ")}`;
 }

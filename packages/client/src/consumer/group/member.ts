@@ -21,8 +21,8 @@ export interface Member extends Committer {
   readonly id: string;
   /** The error of the last request to the group; null if that succeeded. */
   readonly failure: unknown;
-  /** Whether the join waits for other processes, which may take longer than `requestTimeoutMs`. */
-  readonly waitsForOthers: boolean;
+  /** The monotonic time at which the join was last known to wait for other processes, which may take longer than `requestTimeoutMs`. */
+  readonly waitedForOthersMs: number;
   /** Starts to join, unless the member runs already. */
   join(): void;
   /**

@@ -78,7 +78,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
     names: list.map(topicName),
     codecs: new Map(list.flatMap((topic) => (typeof topic === "string" ? [] : [[topic.name, topic]]))),
     pattern: topics instanceof RegExp ? toWholeNamePattern(topics) : "",
-    expression: topics instanceof RegExp ? new RegExp(topics.source, topics.ignoreCase ? "i" : "") : null,
+    expression: topics instanceof RegExp ? new RegExp(topics.source, topics.flags.replaceAll(/[gy]/g, "")) : null,
     instanceId,
     rack: options.rack ?? "",
     returns: enumOption("returns", options.returns, true, [true, false]),

@@ -6,9 +6,10 @@ import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";
 import type { Delivered } from "../../telemetry/telemetry.ts";
 import type { BadRecords } from "../bad-records.ts";
 import type { DeadLetterWriter } from "./dead-letters.ts";
+import type { Pause } from "./parallel-run.ts";
 import { backoffAfter, FAILED_WHILE_STALLED, isCausedByClose, withTimeout } from "./retry.ts";
 import type { RunSettings } from "./settings.ts";
-import type { Task } from "./task.ts";
+import { openBatchOf, type Task } from "./task.ts";
 
 type AttemptFunction = (next: unknown, attempt: number) => void | Promise<void>;
 
@@ -75,7 +76,7 @@ export class TaskRetrier {
   /** Runs the callback for the task, with retries.
    * @returns false if it gave up because the signal aborted, or the partition went to another consumer
    * @throws the last error of the callback; RecordDecodeError; ConsumeError when the dead-letter topic rejects the record */
-  async process(task: Task, signal: AbortSignal): Promise<boolean> {
+  async process(task: Task, signal: AbortSignal, pause: Pause): Promise<boolean> {
     let decoded: unknown;
     try {
       decoded = task.decode();
@@ -90,6 +91,7 @@ export class TaskRetrier {
     const { stalledSends } = this.#cluster.topicCodecs;
     for (let attempt = 1; ;) {
       const { mark } = stalledSends;
+      if (this.#settings.each === "batch") openBatchOf(task);
       try {
         await this.#attempt(decoded, attempt);
         return true;
@@ -108,7 +110,7 @@ export class TaskRetrier {
         // The jitter keeps records that failed together from being tried again together. A time that the application has chosen is kept
         // exactly.
         const delayMs = typeof retry.backoffMs === "number" ? withJitter(host.random, backoffMs) : backoffMs;
-        if (!(await this.#backOff(task, signal, (ended) => delay(host.clock, delayMs, ended)))) return false;
+        if (!(await pause(this.#backOff(task, signal, (ended) => delay(host.clock, delayMs, ended))))) return false;
         attempt++;
       }
     }

@@ -19,6 +19,10 @@ interface Lane {
   running: boolean;
 }
 
+/** Lets other tasks run in place of one that waits for its next attempt.
+ * @param wait resolves with whether that attempt is to be made */
+export type Pause = (wait: Promise<boolean>) => Promise<boolean>;
+
 export interface ParallelRunOptions {
   readonly source: PartitionSource;
   readonly settings: Pick<RunSettings, "each" | "order" | "concurrency">;
@@ -27,7 +31,7 @@ export interface ParallelRunOptions {
   /** Any of these signals ends the run, once the tasks in progress are finished. */
   readonly signals: readonly AbortSignal[];
   /** @returns false if the task was given up because the signal aborted or its partition went to another consumer */
-  readonly process: (task: Task, signal: AbortSignal) => Promise<boolean>;
+  readonly process: (task: Task, signal: AbortSignal, pause: Pause) => Promise<boolean>;
 }
 
 /**
@@ -44,7 +48,13 @@ export class ParallelRun {
   readonly #unfinished = new Map<Partition, Fifo<Task>>();
   /** Partitions with a task that was given up. Their later records are left to the application's next `for await` loop or `run`. */
   readonly #givenUp = new Set<Partition>();
+  /** The tasks that have started and not ended, and those of them that take a slot because they do not pause. */
   #running = 0;
+  #busy = 0;
+  /** The tasks whose pause is over, which get the next free slots. */
+  readonly #resuming = new Fifo<() => void>();
+  /** Set when a batch has ended early, so that there are records to take even after the last one. */
+  #hasRewound = false;
   #failure: { readonly error: unknown } | null = null;
   #wake: () => void = () => {};
 
@@ -59,12 +69,12 @@ export class ParallelRun {
     const stopListening = signals.map((signal) => onAbort(signal, () => this.#end()));
     if (signals.some(({ aborted }) => aborted)) this.#end();
     source.partitions.onChange = () => this.#partitionsChanged();
-    try {
-      await this.#takeRecords();
-    } catch (error) {
-      this.#fail(error);
-    }
-    await this.#waitUntil(() => this.#running === 0 && (this.#failure !== null || this.#lanes.size === 0));
+    const hasMore = (): boolean => this.#hasRewound && !this.#ending.signal.aborted;
+    do {
+      this.#hasRewound = false;
+      await this.#takeRecords().catch((error: unknown) => this.#fail(error));
+      await this.#waitUntil(() => hasMore() || (this.#running === 0 && (this.#failure !== null || this.#lanes.size === 0)));
+    } while (hasMore());
     source.partitions.onChange = () => {};
     for (const stop of stopListening) stop();
     this.#rewindUnfinished();
@@ -75,7 +85,7 @@ export class ParallelRun {
     const { source, settings, budget } = this.#options;
     for (;;) {
       // Wait for a free slot. A free slot means that no queued task can run, so take more records.
-      await this.#waitUntil(() => this.#running < settings.concurrency || this.#ending.signal.aborted);
+      await this.#waitUntil(() => this.#busy < settings.concurrency || this.#ending.signal.aborted);
       if (this.#ending.signal.aborted || budget.left <= 0) return;
       const cursor = await source.next(this.#ending.signal);
       if (cursor === null) return;
@@ -126,7 +136,7 @@ export class ParallelRun {
 
   #startTasks(): void {
     for (const lane of this.#ready) {
-      if (this.#running >= this.#options.settings.concurrency) return;
+      if (this.#busy >= this.#options.settings.concurrency) return;
       while (lane.waiting.first !== undefined && this.#isObsolete(lane.waiting.first)) lane.waiting.shift();
       const task = lane.waiting.first;
       if (task?.partition.paused) continue;
@@ -158,21 +168,38 @@ export class ParallelRun {
     lane.waiting.shift();
     lane.running = true;
     this.#running++;
+    this.#busy++;
     partition.processing.began();
     partition.position = Math.max(partition.position, nextOffset);
     this.#noteOvertaken(partition);
     try {
-      if (await this.#options.process(task, this.#ending.signal)) this.#finished(task);
+      if (await this.#options.process(task, this.#ending.signal, this.#pause)) this.#finished(task);
       else if (task.generation === partition.generation) this.#givenUp.add(partition);
     } catch (error) {
       this.#fail(error);
     }
     this.#noteOvertaken(partition);
     this.#running--;
+    partition.openBatch = null;
     partition.processing.ended();
     lane.running = false;
     if (lane.waiting.length > 0) this.#ready.add(lane);
     else this.#lanes.delete(lane.key);
+    this.#freeSlot();
+  }
+
+  readonly #pause: Pause = async (wait) => {
+    this.#freeSlot();
+    const goesOn = await wait;
+    if (goesOn && this.#busy >= this.#options.settings.concurrency) await new Promise<void>((resolve) => this.#resuming.push(resolve));
+    else this.#busy++;
+    return goesOn;
+  };
+
+  #freeSlot(): void {
+    const resume = this.#busy > this.#options.settings.concurrency ? undefined : this.#resuming.shift();
+    if (resume === undefined) this.#busy--;
+    else resume();
     this.#startTasks();
     this.#wake();
   }
@@ -191,6 +218,13 @@ export class ParallelRun {
     task.done = true;
     const unfinished = this.#unfinished.get(partition);
     if (unfinished === undefined || generation !== partition.generation) return;
+    const { redeliverFrom } = partition;
+    if (redeliverFrom !== null) {
+      this.#options.budget.left += task.records.filter(({ offset }) => offset >= redeliverFrom).length;
+      this.#options.source.partitions.rewind(partition, redeliverFrom);
+      this.#hasRewound = true;
+      return void this.#forget(partition, unfinished);
+    }
     for (let first = unfinished.first; first?.done; first = unfinished.first) {
       partition.processed = Math.max(partition.processed, first.nextOffset);
       unfinished.shift();

@@ -75,3 +75,10 @@ function laneOfKey({ label }: Partition, { key, offset }: RawRecord): string {
   if (key === null) return `${label} at ${offset}`;
   return `${label} of ${asBuffer(key).toString("latin1")}`;
 }
+
+/** Called before each attempt at a batch: what an earlier attempt wanted to get again no longer counts. */
+export function openBatchOf({ partition, generation, records, nextOffset }: Task): void {
+  const lastOffset = (records.at(-1) ?? records[0]).offset;
+  partition.openBatch = { generation, firstOffset: records[0].offset, lastOffset, redeliverFrom: null };
+  if (generation === partition.generation) partition.position = Math.max(partition.position, nextOffset);
+}

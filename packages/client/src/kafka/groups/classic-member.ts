@@ -40,14 +40,16 @@ export class ClassicMember implements Member {
   #isCooperative = false;
   #mustRejoin = true;
   /** The last completed join; null while the member joins. A late heartbeat response tells by it that it is outdated. */
-  #settled: { readonly atMs: number } | null = null;
+  #settled: object | null = null;
   #revokingSinceMs: number | null = null;
   /** Ends all loops; null while they do not run. */
   #running: AbortController | null = null;
   /** Ends the current attempt to join. */
   #joining: AbortController | null = null;
-  /** Whether the coordinator has answered the last heartbeat, if only with an error. */
-  #isCoordinatorUp = false;
+  /** Whether the current attempt to join waits for the coordinator's response. */
+  #isJoinPending = false;
+  /** A rebalance waits for slow members, and for dead ones until their sessions expire. */
+  waitedForOthersMs = Number.NEGATIVE_INFINITY;
   /** Ends the pause before the next heartbeat. */
   #wakeHeartbeat: () => void = () => {};
   readonly #waitingForChange = new Set<() => void>();
@@ -67,14 +69,6 @@ export class ClassicMember implements Member {
 
   get id(): string {
     return this.#requests.memberId;
-  }
-
-  /** A rebalance waits for slow members, and for dead ones until their sessions expire. */
-  get waitsForOthers(): boolean {
-    const { host, requestTimeoutMs } = this.#options.cluster;
-    // A join that has only just ended still needs time to start its partitions.
-    if (this.#settled !== null) return host.clock.monotonicMs() - this.#settled.atMs < requestTimeoutMs / 2;
-    return this.#isCoordinatorUp && this.failure === null;
   }
 
   join(): void {
@@ -105,7 +99,6 @@ export class ClassicMember implements Member {
     this.#running?.abort();
     this.#running = null;
     this.#requests.memberId = "";
-    this.#isCoordinatorUp = false;
     this.#reset();
   }
 
@@ -153,7 +146,8 @@ export class ClassicMember implements Member {
       const stopListening = onAbort(signal, () => attempt.abort());
       const hadId = this.id !== "";
       try {
-        await this.#rebalance(attempt.signal);
+        this.#isJoinPending = true;
+        await this.#rebalance(attempt.signal).finally(() => (this.#isJoinPending = false));
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;
@@ -196,7 +190,9 @@ export class ClassicMember implements Member {
       const partitions = await this.#requests.sync(joined, assignment, signal);
       confirm();
       if (isStaticStart && joined.leader !== "" && (await this.#isOutdated(partitions, signal))) this.#mustRejoin = true;
-      this.#settled = { atMs: this.#options.cluster.host.clock.monotonicMs() };
+      this.#settled = {};
+      // The partitions still need time to start.
+      this.waitedForOthersMs = this.#options.cluster.host.clock.monotonicMs();
       // kafkajs's leader assigns its own topics to everybody.
       const subscribed = new Set(subscription.topics);
       this.#assign(partitions.filter(({ topic }) => subscribed.has(topic)));
@@ -280,14 +276,16 @@ export class ClassicMember implements Member {
       failure = error;
     }
     if (signal.aborted) return;
-    this.#isCoordinatorUp = failure === null || (failure instanceof ProtocolError && !failure.retriable);
+    const isCoordinatorUp = failure === null || (failure instanceof ProtocolError && !failure.retriable);
     if (settled !== null && settled === this.#settled) {
       this.failure = null;
       if (failure !== null) this.#onError(failure);
     } else if (joining !== null && joining === this.#joining) {
       // While the member joins, the responses to JoinGroup and SyncGroup decide. But a coordinator that hangs would never send them.
-      this.failure = this.#isCoordinatorUp ? null : failure;
-      if (!this.#isCoordinatorUp) joining.abort();
+      if (!isCoordinatorUp) {
+        this.failure = failure;
+        joining.abort();
+      } else if (this.#isJoinPending) [this.failure, this.waitedForOthersMs] = [null, this.#options.cluster.host.clock.monotonicMs()];
     }
   }
 
