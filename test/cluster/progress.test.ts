@@ -59,13 +59,14 @@ test("paused partitions with a backlog stop no other, and lose nothing", async (
   expect(seen.slice(0, 5)).toEqual(offsets(5).map(() => offsets(40)));
 });
 
-test("a quiet partition gets its turn while the others have a backlog", async () => {
-  await fill(offsets(5), 100);
+test("a quiet partition gets its turn while the others of its broker have a backlog", async () => {
+  await run(client.admin().createTopic({ name: "one", assignments: offsets(PARTITIONS).map(() => [1, 2, 3]) }));
+  await fill(offsets(5), 100, "one");
   const seen: number[] = [];
   const eachRecord = ({ partition }: ReceivedRecord): Promise<void> => delay(cluster.clock, 100).then(() => void seen.push(partition));
-  void client.consumer({ assign: ["t"], offsetReset: "earliest", ...SMALL }).run({ eachRecord });
+  void client.consumer({ assign: ["one"], offsetReset: "earliest", ...SMALL }).run({ eachRecord });
   await pass(5_000);
-  await fill([5], 1);
+  await fill([5], 1, "one");
   await pass(10_000);
   expect(seen).toContain(5);
 });

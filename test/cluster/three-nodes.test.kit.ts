@@ -9,9 +9,12 @@ const VOTERS = IDS.map((id) => `${id}@node-${id}:9095`).join(",");
 const PINGS_UNANSWERED_MS = 2300;
 export const BOOTSTRAP = IDS.map(clientAddress);
 
+type Settings = Readonly<Record<string, string | number>>;
+
 /** Three machines on one simulated network, a fourth for programs, and a node started on each of the three.
- * @param settings further settings of every node */
-export async function cluster(settings: Readonly<Record<string, string | number>> = {}) {
+ * @param settings further settings of every node
+ * @param settingsOf those of one node */
+export async function cluster(settings: Settings = {}, settingsOf: (nodeId: number) => Settings = () => ({})) {
   const program = memoryHost({ seed: 9, hostName: "program" });
   const { clock } = program;
   const hosts = new Map(IDS.map((id) => [id as number, memoryHost({ seed: id, beside: program, hostName: `node-${id}` })]));
@@ -26,6 +29,7 @@ export async function cluster(settings: Readonly<Record<string, string | number>
       // The default, for three nodes in each test, makes V8 collect the whole heap every few tests.
       "log.cache.bytes": 1 << 20,
       ...settings,
+      ...settingsOf(nodeId),
     };
     nodes.set(nodeId, await Node.start({ host, config, logger: silentLogger }));
   };
