@@ -179,3 +179,55 @@ test("a partition that cannot be added because its topic was deleted fails the t
   await kafka.cluster.ottla.admin().deleteTopics([topic]);
   await expect(commit()).rejects.toThrow("was deleted");
 });
+
+describe("with transactions v1", () => {
+  let kafka: ImitatedKafka;
+  let topic: string;
+  beforeAll(async () => void (kafka = await ImitatedKafka.start("kafka-3.9")));
+  beforeEach(async () => void (topic = await kafka.createTopic()));
+  afterEach(() => kafka.cluster.faults.clear());
+  afterAll(() => kafka[Symbol.asyncDispose]());
+
+  const commit = (producer: Producer, value: string): Promise<unknown> => producer.transaction((tx) => tx.send(topic, { value }));
+  const abort = (producer: Producer): Promise<unknown> =>
+    producer.transaction(async (tx) => {
+      await tx.send(topic, { value: "aborted" });
+      throw new Error("changed my mind");
+    });
+
+  test("a producer continues if a new coordinator rejects the repetition of its epoch bump", async () => {
+    await using producer = kafka.client.producer({ transactionalId: topic });
+    await commit(producer, "a");
+    kafka.inject("InitProducerId", { kind: "lost-answer" });
+    kafka.inject("InitProducerId", { kind: "error", error: "PRODUCER_FENCED" });
+    await expect(abort(producer)).rejects.toThrow("changed my mind");
+    await commit(producer, "b");
+    await kafka.expectValues(topic, ["a", "b"]);
+  });
+
+  test("a producer whose epoch bump was lost does not take the next epoch from another instance", async () => {
+    await using zombie = kafka.client.producer({ transactionalId: topic });
+    await using successor = kafka.client.producer({ transactionalId: topic });
+    await commit(zombie, "a");
+    kafka.inject("InitProducerId", { kind: "lost-request" });
+    kafka.inject("InitProducerId", { kind: "error", error: "UNKNOWN_SERVER_ERROR" });
+    await expect(abort(zombie)).rejects.toThrow("changed my mind");
+    await successor.transaction(() => {});
+    await expect(commit(zombie, "zombie")).rejects.toMatchObject({ error: "PRODUCER_FENCED" });
+    await commit(successor, "b");
+    await kafka.expectValues(topic, ["a", "b"]);
+  });
+
+  test("offsets that the coordinator has forgotten after a request without a response are committed again", async () => {
+    await kafka.client.producer().sendAll(topic, [{ value: "a" }, { value: "b" }]);
+    await using consumer = kafka.client.consumer({ group: topic, assign: [topic], offsetReset: "earliest", autoCommit: false });
+    for await (const { offset } of consumer) if (offset === 1) break;
+    await using producer = kafka.client.producer({ transactionalId: topic });
+    kafka.inject("TxnOffsetCommit", { kind: "lost-request" });
+    await producer.transaction((tx) => tx.commitOffsets(consumer, [{ topic, partition: 0, offset: 1 }]));
+    // A success without any effect.
+    kafka.inject("TxnOffsetCommit", { kind: "error", error: "NONE" });
+    await producer.transaction((tx) => tx.commitOffsets(consumer));
+    await expect.poll(() => consumer.committed()).toMatchObject([{ offset: 2 }]);
+  });
+});

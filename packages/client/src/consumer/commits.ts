@@ -7,6 +7,7 @@ import type { OffsetsToCommit, OffsetTransaction } from "../producer/transaction
 import type { TopicPartition, TopicPartitionOffset } from "./api.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
+import { TransactionOffsets } from "./transaction-offsets.ts";
 import { detailsOf } from "../response-error.ts";
 
 /** How long to wait for a transaction with pending offsets. The cluster aborts transactions after 15 minutes at the latest, unless its
@@ -55,6 +56,7 @@ export class Commits {
   findUncommitted: ((partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>) | null = null;
   #lastCommit: Promise<unknown> = Promise.resolve();
   readonly #released = new WeakSet<Partition>();
+  readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets<OffsetWithEpoch>>();
   #timer: Timer | null = null;
   #inTransaction = false;
   /** When it was last logged that the group waits for a transaction. */
@@ -93,9 +95,29 @@ export class Commits {
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     await this.#store(withEpochs, {}, transaction);
+    const stored = this.#offsetsIn(transaction);
+    stored.add(withEpochs);
     return () => {
-      for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);
+      for (const { partition, offset, leaderEpoch } of withEpochs) {
+        // Offsets that Kafka has dropped must not be taken for a restore, after which the member would process their records again.
+        if (stored.isUnconfirmed) partition.noteCommitted(offset, leaderEpoch);
+        else this.#noteCommitted(partition, offset, leaderEpoch);
+      }
     };
+  }
+
+  #offsetsIn(transaction: OffsetTransaction): TransactionOffsets<OffsetWithEpoch> {
+    const stored =
+      this.#transactionOffsets.get(transaction) ??
+      new TransactionOffsets<OffsetWithEpoch>({
+        group: this.#group,
+        fetch: (partitions, limits) => this.#fetch(partitions, limits),
+        store: (offsets, next) => this.#store(offsets, {}, next),
+        isReleased: (partition) => this.#released.has(partition),
+      });
+    this.#transactionOffsets.set(transaction, stored);
+    transaction.stored.add(stored);
+    return stored;
   }
 
   /** Whether a transaction is open that commits offsets, see {@link runTransaction}. */

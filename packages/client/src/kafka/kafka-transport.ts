@@ -28,10 +28,11 @@ const MAX_ADMIN_REQUESTS = 8;
  * Kafka handles the requests of a connection one at a time, so each lane has its own:
  * - `calls`: requests that a broker responds to quickly, such as Metadata;
  * - `group`: heartbeats and commits, which nothing else may delay;
+ * - `transaction`: the offsets of transactions. They may wait for replicas, and a heartbeat's timeout must not cost them their response;
  * - `parked`: requests that the broker holds, such as Fetch and JoinGroup. Each has a connection to itself;
  * - `admin`: like `parked`, but only a few at a time, because a program may make any number of admin calls at once.
  */
-export type Lane = "calls" | "group" | "parked" | "admin";
+export type Lane = "calls" | "group" | "transaction" | "parked" | "admin";
 
 /** The connections to one broker that speaks the Kafka protocol. */
 export class KafkaTransport implements Transport {
@@ -41,7 +42,7 @@ export class KafkaTransport implements Transport {
   readonly streams = new Set<KafkaStream>();
   readonly #cluster: KafkaCluster;
   readonly #options: KafkaStreamOptions;
-  readonly #group: KafkaStream;
+  readonly #shared: Readonly<Record<Exclude<Lane, "parked" | "admin">, KafkaStream>>;
   readonly #spare: KafkaStream[] = [];
   readonly #adminRequests = new Limiter(MAX_ADMIN_REQUESTS);
 
@@ -51,7 +52,7 @@ export class KafkaTransport implements Transport {
     this.#options = { ...options, producerIds: cluster.producerIds, onVersions: (versions) => cluster.noteVersions(versions) };
     this.produce = new KafkaProduceChannel(this.#newStream(), cluster);
     this.calls = this.#newStream();
-    this.#group = this.#newStream();
+    this.#shared = { calls: this.calls, group: this.#newStream(), transaction: this.#newStream() };
   }
 
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse> {
@@ -65,7 +66,7 @@ export class KafkaTransport implements Transport {
   request<W, R>(lane: Lane, api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
     if (lane === "parked") return this.#requestAlone(api, body, options);
     if (lane === "admin") return this.#requestInTurn(api, body, options);
-    return (lane === "group" ? this.#group : this.calls).request(api, body, options);
+    return this.#shared[lane].request(api, body, options);
   }
 
   /** Waits for at most half of the timeout: a change that is sent too late for its response would be repeated, and then fail as made. */

@@ -7,8 +7,21 @@ export type Identity = Pick<pb.TransactionalProducer, "producerId" | "producerEp
 
 export type OffsetsToCommit = Omit<pb.CommitOffsetsCall, "transaction">;
 
+/** The offsets that one consumer has added to a transaction. */
+export interface StoredOffsets {
+  readonly group: string;
+  /** Compares them with the group's offsets, after the commit. They are `pending` until the transaction's marker is written. */
+  readBack(limits: CallLimits): Promise<"committed" | "pending" | "lost">;
+  /** Adds them to another transaction. */
+  storeAgain(transaction: OffsetTransaction): Promise<void>;
+  /** Called if the group may not have them, although their transaction is committed. */
+  onUnconfirmed(): void;
+}
+
 /** An open transaction, as a consumer that commits offsets in it sees it. */
 export interface OffsetTransaction {
+  /** Each consumer enters its offsets here, so that they can be checked after the commit. */
+  readonly stored: Set<StoredOffsets>;
   /** @param cluster the consumer's, which knows the topics of the offsets */
   commitOffsets(cluster: Cluster, offsets: OffsetsToCommit, limits: CallLimits): Promise<pb.CommitOffsetsAnswer>;
 }
@@ -40,6 +53,8 @@ export interface Coordinator {
   readonly needsNewEpoch: boolean;
   /** Whether a successful {@link abort} proves that an earlier attempt to commit has failed. */
   readonly abortDisprovesCommit: boolean;
+  /** Whether a delayed request could make the group's coordinator forget the offsets of a transaction, which commits all the same. */
+  mayLoseOffsets(group: string): boolean;
   /** Fences all earlier producers with this id, and aborts the transaction that they left open. */
   initialize(limits: CallLimits): Promise<Identity>;
   /** Called before each transaction. */

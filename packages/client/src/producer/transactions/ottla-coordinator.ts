@@ -35,6 +35,10 @@ export class OttlaCoordinator implements Coordinator {
 
   onBegin(): void {}
 
+  mayLoseOffsets(): boolean {
+    return false;
+  }
+
   commitOffsets(
     transaction: pb.TransactionalProducer,
     cluster: Cluster,

@@ -62,7 +62,15 @@ export class TransactionalId {
   /** Commits offsets in the current transaction. */
   get offsetTransaction(): OffsetTransaction {
     const producer = this.#producer;
-    return { commitOffsets: (cluster, offsets, limits) => this.#coordinator.commitOffsets(producer, cluster, offsets, limits) };
+    return {
+      stored: new Set(),
+      commitOffsets: (cluster, offsets, limits) => this.#coordinator.commitOffsets(producer, cluster, offsets, limits),
+    };
+  }
+
+  /** See {@link Coordinator.mayLoseOffsets}. */
+  mayLoseOffsets(group: string): boolean {
+    return this.#coordinator.mayLoseOffsets(group);
   }
 
   get #producer(): pb.TransactionalProducer {

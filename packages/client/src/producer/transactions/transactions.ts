@@ -5,6 +5,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Transaction } from "../api.ts";
 import type { ProducerId } from "../partition-queue.ts";
+import { confirmOffsets } from "./confirm-offsets.ts";
 import { OpenTransaction, type RecordSender } from "./open-transaction.ts";
 import type { TransactionalId } from "./transactional-id.ts";
 
@@ -98,7 +99,8 @@ export class Transactions {
     const { cluster, id, recordSender } = this.#options;
     if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
     this.#lastIdentity = id.identity;
-    const transaction = new OpenTransaction({ offsets: id.offsetTransaction, recordSender });
+    const offsets = id.offsetTransaction;
+    const transaction = new OpenTransaction({ offsets, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;
@@ -119,6 +121,7 @@ export class Transactions {
       stopListening?.();
     }
     if (transaction.isUsed) await id.commit();
+    for (const stored of offsets.stored) if (id.mayLoseOffsets(stored.group)) await confirmOffsets(stored, this.#options);
     // Notifies the consumers whose offsets were part of the transaction.
     transaction.onCommitted();
     return result;

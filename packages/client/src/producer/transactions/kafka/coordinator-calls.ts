@@ -16,12 +16,14 @@ const INIT_VERSIONS = { minVersion: 3, maxVersion: 5 };
 export interface Description extends Identity {
   /** Whether the last transaction is aborted, or about to be. */
   readonly isAborted: boolean;
+  /** Whether the epoch is unused, and was requested by the holder of the one before it rather than by a new instance. */
+  readonly isFreshBump: boolean;
 }
 
 /** The requests that both of Kafka's transaction protocols send to the coordinator of a transactional id. */
 export class CoordinatorCalls {
-  /** The groups whose coordinator may still be working on offsets of this producer, in a request that got no response. */
-  readonly unansweredOffsets = new Set<string>();
+  /** The last TxnOffsetCommit without a response, by group: its monotonic time, and whether it may still wait for replicas. */
+  readonly unansweredOffsets = new Map<string, { readonly atMs: number; mayBeWaiting: boolean }>();
   readonly #options: CoordinatorOptions;
   readonly #to: { readonly transactionalId: string };
 
@@ -30,12 +32,20 @@ export class CoordinatorCalls {
     this.#to = { transactionalId: options.transactionalId };
   }
 
+  /**
+   * Kafka does not store who has asked for an epoch, but it stores the timeout of that request. A bump asks for one millisecond less than
+   * a new instance does, which tells the two apart.
+   */
+  get #timeoutOfBumpMs(): number {
+    return this.#options.transactionTimeoutMs - 1;
+  }
+
   /** @param current the identity to replace. Without it, whichever producer has the id is fenced */
   initProducerId(current: Identity | null, limits: CallLimits): Promise<Identity> {
     const { transactionalId, transactionTimeoutMs } = this.#options;
     const request = {
       transactionalId,
-      transactionTimeoutMs,
+      transactionTimeoutMs: current === null ? transactionTimeoutMs : this.#timeoutOfBumpMs,
       producerId: current?.producerId ?? -1,
       producerEpoch: current?.producerEpoch ?? -1,
     };
@@ -67,8 +77,13 @@ export class CoordinatorCalls {
       const [state] = (await attempt.request(kafka.apis.describeTransactions, request, { to: this.#to })).transactionStates;
       if (state === undefined || state.errorCode === errors.TRANSACTIONAL_ID_NOT_FOUND.code) return undefined;
       this.check(attempt, state.errorCode, "Cannot describe the transaction");
-      const { producerId, producerEpoch, transactionState } = state;
-      return { producerId, producerEpoch, isAborted: transactionState === "PrepareAbort" || transactionState === "CompleteAbort" };
+      const { producerId, producerEpoch, transactionState, transactionTimeoutMs } = state;
+      return {
+        producerId,
+        producerEpoch,
+        isAborted: transactionState === "PrepareAbort" || transactionState === "CompleteAbort",
+        isFreshBump: transactionState === "Empty" && transactionTimeoutMs === this.#timeoutOfBumpMs,
+      };
     });
   }
 

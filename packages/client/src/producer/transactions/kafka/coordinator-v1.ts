@@ -17,6 +17,11 @@ const VERSIONS = {
   txnOffsetCommit: { minVersion: 3, maxVersion: 4 },
 };
 
+/** How long a request without a response may still arrive: Linux retransmits for about 15 minutes. */
+const LATE_REQUEST_MS = 900_000;
+/** The same for a request of an earlier process with this transactional id. Its sockets are closed, so they give up sooner. */
+const LATE_REQUEST_OF_PREDECESSOR_MS = 120_000;
+
 /** What the producer has added to a transaction. */
 interface Added {
   readonly identity: Identity;
@@ -41,6 +46,8 @@ export class CoordinatorV1 implements Coordinator {
   /** The monotonic time of the first request that may have opened the transaction. */
   #openedMs = Number.POSITIVE_INFINITY;
   #hasRepeatedRequest = false;
+  /** The monotonic time at which this producer took the id over from an earlier one. */
+  #tookOverMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CoordinatorOptions) {
     this.#options = options;
@@ -57,7 +64,19 @@ export class CoordinatorV1 implements Coordinator {
   }
 
   async initialize(limits: CallLimits): Promise<Identity> {
-    return this.#inNewEpoch(await this.#calls.initProducerId(null, limits));
+    const identity = await this.#calls.initProducerId(null, limits);
+    if (identity.producerEpoch > 0) this.#tookOverMs = this.#options.cluster.host.clock.monotonicMs();
+    return this.#inNewEpoch(identity);
+  }
+
+  /**
+   * Kafka 3 keeps pending offsets by producer id alone, and drops them when a TxnOffsetCommit of that id fails. A new epoch does not help:
+   * it is what makes the delayed request fail.
+   */
+  mayLoseOffsets(group: string): boolean {
+    const nowMs = this.#options.cluster.host.clock.monotonicMs();
+    const unansweredMs = this.#calls.unansweredOffsets.get(group)?.atMs ?? Number.NEGATIVE_INFINITY;
+    return nowMs - unansweredMs < LATE_REQUEST_MS || nowMs - this.#tookOverMs < LATE_REQUEST_OF_PREDECESSOR_MS;
   }
 
   onBegin(producer: pb.TransactionalProducer): void {

@@ -29,6 +29,11 @@ export class CoordinatorV2 implements Coordinator {
     return this.#calls.initProducerId(null, limits);
   }
 
+  /** The group coordinator of Kafka 4 keeps only what is in its log. */
+  mayLoseOffsets(): boolean {
+    return false;
+  }
+
   onBegin(): void {
     this.#begunMs = this.#options.cluster.host.clock.monotonicMs();
   }

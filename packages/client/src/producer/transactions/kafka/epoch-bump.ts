@@ -1,3 +1,4 @@
+import { ProtocolError } from "@ottla/protocol";
 import type { CallLimits } from "../../../connection/cluster.ts";
 import { isFencing } from "../../produce-response.ts";
 import type { Identity } from "../coordinator.ts";
@@ -42,7 +43,15 @@ export class EpochBump {
       this.#unconfirmed = null;
       return next;
     } catch (error) {
-      if (isFencing(error)) this.#unconfirmed = null;
+      if (!isFencing(error)) throw error;
+      // A coordinator recognizes a repeated request only from its memory, so its successor rejects one whose response was lost.
+      const stored = await this.#calls.describe(limits).catch((cause: unknown) => {
+        if (cause instanceof ProtocolError && !cause.retriable) return undefined;
+        throw cause;
+      });
+      this.#unconfirmed = null;
+      if (stored?.isFreshBump === true && stored.producerId === current.producerId && stored.producerEpoch === current.producerEpoch + 1)
+        return stored;
       throw error;
     }
   }

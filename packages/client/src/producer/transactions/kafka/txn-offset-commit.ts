@@ -37,16 +37,21 @@ export function txnOffsetCommit(
   };
   return calls.call("TxnOffsetCommit", limits, async (attempt) => {
     const send = () =>
-      attempt.request(kafka.apis.txnOffsetCommit, request, { to: { group }, lane: "group", ...versions }).catch((error: unknown) => {
-        if (!(error instanceof ConnectionError) || error.sent) calls.unansweredOffsets.add(group);
+      attempt.request(kafka.apis.txnOffsetCommit, request, { to: { group }, lane: "transaction", ...versions }).catch((error: unknown) => {
+        if (!(error instanceof ConnectionError) || error.sent)
+          calls.unansweredOffsets.set(group, { atMs: attempt.cluster.host.clock.monotonicMs(), mayBeWaiting: true });
         throw error;
       });
     // A request that we gave up on may still wait for replicas. If it then times out, Kafka 3 forgets the producer's pending offsets, also
     // those of the retry, which succeeds all the same. The transaction would commit without its offsets. Once a retry is stored, all
-    // earlier requests have ended, so the one after it counts.
+    // requests that arrived before it have ended, so the one after it counts. For those that arrive later, see `confirmOffsets`.
     let response = await send();
     const isStored = response.topics.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === 0));
-    if (isStored && calls.unansweredOffsets.delete(group)) response = await send();
+    const unanswered = calls.unansweredOffsets.get(group);
+    if (isStored && unanswered?.mayBeWaiting === true) {
+      unanswered.mayBeWaiting = false;
+      response = await send();
+    }
     const outcomes = unknown.map(({ topicId, partition }) => pb.OffsetOutcome.create({ topicId, partition, ...UNKNOWN_TOPIC }));
     for (const { name, partitions } of response.topics) {
       const topicId = topics.get(name)?.topicId;

@@ -1,0 +1,58 @@
+import type { pb } from "@ottla/protocol";
+import type { CallLimits } from "../connection/cluster.ts";
+import type { OffsetTransaction, StoredOffsets } from "../producer/transactions/coordinator.ts";
+import type { Partition } from "./partition.ts";
+
+interface Offset {
+  readonly partition: Partition;
+  readonly offset: number;
+  readonly metadata?: string | undefined;
+}
+
+export interface TransactionOffsetsOptions<T> {
+  readonly group: string;
+  readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
+  readonly store: (offsets: readonly T[], transaction: OffsetTransaction) => Promise<void>;
+  /** Whether the consumer has given the partition up. */
+  readonly isReleased: (partition: Partition) => boolean;
+}
+
+/** The last offset of each partition that a consumer has added to one transaction. */
+export class TransactionOffsets<T extends Offset> implements StoredOffsets {
+  readonly group: string;
+  /** Whether the group may lack the offsets, although the transaction is committed. */
+  isUnconfirmed = false;
+  readonly #options: TransactionOffsetsOptions<T>;
+  readonly #offsets = new Map<Partition, T>();
+  #lost: readonly T[] = [];
+
+  constructor(options: TransactionOffsetsOptions<T>) {
+    this.#options = options;
+    this.group = options.group;
+  }
+
+  add(offsets: readonly T[]): void {
+    for (const each of offsets) this.#offsets.set(each.partition, each);
+  }
+
+  async readBack(limits: CallLimits): Promise<"committed" | "pending" | "lost"> {
+    const { fetch, isReleased } = this.#options;
+    const fetched = await fetch([...this.#offsets.keys()], limits);
+    // The next owner of a partition may have pending or later offsets of its own.
+    if ([...fetched].some(([partition, { pending }]) => pending && !isReleased(partition))) return "pending";
+    this.#lost = [...this.#offsets.values()].filter(({ partition, offset, metadata = "" }) => {
+      const found = fetched.get(partition);
+      if (found === undefined) return false;
+      return isReleased(partition) ? !found.pending && found.offset < offset : found.offset !== offset || found.metadata !== metadata;
+    });
+    return this.#lost.length === 0 ? "committed" : "lost";
+  }
+
+  storeAgain(transaction: OffsetTransaction): Promise<void> {
+    return this.#options.store(this.#lost, transaction);
+  }
+
+  onUnconfirmed(): void {
+    this.isUnconfirmed = true;
+  }
+}
