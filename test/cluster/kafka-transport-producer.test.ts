@@ -40,6 +40,19 @@ test.each<ErrorName>(["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"])("t
   expect(await kafka.values(topic)).toEqual(["first", "second"]);
 });
 
+test.each<ErrorName>(["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"])(
+  "a batch that may be in the log is not appended again after %s, as from a restarted broker",
+  async (error) => {
+    const topic = await kafka.createTopic();
+    await using producer = kafka.client.producer();
+    kafka.inject("Produce", { kind: "lost-answer" });
+    kafka.inject("Produce", { kind: "error", error });
+    await expect(producer.send(topic, { value: "first" })).rejects.toMatchObject({ error, outcome: "unknown" });
+    await producer.send(topic, { value: "second" });
+    expect(await kafka.values(topic)).toEqual(["first", "second"]);
+  },
+);
+
 test("a duplicate counts as acknowledged, without an offset", async () => {
   await using producer = kafka.client.producer();
   kafka.inject("Produce", { kind: "error", error: "DUPLICATE_SEQUENCE_NUMBER" });
@@ -111,6 +124,25 @@ test("records with acks: 0 arrive", async () => {
   await using producer = kafka.client.producer({ acks: 0 });
   expect(await producer.send(topic, { value: "a" })).toMatchObject({ offset: -1 });
   await kafka.expectValues(topic, ["a"]);
+});
+
+test("with acks: 0, batches obey the topic's limit, and a record above it is rejected", async () => {
+  const topic = await kafka.createTopic(1, { "max.message.bytes": "1000" });
+  await using producer = kafka.client.producer({ acks: 0 });
+  await producer.send(topic, { value: "small" });
+  await producer.sendAll(topic, records(numbers(20, 200)));
+  await expect(producer.send(topic, { value: "x".repeat(2_000) })).rejects.toMatchObject({ error: "MESSAGE_TOO_LARGE" });
+  await kafka.expectValues(topic, ["small", ...numbers(20, 200)]);
+});
+
+test("with acks: 0, a batch is never sent twice, and one of a size that is known to fit waits for no response", async () => {
+  const topic = await kafka.createTopic();
+  await using producer = kafka.client.producer({ acks: 0 });
+  kafka.inject("Produce", { kind: "lost-answer" });
+  for (const value of ["a", "b"]) await producer.send(topic, { value });
+  kafka.inject("Produce", { kind: "never" });
+  await producer.send(topic, { value: "c" });
+  await kafka.expectValues(topic, ["a", "b", "c"]);
 });
 
 test("deliverAt is rejected by name", async () => {

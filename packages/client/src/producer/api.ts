@@ -59,7 +59,7 @@ export interface SendOptions {
 export interface ProducerOptions {
   /**
    * When a record counts as sent. `all` (default): enough replicas have stored it, flushed if the topic's flush policy says so. 1: the
-   * leader has it. 0: at once, without an answer.
+   * leader has it. 0: at once, without an answer, except for a batch that is not known to fit the topic's `max.message.bytes`.
    */
   readonly acks?: "all" | 1 | 0;
   /**

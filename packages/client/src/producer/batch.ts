@@ -50,6 +50,8 @@ export class Batch {
   maybeAppended = false;
   /** Whether the batch was split from one that may be in the log. */
   isPartOfUnconfirmed = false;
+  /** Whether an earlier sequence is certainly missing in the log, so that no attempt of this batch can have been appended. */
+  followsGap = false;
   lastError: ProtocolError | null = null;
   acknowledged = false;
   settled = false;
@@ -102,6 +104,7 @@ export class Batch {
     this.inFlight = false;
     this.wasSent = false;
     this.waitsFor = null;
+    this.followsGap = false;
     this.attempt++;
   }
 

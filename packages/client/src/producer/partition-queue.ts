@@ -19,7 +19,7 @@ export interface ProducerId {
  *
  * A batch gets its sequence when it is first sent and keeps it over all retries, so that the broker recognizes a duplicate. If a batch
  * fails permanently, its sequence is missing, and the broker refuses every later one of this producer id. From then on no new batch gets a
- * sequence. Batches that were already sent are resent unchanged until each is acknowledged, or refused as out of order, which proves that
+ * sequence. Batches that were already sent are resent unchanged until each is acknowledged, or refused as out of order, which on Ottla proves that
  * it is not in the log. The remaining batches are then sent under a new producer id (KIP-360 does the same with a new epoch).
  */
 export class PartitionQueue {
@@ -151,7 +151,8 @@ export class PartitionQueue {
     if (maybeAppended) batch.maybeAppended = true;
   }
 
-  /** Handles a batch that the broker refused as out of order, because earlier records are missing. The batch is certainly not in the log.
+  /** Handles a batch that the broker refused as out of order, because earlier records are missing. If it is the oldest one, it must be
+   * certain that it is not in the log: see `actionFor`.
    * @returns whether this queue knows the cause: an earlier batch is still unacknowledged, or a sequence is known to be missing */
   onOutOfOrder(batch: Batch, error: ProtocolError): boolean {
     const [first] = this.#sent;
@@ -166,6 +167,7 @@ export class PartitionQueue {
     this.#sequenceGap = true;
     batch.maybeAppended = false;
     batch.lastError = error;
+    this.#noteMissing(batch);
     this.#resequence(batch);
     this.#resequenceUnsent();
     return wasGapKnown;
@@ -176,6 +178,7 @@ export class PartitionQueue {
   removeFailed(batch: Batch, notAppended: boolean): void {
     this.failedBatches++;
     const last = this.#sent.at(-1) === batch;
+    if (notAppended) this.#noteMissing(batch);
     this.#remove(batch);
     if (batch.sequence === -1) return; // the batch has no sequence, so it leaves no gap
     // The sequence of the newest batch can be used again if that batch is certainly not in the log. Otherwise the sequences have a gap.
@@ -241,6 +244,12 @@ export class PartitionQueue {
     batch.queueOrder = this.#nextOrder++;
     this.#sent.push(batch);
     return batch;
+  }
+
+  /** Called with a batch that is certainly not in the log, and will not be sent with its sequence again. */
+  #noteMissing(batch: Batch): void {
+    const index = this.#sent.indexOf(batch);
+    if (index >= 0) for (const later of this.#sent.slice(index + 1)) later.followsGap = true;
   }
 
   /** Takes the batch's sequence away, and moves the batch to `#toResequence`. */

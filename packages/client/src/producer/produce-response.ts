@@ -43,24 +43,25 @@ export function isFencing(error: unknown): boolean {
 
 /**
  * Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent.
- * @param knowsTopicSettings whether the metadata has the topic's size limit and cleanup policy, so that batches normally obey them
+ * @param isKafka whether the cluster speaks Kafka's protocol, whose metadata lacks the topic's size limit and cleanup policy
  */
-export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue, knowsTopicSettings: boolean): ProduceAction {
+export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue, isKafka: boolean): ProduceAction {
   if (answer.errorCode === 0) return "acknowledged";
   const error = errorName(answer.errorCode);
   if (error === "DUPLICATE_SEQUENCE_NUMBER") return "duplicate";
   if (queue.producerId?.isTransactional === true && fencing.has(error)) return "fail";
-  // The sequence may be wrong because the whole batch is in the log, so a new one could duplicate the records.
-  if (outOfOrder.has(error) && batch.isPartOfUnconfirmed && queue.isOldest(batch)) return "fail";
+  // The sequence may be wrong because the batch is in the log, so a new one could duplicate the records. No broker recognizes a part of a
+  // batch, and after a restart Kafka recognizes only a producer's last one.
+  const mayBeUnrecognized = batch.isPartOfUnconfirmed || (isKafka && batch.maybeAppended && !batch.followsGap);
+  if (outOfOrder.has(error) && mayBeUnrecognized && queue.isOldest(batch)) return "fail";
   if (batch.sequence !== -1 && outOfOrder.has(error)) return "out-of-order";
   // If an earlier attempt is in the log, the broker does not recognize its halves as duplicates, but with idempotence it rejects them.
-  const canSplit = batch.recordCount > 1 && (!batch.maybeAppended || (!knowsTopicSettings && batch.sequence !== -1));
+  const canSplit = batch.recordCount > 1 && (!batch.maybeAppended || (isKafka && batch.sequence !== -1));
   if (isTooLarge(error) && canSplit) return "split";
   const invalidCount = answer.errorDetails?.invalidRecords?.indexes.length;
   if (invalidCount === batch.recordCount) return "fail";
   if (invalidCount !== undefined && invalidCount < MAX_INVALID_RECORDS && canSplit) return "split";
-  const isFaultOfRecord =
-    invalidCount !== undefined || error === "INVALID_TIMESTAMP" || (error === "INVALID_RECORD" && !knowsTopicSettings);
+  const isFaultOfRecord = invalidCount !== undefined || error === "INVALID_TIMESTAMP" || (error === "INVALID_RECORD" && isKafka);
   if (isFaultOfRecord && canSplit && queue.failedBatches < MAX_FAILED_ALONE) return "split";
   if (wrongLeader.has(error)) return "find-leader";
   return errors[error].retriable ? "retry" : "fail";

@@ -36,8 +36,9 @@ export class ResponseHandler {
     // Ignore a late response: the batch is already acknowledged or failed (`settled`), or a newer attempt has replaced this one.
     if (batch.settled || batch.attempt !== attempt) return;
     batch.inFlight = false;
-    const knowsTopicSettings = this.#options.cluster.knownProtocol !== "kafka";
-    const action = actionFor(answer, batch, queue, knowsTopicSettings);
+    const isKafka = this.#options.cluster.knownProtocol === "kafka";
+    const knowsTopicSettings = !isKafka;
+    const action = actionFor(answer, batch, queue, isKafka);
     if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
     // An earlier attempt is in the log. Its offset and append time are unknown (-1).
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);

@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/runtime";
-import { errors, pb, ProtocolError } from "@ottla/protocol";
+import { errors, pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
@@ -54,6 +54,8 @@ export class Sender {
   #connecting = false;
   #requestsInFlight = 0;
   #requestsBeingWritten = 0;
+  /** With `acks: 0`: the size of the largest batch of each topic that the broker has accepted since the connection was opened. */
+  #acceptedBytes = new Map<Uuid, number>();
   #closed = false;
 
   constructor(options: SenderOptions) {
@@ -91,6 +93,8 @@ export class Sender {
   #connect(connection: BrokerConnection): void {
     if (this.#connecting) return;
     this.#connecting = true;
+    // Closing the connection is how Kafka rejects a batch with `acks: 0`. The topic's limit may have been lowered.
+    this.#acceptedBytes = new Map();
     connection.produce.connect().then(
       () => {
         this.#connecting = false;
@@ -162,7 +166,9 @@ export class Sender {
       partition: queue.partition,
       records: batch.encoded ?? new Uint8Array(0),
     }));
-    const request = { acks, timeoutMs, transactionalId, addsPartitions: this.#options.addsPartitions(), partitions };
+    // Nothing reports a batch that is too large for its topic, unless a response is requested.
+    const testsSize = acks === 0 && !batches.every((sent) => this.#isKnownToFit(sent));
+    const request = { acks: testsSize ? 1 : acks, timeoutMs, transactionalId, addsPartitions: this.#options.addsPartitions(), partitions };
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
     this.#options.onRequestSent();
@@ -174,7 +180,7 @@ export class Sender {
       this.#schedule();
     };
     const response =
-      acks === 0
+      request.acks === 0
         ? connection.produce.post(request).then(() => null)
         : connection.produce.request(request, { timeoutMs: timeoutMs + responseSlackMs, what: "Produce", onWritten: written });
     const ended = (): void => {
@@ -200,9 +206,23 @@ export class Sender {
           error instanceof ConnectionError
             ? error
             : connectionError(connection.label, `Produce failed: ${String(error)}`, { sent: true, cause: error });
+        // With `acks: 0` a batch that was written is never sent again.
+        if (testsSize && failure.sent) return this.#settle(batches, null, connection);
         for (const sent of batches) this.#options.onConnectionError(sent, failure);
       },
     );
+  }
+
+  #isKnownToFit({ queue: { topic }, batch }: SentBatch): boolean {
+    const maxBytes = Number.isFinite(topic.maxBatchBytes) ? topic.maxBatchBytes : (this.#acceptedBytes.get(topic.id) ?? 0);
+    return (batch.encoded?.length ?? 0) <= maxBytes;
+  }
+
+  /** With `acks: 0` the outcome of a record is the same whether or not its batch got a response. */
+  #onSizeAccepted(sent: SentBatch, connection: BrokerConnection): void {
+    const { id } = sent.queue.topic;
+    this.#acceptedBytes.set(id, Math.max(this.#acceptedBytes.get(id) ?? 0, sent.batch.encoded?.length ?? 0));
+    this.#settle([sent], null, connection);
   }
 
   /** Passes the result of each batch to `onResponse`.
@@ -219,7 +239,8 @@ export class Sender {
         each?.partition === queue.partition && Buffer.compare(each.topicId, queue.topic.idBytes) === 0;
       const atSameIndex = answer.partitions[index];
       const result = isForQueue(atSameIndex) ? atSameIndex : answer.partitions.find(isForQueue);
-      if (result !== undefined) this.#options.onResponse(sent, result, connection);
+      if (result?.errorCode === 0 && this.#options.acks === 0) this.#onSizeAccepted(sent, connection);
+      else if (result !== undefined) this.#options.onResponse(sent, result, connection);
       else
         this.#options.onConnectionError(
           sent,
