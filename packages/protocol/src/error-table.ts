@@ -146,6 +146,9 @@ export const errors = {
   STREAMS_INVALID_TOPOLOGY_EPOCH: row(131, "fatal", "The topology's epoch is invalid."),
   STREAMS_TOPOLOGY_FENCED: row(132, "fatal", "The topology's epoch is stale."),
   SHARE_SESSION_LIMIT_REACHED: row(133, "retriable", "The broker has reached its limit of share sessions."),
+  GROUP_DELETION_FAILED: row(134, "fatal", "The group could not be deleted; the message says why."),
+  STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: row(135, "fatal", "The broker could not update the description of the topology."),
+  CONTROLLER_ID_NOT_REGISTERED: row(136, "fatal", "No controller with this id is registered."),
 
   WRONG_NODE: row(10_001, "retriable", "A different node than expected answered at this address; the message says which one."),
   UNSUPPORTED_PROTOCOL: row(10_002, "fatal", "The two sides share no version of the gRPC protocol."),

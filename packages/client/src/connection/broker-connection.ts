@@ -133,6 +133,11 @@ export class BrokerConnection {
     return overdue.length === 0 ? null : Math.max(...overdue);
   }
 
+  /** The next request on each opens it again. */
+  disconnectIdleStreams(): void {
+    for (const stream of this.#transport?.streams ?? []) stream.disconnectIfIdle();
+  }
+
   close(): void {
     this.#closing.abort(connectionError(this.label, `The connection to ${this.label} was closed by this client`, { sent: false }));
     for (const stream of this.#transport?.streams ?? []) stream.close();

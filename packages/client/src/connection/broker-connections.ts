@@ -41,6 +41,8 @@ export class BrokerConnections {
   #fallbackBrokers = new Map<number, Address>();
   /** Counts the calls of {@link demote}. A connection's `demotion` is this count when it was last demoted, or 0 if it never was. */
   #demotions = 0;
+  /** Whether the brokers of the metadata are the second choice, until a bootstrap address has sent metadata. */
+  #isRebootstrapping = false;
   readonly #outageWatch: OutageWatch;
 
   constructor(options: BrokerConnectionsOptions) {
@@ -92,10 +94,21 @@ export class BrokerConnections {
     connection.demotion = ++this.#demotions;
   }
 
+  /** Starts again at the bootstrap addresses. Idle connections are closed, because their addresses may lead elsewhere by now. */
+  rebootstrap(): void {
+    this.#isRebootstrapping = true;
+    for (const connection of this.#all) connection.disconnectIdleStreams();
+  }
+
+  /** Called when a bootstrap address has sent metadata. */
+  onBootstrapped(): void {
+    this.#isRebootstrapping = false;
+  }
+
   /**
    * Chooses a connection for a request that any broker can answer. A connection is ready if it is not in backoff and its broker does not
    * seem to be down. The order of preference is:
-   * 1. a ready broker of the metadata, the one that responded most recently;
+   * 1. a ready broker of the metadata, the one that responded most recently, except after {@link rebootstrap};
    * 2. a ready bootstrap address;
    * 3. the connection whose backoff ends first.
    *
@@ -108,7 +121,8 @@ export class BrokerConnections {
     // The fallback brokers are used only if the metadata names no brokers and no bootstrap address is ready.
     const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#fallbackBrokers.keys();
     const known = [...nodeIds].flatMap((nodeId) => this.forNode(nodeId) ?? []);
-    const candidates = known.some(isReady) ? known.toSorted((one, other) => other.heardMs - one.heardMs) : this.#bootstrap;
+    const prefersKnown = known.some(isReady) && !(this.#isRebootstrapping && this.#bootstrap.some(isReady));
+    const candidates = prefersKnown ? known.toSorted((one, other) => other.heardMs - one.heardMs) : this.#bootstrap;
     const ready = candidates.filter(isReady).toSorted((one, other) => one.demotion - other.demotion)[0];
     // If even the best ready connection has been demoted, prefer a broker that seemed to be down and may have recovered by now.
     if (ready !== undefined) return ready.demotion === 0 ? ready : (candidates.find((each) => this.#mayHaveRecovered(each)) ?? ready);

@@ -109,6 +109,7 @@ export class Cluster {
         return transport instanceof KafkaTransport ? transport : undefined;
       },
       onBroker: (nodeId, address) => this.#connections.addFallbackBroker(nodeId, address),
+      onRebootstrapRequired: () => this.#rebootstrap(),
     });
     this.topicCodecs = new TopicCodecs(options.host, options.logger, options.schemaRegistry);
     this.callbacks = new CallbackScope(options.host.clock);
@@ -225,10 +226,11 @@ export class Cluster {
           nextAttemptMs = Math.max(nextAttemptMs, connection.patience.minAttemptMs);
           const answer = await attemptOn(connection.transport, {
             timeoutMs: Math.min(leftMs, nextAttemptMs + connection.backoffMs),
+            untilMs,
             signal,
             suspectAfterMs: limits.suspectAfterMs,
           });
-          if (name === "metadata") this.#metadataSource = connection;
+          if (name === "metadata") this.#onMetadataFrom(connection);
           this.#maxRequestBytes = Math.min(this.#maxRequestBytes, connection.transport.calls.maxRequestBytes);
           return answer;
         }
@@ -277,6 +279,16 @@ export class Cluster {
     this.#failureDetector.close();
     this.#closing.abort(new ClosedError("continue", "this client"));
     this.#connections.close();
+  }
+
+  #onMetadataFrom(connection: BrokerConnection): void {
+    this.#metadataSource = connection;
+    if (connection.nodeId === null) this.#connections.onBootstrapped();
+  }
+
+  #rebootstrap(): void {
+    this.#connections.rebootstrap();
+    this.metadata.requestRefresh();
   }
 
   /** Refreshes the metadata. On a timeout it returns without an error, because {@link call} checks the time itself. */

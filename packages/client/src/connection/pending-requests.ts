@@ -10,6 +10,8 @@ export const SUSPECT_AFTER_MS = 1_000;
 export interface RequestOptions {
   /** How long to wait for the response, including the time to open the stream. */
   readonly timeoutMs: number;
+  /** The monotonic time at which the caller's own timeout ends. A broker's throttling extends `timeoutMs` at most until then. */
+  readonly untilMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The name of the request in error messages, such as `Fetch`. */
   readonly what: string;
@@ -26,6 +28,8 @@ export interface PendingRequest<A> {
   readonly startedMs: number;
   /** Whether the request may have reached the broker. */
   sent: boolean;
+  /** Whether its time ran out because the broker throttles the client. */
+  isThrottled: boolean;
   /** Cancels the timeout and removes the abort listener. */
   cleanUp: () => void;
 }
@@ -58,11 +62,23 @@ export class PendingRequests<A> {
     const { signal } = options;
     this.#correlationId = this.#correlationId === MAX_CORRELATION_ID ? 1 : this.#correlationId + 1;
     const id = this.#correlationId;
-    const request: PendingRequest<A> = { options, resolve, reject, startedMs: this.#clock.monotonicMs(), sent: false, cleanUp: () => {} };
+    const request: PendingRequest<A> = {
+      options,
+      resolve,
+      reject,
+      startedMs: this.#clock.monotonicMs(),
+      sent: false,
+      isThrottled: false,
+      cleanUp: () => {},
+    };
     let countedPausesMs = this.#pausesMs - Math.max(0, this.#pausedUntilMs - request.startedMs);
     const onTimer = (): void => {
-      const extraMs = this.#pausesMs - countedPausesMs;
-      if (extraMs <= 0) return timedOut(id, request);
+      const owedMs = this.#pausesMs - countedPausesMs;
+      const extraMs = Math.min(owedMs, (options.untilMs ?? Number.POSITIVE_INFINITY) - this.#clock.monotonicMs());
+      if (extraMs <= 0) {
+        request.isThrottled = owedMs > 0 || this.#pausedUntilMs > this.#clock.monotonicMs();
+        return timedOut(id, request);
+      }
       countedPausesMs = this.#pausesMs;
       timer = this.#clock.after(extraMs, onTimer);
     };
@@ -76,7 +92,7 @@ export class PendingRequests<A> {
     return id;
   }
 
-  /** The broker does not read requests before this monotonic time. The wait counts neither against timeouts nor as silence. */
+  /** The broker does not read requests before this monotonic time. The wait counts neither against `timeoutMs` nor as silence. */
   pauseUntil(untilMs: number): void {
     this.#pausesMs += Math.max(0, untilMs - Math.max(this.#pausedUntilMs, this.#clock.monotonicMs()));
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, untilMs);

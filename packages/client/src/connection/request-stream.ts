@@ -237,12 +237,13 @@ export class RequestStream<A extends { correlationId: number }> {
   #timedOut(id: number, request: PendingRequest<A>): void {
     const { broker } = this.#options;
     const { what, timeoutMs } = request.options;
-    const silent = request.sent && this.#lastFrameMs <= request.startedMs;
+    const silent = request.sent && !request.isThrottled && this.#lastFrameMs <= request.startedMs;
     const problem = request.sent ? "got no answer from" : "could not be sent to";
+    const when = request.isThrottled ? "in time: it throttles this client, which exceeds its quota" : `within ${Math.round(timeoutMs)} ms`;
     this.#pending.fail(
       id,
       request,
-      connectionError(broker, `${what}: ${problem} ${broker} within ${Math.round(timeoutMs)} ms`, {
+      connectionError(broker, `${what}: ${problem} ${broker} ${when}`, {
         sent: request.sent,
         error: "REQUEST_TIMED_OUT",
       }),

@@ -13,7 +13,7 @@ const UNKNOWN_TOPIC_GRACE_MS = 2_000;
  * The metadata of a broker is outdated for at most this long. If brokers still report an older leader epoch or topic id after this time,
  * the client accepts the older value.
  */
-const MAX_STALE_MS = 10_000;
+export const MAX_STALE_MS = 10_000;
 
 export interface PartitionInfo {
   readonly partition: number;

@@ -48,7 +48,7 @@ export interface Transport {
   /** The channel on which {@link call} begins. */
   readonly calls: Channel;
   /** Every stream that may have a request in flight. */
-  readonly streams: Iterable<Pick<RequestStream<{ correlationId: number }>, "overdueMs" | "close">>;
+  readonly streams: Iterable<Pick<RequestStream<{ correlationId: number }>, "overdueMs" | "disconnectIfIdle" | "close">>;
   /** @param request called when the connection is open */
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse>;
   /** Makes one attempt. */

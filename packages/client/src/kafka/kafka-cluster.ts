@@ -16,6 +16,8 @@ export interface KafkaClusterOptions {
   readonly transportOf: (nodeId: number) => KafkaTransport | undefined;
   /** Called with each broker that a response names, which the cached metadata may not have yet. */
   readonly onBroker: (nodeId: number, address: Address) => void;
+  /** Called when a broker, or a proxy in front of it, sends the client back to its bootstrap addresses (KIP-1102). */
+  readonly onRebootstrapRequired: () => void;
 }
 
 /** What the connections to the brokers of one Kafka cluster share: coordinators, topic ids, and what the brokers support. */
@@ -23,6 +25,7 @@ export class KafkaCluster {
   readonly host: Runtime;
   readonly transportOf: KafkaClusterOptions["transportOf"];
   readonly onBroker: KafkaClusterOptions["onBroker"];
+  readonly onRebootstrapRequired: () => void;
   readonly topicIds = new TopicIds();
   readonly producerIds = new kafka.ProducerIdAliases();
   readonly #coordinators = new Map<string, number>();
@@ -32,6 +35,7 @@ export class KafkaCluster {
     this.host = options.host;
     this.transportOf = options.transportOf;
     this.onBroker = options.onBroker;
+    this.onRebootstrapRequired = options.onRebootstrapRequired;
   }
 
   /** Whether a broker has told what it supports. */

@@ -116,6 +116,10 @@ export class KafkaStream implements Channel {
     await this.#requests.post(this.#encode(api, this.#version(api, limits), 0, body));
   }
 
+  disconnectIfIdle(): void {
+    this.#requests.disconnectIfIdle();
+  }
+
   close(): void {
     this.#requests.close();
   }

@@ -2,7 +2,7 @@ import { errors, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { ScriptedKafka } from "../testing/scripted-kafka.test.kit.ts";
 
-const { createTopics, findCoordinator, heartbeat, joinGroup, leaveGroup } = kafka.apis;
+const { createTopics, findCoordinator, heartbeat, joinGroup, leaveGroup, metadata } = kafka.apis;
 
 test("concurrent admin calls share a few connections, and each is sent once although it waits for longer than an attempt", async () => {
   await using server = await ScriptedKafka.start();
@@ -40,4 +40,28 @@ test("a member pauses between its attempts if the coordinator keeps asking for a
   await server.host.clock.advance(3_000);
   expect(joins).toBeGreaterThan(2);
   expect(joins).toBeLessThan(30);
+});
+
+test("a call ends at its timeout although the broker throttles the client for longer", async () => {
+  await using server = await ScriptedKafka.start();
+  const ottla = server.client();
+  server.throttleTimeMs = 50_000;
+  await server.run(ottla.connect());
+  await expect(server.host.clock.run(ottla.connect({ timeoutMs: 5_000 }), 6_000)).rejects.toThrow("exceeds its quota");
+});
+
+test("after REBOOTSTRAP_REQUIRED the client asks its bootstrap address, on a new connection", async () => {
+  await using server = await ScriptedKafka.start();
+  await server.listenAlsoAt(9093);
+  const ottla = server.client({ bootstrap: "kafka:9093" });
+  // The client gets to know broker 1, and prefers it from then on.
+  server.acceptRecords();
+  await server.run(ottla.producer().send("orders", { value: "a" }));
+  const known = server.connections.length;
+  const brokers = [{ nodeId: 1, host: "kafka", port: 9092 }];
+  server.on(metadata, () => {
+    const isRedialled = server.connections.slice(known).some(({ local }) => local.port === 9093);
+    return { brokers, clusterId: "one", controllerId: 1, topics: [], errorCode: isRedialled ? 0 : errors.REBOOTSTRAP_REQUIRED.code };
+  });
+  await server.run(ottla.connect());
 });

@@ -1,8 +1,12 @@
 import { hashOf } from "@ottla/runtime";
 import { type Uuid, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { EpochRewind } from "./epoch-rewind.ts";
 
 /** The topics that metadata responses named longest ago are forgotten first. */
 const MAX_TOPICS = 200_000;
+
+/** How many made-up ids a name has. */
+const MADE_UP_IDS = 256;
 
 /** What Kafka sends in place of an id that it does not have. */
 export const NO_TOPIC_ID: Uuid = uuidFromBytes(new Uint8Array(16));
@@ -14,20 +18,29 @@ export interface KnownTopic {
   readonly isMadeUp: boolean;
 }
 
-function madeUpId(name: string): Uuid {
-  return uuidFromBytes(hashOf("sha256", Buffer.from(name)).subarray(0, 16));
+/** A made-up id is a hash of the name. Its last byte changes each time that this client finds the topic created again. */
+function madeUpId(name: string, recreations: number): Uuid {
+  const bytes = Buffer.from(hashOf("sha256", Buffer.from(name)).subarray(0, 16));
+  bytes.writeUInt8((bytes.readUInt8(15) + recreations) % MADE_UP_IDS, 15);
+  return uuidFromBytes(bytes);
+}
+
+function madeUpIds(name: string): Uuid[] {
+  return Array.from({ length: MADE_UP_IDS }, (_, recreations) => madeUpId(name, recreations));
 }
 
 /** Whether an id that was stored earlier is that of the same topic. One from before the cluster had topic ids fits any topic of its name.
  * @internal */
 export function isSameTopicId(name: string, stored: string | undefined, current: string | undefined): boolean {
-  return stored === current || stored === uuidToText(madeUpId(name));
+  return stored === current || madeUpIds(name).some((id) => stored === uuidToText(id));
 }
 
 /** The client's messages name topics by id, and many of Kafka's by name. This has the pairs from all metadata responses. */
 export class TopicIds {
   readonly #byName = new Map<string, KnownTopic>();
   readonly #byId = new Map<Uuid, KnownTopic>();
+  /** For the topics with made-up ids. */
+  readonly #epochs = new WeakMap<KnownTopic, EpochRewind>();
 
   byName(name: string): KnownTopic | undefined {
     return this.#byName.get(name);
@@ -46,7 +59,24 @@ export class TopicIds {
     const known = this.#byName.get(name);
     const isMadeUp = reportedId === NO_TOPIC_ID;
     const topic =
-      known !== undefined && (known.isMadeUp || isMadeUp) ? known : { name, id: isMadeUp ? madeUpId(name) : reportedId, isMadeUp };
+      known !== undefined && (known.isMadeUp || isMadeUp) ? known : { name, id: isMadeUp ? madeUpId(name, 0) : reportedId, isMadeUp };
+    return this.#store(topic);
+  }
+
+  /**
+   * Without topic ids, only leader epochs that go back show that a topic was deleted and created again. It then gets another id, as it
+   * would from a cluster that has ids.
+   * @param epochs the leader epoch of each partition in a metadata response
+   */
+  noteEpochs(topic: KnownTopic, epochs: ReadonlyMap<number, number>, nowMs: number): KnownTopic {
+    const rewind = this.#epochs.get(topic) ?? new EpochRewind();
+    this.#epochs.set(topic, rewind);
+    if (!rewind.isShownBy(epochs, nowMs)) return topic;
+    return this.#store({ ...topic, id: madeUpId(topic.name, madeUpIds(topic.name).indexOf(topic.id) + 1) });
+  }
+
+  #store(topic: KnownTopic): KnownTopic {
+    const { name } = topic;
     this.#forget(name);
     if (this.#byName.size >= MAX_TOPICS) this.#forget(this.#byName.keys().next().value ?? name);
     this.#byName.set(name, topic);

@@ -42,18 +42,31 @@ export class ScriptedKafka implements AsyncDisposable {
   garbage: Uint8Array | null = null;
   /** How many connections it has closed because of a request at the wrong time. */
   violations = 0;
+  /** It never responds on these connections, like a network that has forgotten them. */
+  readonly deadConnections = new Set<FramedConnection>();
   readonly #clients: Ottla[] = [];
 
   static async start(): Promise<ScriptedKafka> {
     const scripted = new ScriptedKafka();
-    await scripted.broker.network.listenFramed({ host: "kafka", port: 9092 }, (connection) => void scripted.#serve(connection), {
+    await scripted.listenAlsoAt(9092);
+    return scripted;
+  }
+
+  async listenAlsoAt(port: number): Promise<void> {
+    await this.broker.network.listenFramed({ host: "kafka", port }, (connection) => void this.#serve(connection), {
       maxFrameBytes: 65_536,
       maxConnections: 100,
       largeFrameBudget: { limit: 0, tryTake: () => 0, take: async () => 0, give() {} },
       describeMalformed: () => "malformed",
       onConnectionLimit() {},
     });
-    return scripted;
+  }
+
+  /** Acknowledges each batch for the topic `orders`. */
+  acceptRecords(): void {
+    this.on(kafka.apis.initProducerId, () => ({ errorCode: 0, producerId: 1, producerEpoch: 0 }));
+    const partitionResponses = [{ index: 0, errorCode: 0, baseOffset: 0 }];
+    this.on(kafka.apis.produce, () => ({ responses: [{ name: "orders", topicId: TOPIC_ID, partitionResponses }] }));
   }
 
   client(options: Partial<OttlaOptions> = {}): Ottla {
@@ -83,6 +96,7 @@ export class ScriptedKafka implements AsyncDisposable {
     if (this.closesNext-- > 0) return connection.close();
     const session = { expiresMs: this.mechanisms.length > 0 ? -1 : Infinity, reauthenticatedMs: -Infinity, isAuthenticating: false };
     for await (const frame of connection.frames) {
+      if (this.deadConnections.has(connection)) continue;
       const answer = this.#answer(frame, session);
       if (answer === null) {
         this.violations++;

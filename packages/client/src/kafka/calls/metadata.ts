@@ -1,5 +1,6 @@
-import { errors, kafka, pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { errors, kafka, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { errorText, type KafkaAttempt } from "../attempt.ts";
+import type { KafkaCluster } from "../kafka-cluster.ts";
 import { NO_TOPIC_ID } from "../topic-ids.ts";
 
 /** The first version that can ask for a topic by its id. */
@@ -33,7 +34,8 @@ async function topicsById(attempt: KafkaAttempt, ids: readonly Uint8Array[]): Pr
 async function request(attempt: KafkaAttempt, topics: Wanted, allowAutoTopicCreation: boolean): Promise<pb.MetadataAnswer> {
   const { cluster, broker } = attempt;
   const response = await attempt.request(kafka.apis.metadata, { topics, allowAutoTopicCreation }, { minVersion: 4 });
-  // A broker that is starting names no brokers, and REBOOTSTRAP_REQUIRED asks for another address. Both are retried elsewhere.
+  if (response.errorCode === errors.REBOOTSTRAP_REQUIRED.code) cluster.onRebootstrapRequired();
+  // A broker that is starting names no brokers. The request is retried elsewhere.
   if (response.errorCode !== 0 || response.brokers.length === 0)
     throw new ProtocolError("LEADER_NOT_AVAILABLE", `${broker.link.label} has no metadata of its cluster at the moment`);
   broker.link.checkCluster(response.clusterId ?? "");
@@ -45,7 +47,7 @@ async function request(attempt: KafkaAttempt, topics: Wanted, allowAutoTopicCrea
     topics: response.topics.map(({ name, topicId, errorCode, partitions }) =>
       pb.TopicMetadata.create({
         name: name ?? "",
-        topicId: uuidToBytes(errorCode === 0 && name !== null ? cluster.topicIds.note(name, topicId).id : topicId),
+        topicId: uuidToBytes(errorCode === 0 && name !== null ? idOf(cluster, name, topicId, partitions) : topicId),
         errorCode,
         errorMessage: errorCode === 0 || name === null ? errorText(errorCode) : `topic "${name}": ${errorText(errorCode)}`,
         partitions: partitions
@@ -63,4 +65,16 @@ async function request(attempt: KafkaAttempt, topics: Wanted, allowAutoTopicCrea
       }),
     ),
   });
+}
+
+function idOf(
+  { topicIds, host }: KafkaCluster,
+  name: string,
+  reportedId: Uuid,
+  partitions: readonly { readonly partitionIndex: number; readonly leaderEpoch: number }[],
+): Uuid {
+  const topic = topicIds.note(name, reportedId);
+  if (!topic.isMadeUp) return topic.id;
+  const epochs = new Map(partitions.map(({ partitionIndex, leaderEpoch }) => [partitionIndex, leaderEpoch]));
+  return topicIds.noteEpochs(topic, epochs, host.clock.monotonicMs()).id;
 }
