@@ -167,3 +167,15 @@ test.each(recordCallbacks.filter(([name]) => name === "a job" || name === "run w
     expect(await deliveriesToNextProcess(start)).toBe(1);
   },
 );
+
+test("on a silent network the client closes within the grace period of Kubernetes, and rejects its records", async () => {
+  const producer = client.producer();
+  await run(
+    new Promise<void>((resolve) => void client.consumer(group).run({ eachRecord: () => producer.send("out", { value: "a" }).then(() => resolve()) })),
+  );
+  cluster.program.network.setFault({ stalled: true });
+  const unsent = producer.send("out", { value: "b" }).catch((error: unknown) => error);
+  await cluster.clock.run(client.close(), 25_000);
+  expect(await unsent).toMatchObject({ name: "ProduceError", outcome: "unknown" });
+  cluster.program.network.setFault({});
+});

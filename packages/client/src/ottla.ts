@@ -206,7 +206,7 @@ export class Ottla implements AsyncDisposable {
   /**
    * Closes the consumers, which finish their running callbacks and commit; then the producers, which flush; then the connections. Callbacks
    * can use the client and its producers until they have finished. Running jobs are waited for however long they take, other callbacks for
-   * 30 s.
+   * 30 s. The flush ends early once no broker has responded for 20 s. A process does not exit while it has an open client.
    *
    * If one of those callbacks awaits `close`, it resolves immediately, and the client closes when the callback has finished.
    */
@@ -220,6 +220,7 @@ export class Ottla implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#cluster.shutdownSinceMs = this.#host.clock.monotonicMs();
     if (this.#consumers.size > 0) await closeAll(this.#consumers);
     this.#acceptsConsumers = false;
     // Those that callbacks have created meanwhile.

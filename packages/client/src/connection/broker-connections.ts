@@ -140,6 +140,11 @@ export class BrokerConnections {
     return failures.some((failure) => failure === null || !isWholeClusterError(failure.error));
   }
 
+  /** The monotonic time of the last frame from any broker, if one of them seems to be down; otherwise null. */
+  get silentSinceMs(): number | null {
+    return this.#all.some(({ suspect }) => suspect) ? Math.max(...this.#all.map(({ heardMs }) => heardMs)) : null;
+  }
+
   /** The reasons why brokers cannot be reached; null if there are none. */
   get connectionErrors(): string | null {
     const failures = this.#all.flatMap(({ failure }) => (failure === null ? [] : [failure.message]));

@@ -84,6 +84,8 @@ export class Cluster {
   readonly topicCodecs: TopicCodecs;
   /** Used only if the protocol is `kafka`. */
   readonly kafka: KafkaCluster;
+  /** The monotonic time at which the client began to close its consumers and producers; null before that. */
+  shutdownSinceMs: number | null = null;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();
@@ -268,6 +270,11 @@ export class Cluster {
       const within = cause.retriable ? ` within ${timeoutMs} ms` : "";
       throw new ProtocolError(cause.error, `No broker can be reached${within}: ${this.connectionErrors}`, { cause });
     }
+  }
+
+  /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */
+  get silentSinceMs(): number | null {
+    return this.#connections.silentSinceMs;
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */

@@ -153,6 +153,7 @@ export class Pipeline {
       addsPartitions: () => this.#options.transactionalId?.partitions === null,
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
       responseSlackMs: RESPONSE_SLACK_MS[this.#cluster.knownProtocol ?? "grpc"],
+      retriesEarly: this.#settings.idempotent && this.#cluster.knownProtocol === "kafka",
       nextBatch: (queue) => this.#nextBatch(queue, nodeId),
       onRequestSent: () => this.accumulator.onRequestSent(),
       onRequestEnded: () => this.accumulator.onRequestEnded(),

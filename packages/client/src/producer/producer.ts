@@ -20,6 +20,7 @@ import {
 } from "./unsent-errors.ts";
 import { SendAllCall, SingleSendCall, type SendCall } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
+import { limitSilence } from "./silence-limit.ts";
 import { TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
 import { TransactionalId } from "./transactions/transactional-id.ts";
@@ -179,10 +180,13 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  /** Waits for an open transaction and flushes, for at most `timeoutMs` (30 000 by default), then rejects the remaining records. */
+  /**
+   * Waits for an open transaction and flushes, for at most `timeoutMs`, then rejects the remaining records. By default it waits for 30 s,
+   * or until no broker has responded for 20 s.
+   */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     const timeoutMs = wholeNumberOption("timeoutMs", options.timeoutMs, CLOSE_TIMEOUT_MS, { min: 0, max: 86_400_000, unit: "ms" });
-    this.#closing ??= this.#close(timeoutMs);
+    this.#closing ??= this.#close(timeoutMs, { endsAtSilence: options.timeoutMs === undefined });
     return this.#closing;
   }
 
@@ -190,20 +194,24 @@ export class Producer implements AsyncDisposable {
     return this.close();
   }
 
-  async #close(timeoutMs: number): Promise<void> {
+  async #close(timeoutMs: number, { endsAtSilence }: { endsAtSilence: boolean }): Promise<void> {
+    const silence = new AbortController();
+    using _ = endsAtSilence ? limitSilence(this.#cluster, (reason) => silence.abort(reason)) : null;
     // A child signal, which aborts when the whole client is closed.
     using closing = createChildSignal(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
     try {
-      await this.#transactions?.close(limit.signal);
-      await this.flush({ signal: limit.signal });
+      const signal = AbortSignal.any([limit.signal, silence.signal]);
+      await this.#transactions?.close(signal);
+      await this.flush({ signal });
     } catch (error) {
       this.#cluster.logger.warn({ error: messageOf(error) }, "the producer was closed before all records were acknowledged");
     } finally {
       limit.cancel();
       this.#timeoutCheck?.cancel();
       for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
-      this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed after ${timeoutMs} ms of flushing`);
+      const when = silence.signal.aborted ? `when ${messageOf(silence.signal.reason)}` : `after ${timeoutMs} ms of flushing`;
+      this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
       this.#topicQueues.close();
       this.#onClosed();
     }

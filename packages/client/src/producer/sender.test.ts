@@ -21,6 +21,7 @@ test("a batch that fills a request by itself is sent although another partition 
     acks: -1,
     transactionalId: "",
     addsPartitions: () => false,
+    retriesEarly: false,
     responseSlackMs: 1_000,
     timeoutMs: 1000,
     nextBatch: (queue) => (queue === busy ? batchOf(100) : largeBatch.inFlight ? null : largeBatch),

@@ -13,6 +13,13 @@ const REQUEST_BYTES = 1024 * 1024;
 const MAX_REQUESTS = 8;
 /** The most requests that may be waiting to be written to the connection. */
 const MAX_WRITING = 2;
+/**
+ * The least time that an idempotent producer waits for a response. Kafka's protocol has no pings, so only a timeout shows that the network
+ * has forgotten a connection. Other producers wait for the whole timeout of the request, because their retry may duplicate records.
+ */
+const MIN_PATIENCE_MS = 10_000;
+/** On a slow link the wait grows to this many times the duration of the last request. */
+const PATIENCE_FACTOR = 3;
 
 /** One attempt to send a batch. */
 export interface SentBatch {
@@ -34,6 +41,8 @@ export interface SenderOptions {
   readonly timeoutMs: number;
   /** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
   readonly responseSlackMs: number;
+  /** Whether a request is repeated before its timeout if it gets no response: see {@link MIN_PATIENCE_MS}. */
+  readonly retriesEarly: boolean;
   /** Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is. */
   readonly nextBatch: (queue: PartitionQueue) => Batch | null;
   readonly onRequestSent: () => void;
@@ -56,6 +65,7 @@ export class Sender {
   #requestsBeingWritten = 0;
   /** With `acks: 0`: the size of the largest batch of each topic that the broker has accepted since the connection was opened. */
   #acceptedBytes = new Map<Uuid, number>();
+  #patienceMs = MIN_PATIENCE_MS;
   #closed = false;
 
   constructor(options: SenderOptions) {
@@ -160,7 +170,9 @@ export class Sender {
   }
 
   #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[]): void {
-    const { acks, timeoutMs, responseSlackMs, transactionalId } = this.#options;
+    const { clock, acks, timeoutMs, responseSlackMs, retriesEarly, transactionalId } = this.#options;
+    const sentMs = clock.monotonicMs();
+    const waitMs = Math.min(timeoutMs + responseSlackMs, retriesEarly ? this.#patienceMs : Number.POSITIVE_INFINITY);
     const partitions = batches.map(({ queue, batch }) => ({
       topicId: queue.topic.idBytes,
       partition: queue.partition,
@@ -182,9 +194,12 @@ export class Sender {
     const response =
       request.acks === 0
         ? connection.produce.post(request).then(() => null)
-        : connection.produce.request(request, { timeoutMs: timeoutMs + responseSlackMs, what: "Produce", onWritten: written });
+        : connection.produce.request(request, { timeoutMs: waitMs, what: "Produce", onWritten: written });
     const ended = (): void => {
       this.#requestsInFlight--;
+      // After a timeout, the requests behind it end sooner, and must not shorten the wait for its retry.
+      const slowestMs = PATIENCE_FACTOR * (clock.monotonicMs() - sentMs);
+      this.#patienceMs = Math.max(MIN_PATIENCE_MS, slowestMs, 0.9 * this.#patienceMs);
       this.#options.onRequestEnded();
       written();
     };
