@@ -1,5 +1,5 @@
 import { Ottla } from "@ottla/client";
-import { delay } from "@ottla/host";
+import { delay, silentLogger } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { grpcCases, grpcTest } from "./protocol.test.kit.ts";
 import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
@@ -171,11 +171,51 @@ test.each(recordCallbacks.filter(([name]) => name === "a job" || name === "run w
 test("on a silent network the client closes within the grace period of Kubernetes, and rejects its records", async () => {
   const producer = client.producer();
   await run(
-    new Promise<void>((resolve) => void client.consumer(group).run({ eachRecord: () => producer.send("out", { value: "a" }).then(() => resolve()) })),
+    new Promise<void>(
+      (resolve) => void client.consumer(group).run({ eachRecord: () => producer.send("out", { value: "a" }).then(() => resolve()) }),
+    ),
   );
   cluster.program.network.setFault({ stalled: true });
   const unsent = producer.send("out", { value: "b" }).catch((error: unknown) => error);
   await cluster.clock.run(client.close(), 25_000);
   expect(await unsent).toMatchObject({ name: "ProduceError", outcome: "unknown" });
   cluster.program.network.setFault({});
+});
+
+describe.each([...recordCallbacks, ...otherCallbacks])("%s", (_, start) => {
+  test("can await close later", () =>
+    closeDuringCallback(start, async () => {
+      const closed = client.close();
+      await delay(cluster.clock, 200);
+      await closed;
+    }));
+});
+
+describe.each([0, 1])("a callback that calls close after %i pauses", (pauses) => {
+  const start = recordCallbacks[0]?.[1];
+
+  /** @param close gets a promise that ends the callback in any case */
+  async function errorsWhile(close: (end: Promise<void>) => Promise<unknown>): Promise<string[]> {
+    const errors: string[] = [];
+    const logger = { ...silentLogger, error: (_: unknown, text?: string) => void errors.push(String(text)) };
+    client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
+    const running = start?.(client, async () => {
+      if (pauses > 0) await delay(cluster.clock, 1);
+      await close(delay(cluster.clock, 2_000));
+    });
+    await run(Promise.resolve(running));
+    await run(client.close());
+    return errors;
+  }
+
+  test("is told if it waits in a way that the client cannot recognize", async () => {
+    const errors = await errorsWhile(
+      (end) => new Promise((resolve) => [client.close(), end].map((each) => each.then(() => resolve(null)))),
+    );
+    expect(errors).toEqual([expect.stringContaining("void ottla.close()")]);
+  });
+
+  test("is told nothing if it ignores the promise", async () => {
+    expect(await errorsWhile((end) => (void client.close(), end))).toEqual([]);
+  });
 });

@@ -114,7 +114,7 @@ export class Cluster {
       onRebootstrapRequired: () => this.#rebootstrap(),
     });
     this.topicCodecs = new TopicCodecs(options.host, options.logger, options.schemaRegistry);
-    this.callbacks = new CallbackScope(options.host.clock);
+    this.callbacks = new CallbackScope(options.host.clock, options.logger);
     this.#failureDetector = new FailureDetector(
       options.host.clock,
       () => this.#connections.knownBrokers,
