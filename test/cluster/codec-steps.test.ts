@@ -315,3 +315,20 @@ describe("onDecodeError", () => {
       expect(loggedErrors).toEqual([]);
     });
 });
+
+test("sends that wait for a registry that is down are limited by maxBufferedBytes", async () => {
+  const step = Object.assign(() => request().then(() => Buffer.alloc(400)), { heldBytes: 400 });
+  const forTopic = () => ({ headers: [], encode: () => step, prepareDecode: () => null, decode: String });
+  const out = topic<string>("out", { ...string(), forTopic });
+  const producer = client.producer({ maxBufferedBytes: 1_024 });
+  registryError = DOWN;
+  const waiting = [producer.send(out, { value: "a" }), producer.send(out, { value: "b" })];
+  await cluster.clock.advance(2_000);
+  expect(await failure(producer.send(out, { value: "c" }))).toMatchObject({
+    outcome: "not-appended",
+    message: expect.stringMatching(/maxBufferedBytes.*the registry is down/),
+  });
+  registryError = null;
+  await run(Promise.all(waiting));
+  await run(producer.send(out, { value: "d" }));
+});

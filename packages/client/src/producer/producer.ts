@@ -10,6 +10,7 @@ import { checkSendArguments, serializeRecord, serializeRecords } from "./outgoin
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
 import {
+  codecBacklogFull,
   transactionAbortedError,
   outsideTransaction,
   producerClosed,
@@ -18,7 +19,7 @@ import {
   tooManySends,
   unusableTopicError,
 } from "./unsent-errors.ts";
-import { SendAllCall, SingleSendCall, type SendCall } from "./send-call.ts";
+import { SendAllCall, SingleSendCall, type SendCall, remainingBytes } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
 import { limitSilence } from "./silence-limit.ts";
 import { TopicQueues } from "./topic-queues.ts";
@@ -234,8 +235,16 @@ export class Producer implements AsyncDisposable {
     if (this.#waitingCalls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#waitingCalls, this.#settings.maxBufferedBytes);
     const topicQueue = this.#topicQueues.getOrCreate(topic);
     this.#timeoutCheck ??= this.#scheduleTimeoutCheck();
+    // A full buffer empties at the brokers' pace, but nothing drains the calls that wait for a registry that is down.
+    const steps = topicQueue.runningSteps;
+    const { maxBufferedBytes } = this.#settings;
+    if (steps !== null && this.#cluster.topicCodecs.stalledSends.isStalled(steps))
+      if (topicQueue.waitingBytes + remainingBytes(call) > maxBufferedBytes)
+        throw codecBacklogFull(topic, maxBufferedBytes, steps.lastError);
     if (topicQueue.add(call)) return;
     call.copyRemaining();
+    const bytes = remainingBytes(call);
+    topicQueue.waitingBytes += bytes;
     this.#waitingCalls++;
     const abort = (): void => {
       topicQueue.remove(call);
@@ -245,6 +254,7 @@ export class Producer implements AsyncDisposable {
     const stopListening = signal === undefined ? null : onAbort(signal, abort);
     call.onWaitEnded = () => {
       call.onWaitEnded = null;
+      topicQueue.waitingBytes -= bytes;
       this.#waitingCalls--;
       stopListening?.();
     };

@@ -36,6 +36,16 @@ export interface SendCall extends DeliveryListener {
   onWaitEnded: (() => void) | null;
 }
 
+/** The memory of the call's records that are not in the buffer yet, including the values that wait for a codec. */
+export function remainingBytes(call: SendCall): number {
+  let total = 0;
+  for (let index = call.nextIndex; index < call.count; index++) {
+    const { bytes, pending } = call.record(index);
+    total += bytes + (pending?.key?.heldBytes ?? 0) + (pending?.value?.heldBytes ?? 0);
+  }
+  return total;
+}
+
 /** A call of `Producer.send`, with one record. */
 export class SingleSendCall implements SendCall {
   readonly count = 1;

@@ -30,6 +30,8 @@ export interface TopicQueueOptions {
  */
 export class TopicQueue {
   readonly name: string;
+  /** The memory of the waiting calls, as of the time when each began to wait. The producer counts it. */
+  waitingBytes = 0;
   readonly #options: TopicQueueOptions;
   readonly #queues: PartitionQueue[] = [];
   #info: TopicInfo | null = null;

@@ -60,6 +60,13 @@ export function tooManySends(topic: string, calls: number, maxBufferedBytes: num
   );
 }
 
+/** @param lastError that of the codec's step; null if it has not responded */
+export function codecBacklogFull(topic: string, maxBufferedBytes: number, lastError: unknown): ProduceError {
+  const why = lastError === null ? "a request of the codec has got no response" : messageOf(lastError);
+  const what = `the sends that wait for its codec would exceed ${maxBufferedBytes} bytes (maxBufferedBytes); await some of them first`;
+  return notSent("THROTTLING_QUOTA_EXCEEDED", topic, `: ${what}. They wait because: ${why}`, lastError ?? undefined);
+}
+
 export function sendTimeout(topic: string, deliveryTimeoutMs: number, why: string, cause: unknown): ProduceError {
   return notSent("REQUEST_TIMED_OUT", topic, ` within ${deliveryTimeoutMs} ms (deliveryTimeoutMs): ${why}`, cause);
 }

@@ -32,13 +32,13 @@ export class StalledSends {
 
   /** @param isAbandoned whether the send has timed out or was aborted */
   end(steps: Steps, isAbandoned: boolean): void {
-    if (steps.lastError !== null || (isAbandoned && this.#isStalled(steps))) this.#endedStalls++;
+    if (steps.lastError !== null || (isAbandoned && this.isStalled(steps))) this.#endedStalls++;
     this.#running.delete(steps);
   }
 
   /** Whether a send is stalled now, or was after the mark. */
   anySince(mark: number): boolean {
-    return this.#endedStalls > mark || [...this.#running.keys()].some((steps) => this.#isStalled(steps));
+    return this.#endedStalls > mark || [...this.#running.keys()].some((steps) => this.isStalled(steps));
   }
 
   /** Resolves once no send is stalled, or the signal has aborted. An earlier retry would queue its sends a second time. */
@@ -47,7 +47,7 @@ export class StalledSends {
     while (!signal.aborted && this.anySince(this.mark));
   }
 
-  #isStalled(steps: Steps): boolean {
+  isStalled(steps: Steps): boolean {
     return steps.lastError !== null || this.#clock.monotonicMs() - (this.#running.get(steps) ?? Infinity) >= STALLED_AFTER_MS;
   }
 }

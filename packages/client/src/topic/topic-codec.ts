@@ -28,7 +28,10 @@ export interface CodecContext {
  * A request that a codec needs before it can go on. Its failure never means that a record is bad: the client runs the step again after a
  * pause if the error has `retriable: true`, and otherwise reports the error.
  */
-export type CodecStep<R> = (signal: AbortSignal) => Promise<R>;
+export type CodecStep<R> = ((signal: AbortSignal) => Promise<R>) & {
+  /** The size of the encoded value that the step keeps in memory. It counts toward the producer's `maxBufferedBytes`. */
+  readonly heldBytes?: number;
+};
 
 /** A codec for the keys or values of one topic. It sees headers, and can ask the client to wait for a request. */
 export interface TopicCodec<T, Input = T> {
