@@ -146,7 +146,8 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
     const bytes = this.#format.write(value, this.#prefixLength);
     const label = this.#label ?? this.#connection?.labels.get(this.#subject);
     if (label !== undefined) return this.#labeled(bytes, label);
-    return async (signal) => this.#labeled(bytes, await this.#connected().register(this.#subject, signal));
+    const step: CodecStep<Uint8Array> = async (signal) => this.#labeled(bytes, await this.#connected().register(this.#subject, signal));
+    return Object.assign(step, { heldBytes: bytes.length });
   }
 
   prepareDecode(bytes: Uint8Array, headers: readonly Header[]): CodecStep<void> | null {
