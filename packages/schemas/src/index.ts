@@ -27,5 +27,6 @@ export {
 } from "./registry/schema-registry.ts";
 export { avro, type AvroOptions } from "./codecs/avro.ts";
 export { protobuf, type ProtobufOptions } from "./codecs/protobuf.ts";
+export { protobufUnion, type ProtobufUnionValue } from "./codecs/protobuf-union.ts";
 export { jsonSchema, type JsonSchemaOptions, type StandardJsonSchemaOptions, toJsonSchema } from "./codecs/json-schema.ts";
 export { inferAvroSchema, inferJsonSchema } from "./formats/json-schema/infer.ts";

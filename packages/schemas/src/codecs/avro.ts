@@ -12,7 +12,7 @@ import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import type { OwnSchema, PayloadReader } from "./value-format.ts";
+import { afterId, type OwnSchema, type PayloadReader } from "./value-format.ts";
 
 /** The options of {@link avro}. */
 export interface AvroOptions extends RegistryCodecOptions {
@@ -59,7 +59,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
       },
       readerFor(writer) {
         checkSchemaLimits(writer);
-        return readerOf(parseAvroSchema(writer, "writer").root);
+        return afterId(readerOf(parseAvroSchema(writer, "writer").root));
       },
     },
     options,

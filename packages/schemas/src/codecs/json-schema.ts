@@ -17,7 +17,7 @@ import { trustedValidator, type Validator } from "../formats/json-schema/validat
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import type { OwnSchema } from "./value-format.ts";
+import { afterId, type OwnSchema } from "./value-format.ts";
 
 /** The options of `jsonSchema` for a JSON Schema. */
 export interface JsonSchemaOptions extends RegistryCodecOptions {
@@ -67,6 +67,7 @@ export function jsonSchema(schema: string | object, options: JsonSchemaOptions &
     throw new OptionError(option, `The option ${option} does not apply to a ${standard ? "Standard" : "JSON"} Schema: remove it`);
   }
   const format = standard ? standardFormat(standard, options) : plainFormat(schema, options);
+  const read = (bytes: Uint8Array, start: number): unknown => format.read(jsonText(bytes, start));
   const codec = registryCodec<unknown, unknown>(
     {
       name: "json-schema",
@@ -79,8 +80,9 @@ export function jsonSchema(schema: string | object, options: JsonSchemaOptions &
         bytes.write(json, start);
         return bytes;
       },
-      read: (bytes, start) => format.read(jsonText(bytes, start)),
+      read,
       readerFor: null,
+      readWithoutWriter: afterId(read),
       ...(standard && { upgrade: standardSchemaValues(standard).upgrade }),
     },
     options,

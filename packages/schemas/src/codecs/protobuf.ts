@@ -6,8 +6,9 @@ import { load } from "../formats/protobuf/load.ts";
 import { messageReader } from "../formats/protobuf/message-reader.ts";
 import { messageWriter } from "../formats/protobuf/message-writer.ts";
 import { declaredMessages, indexesOf } from "../formats/protobuf/messages.ts";
+import { checkingReaders, type ReadableMessage, trustingReaders } from "./protobuf-readers.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import type { OwnSchema, PayloadReader } from "./value-format.ts";
+import type { OwnSchema, PayloadReader, ValueFormat } from "./value-format.ts";
 
 /** The options of {@link protobuf}. */
 export interface ProtobufOptions extends RegistryCodecOptions {
@@ -15,7 +16,21 @@ export interface ProtobufOptions extends RegistryCodecOptions {
   readonly message?: string;
   /** The texts of imported files by their names, also of those that they import. Each is registered with its name as the subject. */
   readonly references?: Readonly<Record<string, string>>;
+  /**
+   * Whether a record of another message is rejected. If false, every record is read as `message`, without a request to the registry: only
+   * for topics with one message, whose writers may call it by another name. By default true.
+   */
+  readonly checkMessage?: boolean;
 }
+
+/** What a codec of {@link protobuf} was made of. */
+interface ProtobufParts<T> {
+  readonly message: ReadableMessage<T>;
+  readonly format: ValueFormat<T, T>;
+  readonly options: ProtobufOptions;
+}
+
+export const protobufParts: WeakMap<object, ProtobufParts<unknown>> = new WeakMap();
 
 /**
  * Protobuf with a schema registry. Values are plain objects with names in lowerCamelCase, 64-bit integers as `bigint` and enums as their
@@ -25,7 +40,7 @@ export interface ProtobufOptions extends RegistryCodecOptions {
  * @throws OptionError
  */
 export function protobuf<T>(text: string, options: ProtobufOptions = {}): SchemaCodec<T> {
-  rejectUnknownOptions("the protobuf", options, [...REGISTRY_CODEC_OPTIONS, "references", "message"]);
+  rejectUnknownOptions("the protobuf", options, [...REGISTRY_CODEC_OPTIONS, "references", "message", "checkMessage"]);
   const texts = new Map(Object.entries(options.references ?? {}));
   for (const each of [text, ...texts.values()])
     if (typeof each !== "string")
@@ -33,19 +48,20 @@ export function protobuf<T>(text: string, options: ProtobufOptions = {}): Schema
   const source = { type: "PROTOBUF", text, references: Array.from(texts, ([name, text]) => ({ name, text })) } as const;
   checkSchemaLimits(source);
   const { file } = load(source);
-  const message = findMessage(file, options.message);
-  return registryCodec<T, T>(
-    {
-      name: "protobuf",
-      schema: ownSchema(file, text, texts, new Map()),
-      recordName: message.typeName,
-      messageIndexes: indexesOf(message),
-      write: messageWriter(message),
-      read: messageReader(message) as PayloadReader<T>,
-      readerFor: null,
-    },
-    options,
-  );
+  const type = findMessage(file, options.message);
+  const message: ReadableMessage<T> = { name: type.typeName, indexes: indexesOf(type), read: messageReader(type) as PayloadReader<T> };
+  const format: ValueFormat<T, T> = {
+    name: "protobuf",
+    schema: ownSchema(file, text, texts, new Map()),
+    recordName: message.name,
+    messageIndexes: message.indexes,
+    write: messageWriter(type),
+    read: message.read,
+    ...(options.checkMessage === false ? trustingReaders(message) : checkingReaders([message])),
+  };
+  const codec = registryCodec(format, options);
+  protobufParts.set(codec, { message, format, options });
+  return codec;
 }
 
 function findMessage(file: DescFile, name: string | undefined): DescMessage {

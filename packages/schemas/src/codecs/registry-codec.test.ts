@@ -6,9 +6,10 @@ import type { SchemaRegistryOptions, TopicCodec } from "@ottla/client";
 import { expect, onTestFinished, test } from "vitest";
 import { avro } from "./avro.ts";
 import { jsonSchema } from "./json-schema.ts";
+import { trustingReaders } from "./protobuf-readers.ts";
 import { protobuf } from "./protobuf.ts";
 import { registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import type { ValueFormat } from "./value-format.ts";
+import { afterId, type ValueFormat } from "./value-format.ts";
 
 const { signal } = new AbortController();
 const GUID = "00112233-4455-6677-8899-aabbccddeeff";
@@ -22,7 +23,7 @@ const format: ValueFormat<string, string> = {
   messageIndexes: [],
   write: (value, start) => Buffer.concat([Buffer.alloc(start), Buffer.from(value)]),
   read,
-  readerFor: (writer) => (bytes, start) => `${writer.text}: ${read(bytes, start)}`,
+  readerFor: (writer) => afterId((bytes, start) => `${writer.text}: ${read(bytes, start)}`),
 };
 
 type Respond = (request: string, body: string) => readonly [status: number, body: unknown] | "silence";
@@ -116,7 +117,7 @@ test.for([
   ],
 ])("the message indexes %j are written as %j, and may be left out", async ([messageIndexes = [], written = []]) => {
   const { url } = await serve(found);
-  const codec = codecAt({ url }, {}, { ...format, schema: { ...format.schema, type: "PROTOBUF" }, messageIndexes, readerFor: null });
+  const codec = codecAt({ url }, {}, { ...format, messageIndexes, ...trustingReaders({ name: "M", indexes: messageIndexes, read }) });
   const bytes = await encode(codec, "\b\u0002");
   expect(bytes).toEqual([0, 0, 0, 1, 2, ...written, 8, 2]);
   expect(await decode(codec, bytes)).toBe("\b\u0002");

@@ -15,8 +15,8 @@ import { SchemaRegistry } from "../registry/schema-registry.ts";
 import { SharedRequests } from "../registry/shared-requests.ts";
 import { findOrRegister } from "./registration.ts";
 import { type SubjectNameStrategy, subjectNamer } from "./subjects.ts";
-import type { PayloadReader, ValueFormat } from "./value-format.ts";
-import { idLength, labelOf, readMessageIndexes, readSchemaId, schemaIdHeaders, writeLabel } from "./wire-format.ts";
+import { afterId, type RecordReader, type ValueFormat } from "./value-format.ts";
+import { idLength, labelOf, readSchemaId, schemaIdHeaders, writeLabel } from "./wire-format.ts";
 
 /** The options that `avro`, `protobuf` and `jsonSchema` share. */
 export interface RegistryCodecOptions {
@@ -83,7 +83,7 @@ function storedValues<T, Input>(format: ValueFormat<T, Input>): StoredValues<T> 
 
 /** What one codec has learned from the registry of one client. */
 class RegistryConnection<T> {
-  readonly readers: SchemaCache<PayloadReader<T>>;
+  readonly readers: SchemaCache<RecordReader<T>>;
   /** The label of the codec's own schema, by subject. */
   readonly labels = new Map<string, Uint8Array>();
   readonly #registry: SchemaRegistry;
@@ -115,10 +115,10 @@ class RegistryConnection<T> {
     return label;
   }
 
-  #readerFor(writer: SchemaSource): PayloadReader<T> {
+  #readerFor(writer: SchemaSource): RecordReader<T> {
     const { schema, readerFor, read } = this.#format;
     if (writer.type !== schema.type) throw new SchemaError(`its format is ${writer.type}, and this codec reads ${schema.type}`);
-    return readerFor?.(writer) ?? read;
+    return readerFor?.(writer) ?? afterId(read);
   }
 }
 
@@ -130,6 +130,8 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
   readonly #context: CodecContext;
   readonly #connection: RegistryConnection<T> | undefined;
   readonly #subject: string;
+  /** Undefined if records are read by their writers' schemas. */
+  readonly #readWithoutWriter: RecordReader<T> | undefined;
   /** Bytes before the payload. They are known before the id is, so a value can be encoded at once. */
   readonly #prefixLength: number;
   #label: Uint8Array | undefined;
@@ -139,6 +141,7 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
     this.#context = context;
     this.#connection = connection;
     this.#subject = settings.subjectOf(context.topic, context.part);
+    this.#readWithoutWriter = format.readerFor === null || connection === undefined ? format.readWithoutWriter : undefined;
     this.#prefixLength = settings.idLocation === "header" ? 0 : writeLabel(0, format.messageIndexes).length;
   }
 
@@ -151,24 +154,18 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
   }
 
   prepareDecode(bytes: Uint8Array, headers: readonly Header[]): CodecStep<void> | null {
-    if (this.#format.readerFor === null) return null;
+    if (this.#readWithoutWriter !== undefined) return null;
     const id = readSchemaId(labelOf(bytes, headers, this.#context.part));
     if (id === null || this.#connection?.readers.has(id)) return null;
     return async (signal) => this.#connected().readers.fetch(id, signal);
   }
 
   decode(bytes: Uint8Array, headers: readonly Header[]): T {
-    const { read, readerFor, schema, name } = this.#format;
+    const { name } = this.#format;
     const label = labelOf(bytes, headers, this.#context.part);
     const id = readSchemaId(label);
     if (id === null) throw new ValueError(`The ${this.#context.part} names no schema, so it was not written by a registry's ${name} codec`);
-    const labelEnd = schema.type === "PROTOBUF" ? this.#afterIndexes(label, idLength(id)) : idLength(id);
-    return (readerFor === null ? read : this.#connected().readers.get(id))(bytes, label === bytes ? labelEnd : 0);
-  }
-
-  #afterIndexes(label: Uint8Array, start: number): number {
-    if (label[start] === 0) return start + 1;
-    return readMessageIndexes(label, start, (indexes) => indexes.join() === this.#format.messageIndexes.join()).end;
+    return (this.#readWithoutWriter ?? this.#connected().readers.get(id))(bytes, label, idLength(id));
   }
 
   #labeled(bytes: Uint8Array, label: Uint8Array): Uint8Array {

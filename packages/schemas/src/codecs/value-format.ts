@@ -12,6 +12,16 @@ export interface OwnSchema {
  * @throws ValueError */
 export type PayloadReader<T> = (bytes: Uint8Array, start: number) => T;
 
+/** Reads a key or value whose schema id is known.
+ * @param label the bytes that start with the id: `bytes` themselves, or a header
+ * @throws ValueError */
+export type RecordReader<T> = (bytes: Uint8Array, label: Uint8Array, idEnd: number) => T;
+
+/** For the formats whose label has nothing but the id. */
+export function afterId<T>(read: PayloadReader<T>): RecordReader<T> {
+  return (bytes, label, idEnd) => read(bytes, label === bytes ? idEnd : 0);
+}
+
 /** What a registry codec needs to know of its format and its schema. */
 export interface ValueFormat<T, Input> {
   /** The codec's name. */
@@ -29,7 +39,9 @@ export interface ValueFormat<T, Input> {
    * read again, which adds the defaults of new fields.
    * @throws if that is not possible */
   upgrade?(value: T): T;
-  /** Null if `read` reads the records of any version, so that no schema has to be fetched. Called once for each writer.
+  /** Null if no schema has to be fetched. Called once for each writer.
    * @throws SchemaError if this schema cannot read the writer's records */
-  readonly readerFor: ((writer: SchemaSource) => PayloadReader<T>) | null;
+  readonly readerFor: ((writer: SchemaSource) => RecordReader<T>) | null;
+  /** Used if `readerFor` is null, or the client has no registry. */
+  readonly readWithoutWriter?: RecordReader<T>;
 }
