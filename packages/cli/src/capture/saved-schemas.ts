@@ -19,7 +19,7 @@ export class SavedSchemas {
       if (label === undefined) continue;
       const { id, subject = `${topic}-${part}`, version = null } = label;
       if (!this.#isNew(["id", id, subject])) continue;
-      const schema = await this.#registry.schema(id, { signal: this.#signal });
+      const schema = await this.#registry.schema(id, { subject: `${topic}-${part}`, signal: this.#signal });
       for await (const capturedSchema of this.#withReferences({ id, subject, version, ...schema }))
         yield `${JSON.stringify({ topic, capturedSchema })}\n`;
     }

@@ -1,4 +1,5 @@
 import type { SchemaReference } from "../formats/schema.ts";
+import { referredSubject } from "../registry/contexts.ts";
 import { isNotRegistered, SchemaRegistryError } from "../registry/errors.ts";
 import type { RegistrySchema, SchemaRegistry, SubjectVersion } from "../registry/schema-registry.ts";
 import type { OwnSchema } from "./value-format.ts";
@@ -24,10 +25,10 @@ export async function findOrRegister(
   async function ensure(subject: string, { type, text, references: needed }: OwnSchema): Promise<SubjectVersion> {
     const references: SchemaReference[] = [];
     for (const { name, schema } of needed) {
-      const subject = subjects.get(name) ?? name;
-      const version = versions.get(name) ?? (await ensure(subject, schema)).version;
+      const named = subjects.get(name) ?? name;
+      const version = versions.get(name) ?? (await ensure(referredSubject(subject, named), schema)).version;
       versions.set(name, version);
-      references.push({ name, subject, version });
+      references.push({ name, subject: named, version });
     }
     const schema: RegistrySchema = { type, text, references };
     // Looking up comes first, because it needs no permission to write, and works while a registry is read-only.

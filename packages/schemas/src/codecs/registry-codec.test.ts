@@ -124,9 +124,9 @@ test.for([
   expect(await decode(codec, [0, 0, 0, 1, 2, 8, 2, 16, 2, 24, 2])).toBe("\b\u0002\u0010\u0002\u0018\u0002");
 });
 
-test("a record with an unknown id, without one or of another format is bad, and costs at most one request", async () => {
+test("a record with an unknown id, without one or of another format is bad, and is asked for only once", async () => {
   const { url, requests } = await serve((request) =>
-    request.endsWith("/9") ? notFound(40403) : [200, { schemaType: "JSON", schema: "{}" }],
+    request.includes("/ids/9") ? notFound(40403) : [200, { schemaType: "JSON", schema: "{}" }],
   );
   const codec = codecAt({ url });
   for (let time = 0; time < 2; time++) {
@@ -137,7 +137,32 @@ test("a record with an unknown id, without one or of another format is bad, and 
     await expect(decode(codec, [0, 0, 0, 0, 8])).rejects.toThrow("its format is JSON, and this codec reads AVRO");
     await expect(decode(codec, [123, 125])).rejects.toThrow("names no schema");
   }
-  expect(requests).toHaveLength(2);
+  expect(requests).toEqual(["9?subject=orders-value", "9", "8?subject=orders-value"].map((end) => `GET /schemas/ids/${end}`));
+});
+
+test("an id and its references are those of the context that has the topic's subject", async () => {
+  const { url } = await serve((request) => {
+    const context = request.includes("%3A.team%3A") ? "team" : "default";
+    const references = request.includes("/ids/") ? [{ name: "Part", subject: "part", version: 1 }] : [];
+    return [200, { id: 1, schema: context, references }];
+  });
+  const texts: ValueFormat<string, string> = { ...format, readerFor: (writer) => () => `${writer.text} ${writer.references[0]?.text}` };
+  const codec = registryCodec(texts, { subjectNameStrategy: (topic) => (topic === "ours" ? ":.team:ours" : topic) });
+  const schemaRegistry = { url };
+  const readIn = (topic: string) => decode(codec.forTopic!({ topic, part: "value", schemaRegistry }), [0, 0, 0, 0, 1]);
+  expect([await readIn("theirs"), await readIn("ours")]).toEqual(["default default", "team team"]);
+});
+
+test("references are registered in the context of the subject that needs them", async () => {
+  const { url, requests } = await serve(found);
+  const schema = { ...format.schema, references: [{ name: "part", schema: format.schema }] };
+  await encode(codecAt({ url }, { subjectNameStrategy: () => ":.team:s" }, { ...format, schema }), "a");
+  expect(requests.map(decodeURIComponent)).toEqual(["POST /subjects/:.team:part", "POST /subjects/:.team:s"]);
+});
+
+test("an id of another subject is found in a registry that filters by subject", async () => {
+  const { url } = await serve((request) => (request.includes("?subject=") ? notFound(40403) : found(request, "")));
+  expect(await decode(codecAt({ url }), [0, 0, 0, 0, 1, 97])).toBe("theirs: a");
 });
 
 test.for([

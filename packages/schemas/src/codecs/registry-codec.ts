@@ -156,8 +156,8 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
   prepareDecode(bytes: Uint8Array, headers: readonly Header[]): CodecStep<void> | null {
     if (this.#readWithoutWriter !== undefined) return null;
     const id = readSchemaId(labelOf(bytes, headers, this.#context.part));
-    if (id === null || this.#connection?.readers.has(id)) return null;
-    return async (signal) => this.#connected().readers.fetch(id, signal);
+    if (id === null || this.#connection?.readers.has(id, this.#subject)) return null;
+    return async (signal) => this.#connected().readers.fetch(id, this.#subject, signal);
   }
 
   decode(bytes: Uint8Array, headers: readonly Header[]): T {
@@ -165,7 +165,7 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
     const label = labelOf(bytes, headers, this.#context.part);
     const id = readSchemaId(label);
     if (id === null) throw new ValueError(`The ${this.#context.part} names no schema, so it was not written by a registry's ${name} codec`);
-    return (this.#readWithoutWriter ?? this.#connected().readers.get(id))(bytes, label, idLength(id));
+    return (this.#readWithoutWriter ?? this.#connected().readers.get(id, this.#subject))(bytes, label, idLength(id));
   }
 
   #labeled(bytes: Uint8Array, label: Uint8Array): Uint8Array {

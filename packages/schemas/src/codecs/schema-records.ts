@@ -50,20 +50,28 @@ export class SchemaRecords {
     return readSchemaId(labelOf(bytes, headers, part));
   }
 
-  /** @returns null if `decode` can be called now, or else a promise after which it can
+  /** @param options with `topic`, the id is looked up in the registry's context that has the topic's subject
+   * @returns null if `decode` can be called now, or else a promise after which it can
    * @throws SchemaRegistryError if the registry does not say whether it has the schema */
-  prepare(bytes: Uint8Array, headers: readonly Header[], part: "key" | "value", options: RegistryCallOptions = {}): Promise<void> | null {
+  prepare(
+    bytes: Uint8Array,
+    headers: readonly Header[],
+    part: "key" | "value",
+    options: RegistryCallOptions & { readonly topic?: string } = {},
+  ): Promise<void> | null {
     const id = this.idOf(bytes, headers, part);
-    return id === null || this.#schemas.has(id) ? null : this.#schemas.fetch(id, options.signal);
+    const subject = subjectOf(options.topic, part);
+    return id === null || this.#schemas.has(id, subject) ? null : this.#schemas.fetch(id, subject, options.signal);
   }
 
-  /** @returns null if the bytes name no schema
+  /** @param topic as given to `prepare`
+   * @returns null if the bytes name no schema
    * @throws ValueError if that schema is unknown, or they do not fit it */
-  decode(bytes: Uint8Array, headers: readonly Header[], part: "key" | "value"): DecodedValue | null {
+  decode(bytes: Uint8Array, headers: readonly Header[], part: "key" | "value", topic?: string): DecodedValue | null {
     const label = labelOf(bytes, headers, part);
     const id = readSchemaId(label);
     if (id === null) return null;
-    const parsed = this.#schemas.get(id);
+    const parsed = this.#schemas.get(id, subjectOf(topic, part));
     const { indexes, end } =
       parsed.type === "PROTOBUF"
         ? readMessageIndexes(label, idLength(id), (found) => parsed.recordName(found) !== null)
@@ -104,6 +112,10 @@ export class SchemaRecords {
       encode: (json) => Buffer.concat([label, parsed.fromJson(json, indexes)]),
     };
   }
+}
+
+function subjectOf(topic: string | undefined, part: "key" | "value"): string {
+  return topic === undefined ? "" : `${topic}-${part}`;
 }
 
 /** The paths of Protobuf fields begin with their message, without its package. */

@@ -11,15 +11,17 @@ const MAX_FAILURES = 10_000;
 /** An unknown id is asked for again after this long, because it may have been imported since. */
 const FAILURE_MS = 10_000;
 
-/** The schemas that records name, each fetched once and turned into a `T`. */
+/** The schemas that records name, each turned into a `T`. An id is fetched once for each subject, which decides its context. */
 export class SchemaCache<T> {
   readonly #registry: SchemaRegistry;
   readonly #make: (source: SchemaSource) => T;
-  readonly #known = new Map<SchemaId, { readonly made: T; readonly size: number }>();
+  readonly #known = new Map<string, { readonly made: T; readonly size: number }>();
   /** Apart from the known ones, so that records with random bytes for an id do not push those out. */
-  readonly #failures = new Map<SchemaId, { readonly message: string; readonly atMs: number }>();
-  readonly #requests = new SharedRequests<SchemaId, void>();
+  readonly #failures = new Map<string, { readonly message: string; readonly atMs: number }>();
+  readonly #requests = new SharedRequests<string, void>();
   #size = 0;
+  /** Most records have the schema of the one before, and building a key for each would slow them down. */
+  #last = { id: -1 as SchemaId, subject: "", key: "" };
 
   /** @param make may throw a SchemaError */
   constructor(registry: SchemaRegistry, make: (source: SchemaSource) => T) {
@@ -28,48 +30,57 @@ export class SchemaCache<T> {
   }
 
   /** Whether `get` needs no `fetch` first. */
-  has(id: SchemaId): boolean {
-    return this.#known.has(id) || performance.now() - (this.#failures.get(id)?.atMs ?? -Infinity) < FAILURE_MS;
+  has(id: SchemaId, subject: string): boolean {
+    const key = this.#keyOf(id, subject);
+    return this.#known.has(key) || performance.now() - (this.#failures.get(key)?.atMs ?? -Infinity) < FAILURE_MS;
   }
 
   /** @throws ValueError if the registry has no such schema, or none that can be used */
-  get(id: SchemaId): T {
-    const known = this.#known.get(id);
-    if (known === undefined) throw new ValueError(this.#failures.get(id)?.message ?? `Schema ${id} has not been fetched`);
+  get(id: SchemaId, subject: string): T {
+    const key = this.#keyOf(id, subject);
+    const known = this.#known.get(key);
+    if (known === undefined) throw new ValueError(this.#failures.get(key)?.message ?? `Schema ${id} has not been fetched`);
     return known.made;
   }
 
   /** Resolves also if the schema is unknown or invalid: that is a fault of the record, and `get` reports it.
    * @throws SchemaRegistryError if the registry does not say */
-  fetch(id: SchemaId, signal: AbortSignal | undefined): Promise<void> {
-    return this.has(id) ? Promise.resolve() : this.#requests.run(id, (shared) => this.#load(id, shared), signal);
+  fetch(id: SchemaId, subject: string, signal: AbortSignal | undefined): Promise<void> {
+    if (this.has(id, subject)) return Promise.resolve();
+    return this.#requests.run(this.#keyOf(id, subject), (shared) => this.#load(id, subject, shared), signal);
   }
 
-  async #load(id: SchemaId, signal: AbortSignal): Promise<void> {
+  #keyOf(id: SchemaId, subject: string): string {
+    if (this.#last.id !== id || this.#last.subject !== subject) this.#last = { id, subject, key: `${id} ${subject}` };
+    return this.#last.key;
+  }
+
+  async #load(id: SchemaId, subject: string, signal: AbortSignal): Promise<void> {
+    const key = this.#keyOf(id, subject);
     try {
-      const source = await this.#registry.withReferences(await this.#registry.schema(id, { signal }), { signal });
+      const source = await this.#registry.withReferences(await this.#registry.schema(id, { subject, signal }), { signal });
       const size = source.references.reduce((sum, { text }) => sum + text.length, source.text.length);
-      this.#keep(id, this.#make(source), size);
+      this.#keep(key, this.#make(source), size);
     } catch (error) {
-      if (error instanceof SchemaError) this.#fail(id, `Cannot read a record of schema ${id}: ${error.message}`);
-      else if (isNotRegistered(error)) this.#fail(id, `The record names schema ${id}, which the registry does not have`);
+      if (error instanceof SchemaError) this.#fail(key, `Cannot read a record of schema ${id}: ${error.message}`);
+      else if (isNotRegistered(error)) this.#fail(key, `The record names schema ${id}, which the registry does not have`);
       else throw error;
     }
   }
 
-  #keep(id: SchemaId, made: T, size: number): void {
+  #keep(key: string, made: T, size: number): void {
     for (const [oldest, entry] of this.#known) {
       if (this.#known.size < MAX_SCHEMAS && this.#size + size <= MAX_SIZE) break;
       this.#known.delete(oldest);
       this.#size -= entry.size;
     }
-    this.#known.set(id, { made, size });
+    this.#known.set(key, { made, size });
     this.#size += size;
   }
 
-  #fail(id: SchemaId, message: string): void {
-    this.#failures.delete(id);
-    if (this.#failures.size >= MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value as SchemaId);
-    this.#failures.set(id, { message, atMs: performance.now() });
+  #fail(key: string, message: string): void {
+    this.#failures.delete(key);
+    if (this.#failures.size >= MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value as string);
+    this.#failures.set(key, { message, atMs: performance.now() });
   }
 }

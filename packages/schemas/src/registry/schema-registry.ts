@@ -2,6 +2,7 @@ import type { SchemaRegistryOptions } from "@ottla/client";
 import { SchemaError } from "../formats/errors.ts";
 import { schemaLimits } from "../formats/limits.ts";
 import type { SchemaReference, SchemaSource, SchemaType } from "../formats/schema.ts";
+import { contextOf, referredSubject } from "./contexts.ts";
 import { isNotRegistered, SchemaRegistryError } from "./errors.ts";
 import { httpTransport, type RegistryRequest, type RegistryTransport, shownUrls } from "./http.ts";
 
@@ -30,6 +31,7 @@ export interface RegistryCallOptions {
 
 /** A schema in a response. What is Avro or empty is left out. */
 interface SchemaBody {
+  readonly subject?: string | null;
   readonly schema: string;
   readonly schemaType?: SchemaType | null;
   readonly references?: readonly SchemaReference[] | null;
@@ -75,12 +77,26 @@ export class SchemaRegistry {
     return this.#versionOf(await this.call("GET", path, undefined, options));
   }
 
-  async schema(id: SchemaId, options: RegistryCallOptions = {}): Promise<RegistrySchema> {
-    const path = typeof id === "number" ? `/schemas/ids/${id}` : `/schemas/guids/${encodeURIComponent(id)}`;
+  /** @param options `subject` is where the id was probably registered. It selects the context, in which alone an id has a meaning. */
+  async schema(id: SchemaId, options: RegistryCallOptions & { readonly subject?: string | undefined } = {}): Promise<RegistrySchema> {
+    if (typeof id === "string") return this.#schemaByGuid(id, options);
+    const { subject = "" } = options;
+    const within = async (scope: string): Promise<RegistrySchema> => {
+      const query = scope === "" ? "" : `?subject=${encodeURIComponent(scope)}`;
+      return this.#schemaOf(await this.call("GET", `/schemas/ids/${id}${query}`, undefined, options), scope);
+    };
+    return within(subject).catch((error: unknown) => {
+      // Some registries take the subject as a filter, and the writer may have named its subject in another way.
+      if (!isNotRegistered(error) || subject === contextOf(subject)) throw error;
+      return within(contextOf(subject));
+    });
+  }
+
+  async #schemaByGuid(guid: string, options: RegistryCallOptions & { readonly subject?: string | undefined }): Promise<RegistrySchema> {
     try {
-      return this.#schemaOf(await this.call("GET", path, undefined, options));
+      return this.#schemaOf(await this.call("GET", `/schemas/guids/${encodeURIComponent(guid)}`, undefined, options), options.subject);
     } catch (cause) {
-      if (typeof id === "number" || !isUnknownCall(cause)) throw cause;
+      if (!isUnknownCall(cause)) throw cause;
       // Any bytes that start with 1 look like a GUID. If this is a registry at all, it is one of the many that have none.
       if (!Array.isArray(await this.call("GET", "/schemas/types", undefined, options))) throw cause;
       throw new SchemaRegistryError(`${this.#name} has no GUIDs`, { status: 404, errorCode: 40403, retriable: false, cause });
@@ -177,10 +193,12 @@ export class SchemaRegistry {
     });
   }
 
-  #schemaOf({ schema, schemaType, references }: SchemaBody): RegistrySchema {
+  #schemaOf({ schema, schemaType, references, subject }: SchemaBody, askedFor = ""): RegistrySchema {
     if (typeof schema !== "string")
       throw new SchemaRegistryError(`${this.#name} answers without a schema${CHECK_URL}`, { retriable: false });
-    return { type: schemaType ?? "AVRO", text: schema, references: references ?? [] };
+    const referrer = contextOf(subject ?? "") || askedFor;
+    const qualified = (references ?? []).map((reference) => ({ ...reference, subject: referredSubject(referrer, reference.subject) }));
+    return { type: schemaType ?? "AVRO", text: schema, references: qualified };
   }
 
   #versionOf(body: VersionBody): SubjectVersion {
