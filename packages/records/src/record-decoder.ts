@@ -52,7 +52,7 @@ export class RecordDecoder {
    * @throws SchemaRegistryError if the registry cannot be asked, which says nothing about the record */
   prepare(record: RecordView, signal: AbortSignal): Promise<unknown> | null {
     const headers = headersOf(record);
-    const steps = this.#parts.flatMap((part) => this.#preparePart(record[part], headers, part, signal) ?? []);
+    const steps = this.#parts.flatMap((part) => this.#preparePart(record, headers, part, signal) ?? []);
     return steps.length === 0 ? null : Promise.all(steps);
   }
 
@@ -72,13 +72,14 @@ export class RecordDecoder {
     return this.decode(record);
   }
 
-  #preparePart(bytes: Uint8Array | null, headers: readonly Header[], part: RecordPart, signal: AbortSignal): Promise<void> | null {
+  #preparePart(record: RecordView, headers: readonly Header[], part: RecordPart, signal: AbortSignal): Promise<void> | null {
+    const bytes = record[part];
     const id = bytes === null ? null : this.#idOf(bytes, headers, part);
     if (bytes === null || id === null) return null;
     const facts = this.#facts.get(id);
     if (facts !== undefined && "denial" in facts) return null;
     if (facts === undefined && this.#outage !== null) return null;
-    const fetched = this.#records.prepare(bytes, headers, part, { signal });
+    const fetched = this.#records.prepare(bytes, headers, part, { topic: record.topic, signal });
     return fetched === null ? null : this.#learn(id, fetched, signal);
   }
 
@@ -131,7 +132,7 @@ export class RecordDecoder {
       this.#facts.get(id) ?? (this.#outage === null ? { versions: [] } : { denial: `Cannot read schema ${id}. ${this.#outage}` });
     if ("denial" in facts) return { error: facts.denial };
     try {
-      const found = this.#records.decode(bytes, headers, part);
+      const found = this.#records.decode(bytes, headers, part, record.topic);
       if (found === null) return null;
       const { id, type, name } = found.schema;
       const version = facts.versions.find(({ subject }) => subject === `${record.topic}-${part}`) ?? facts.versions[0];

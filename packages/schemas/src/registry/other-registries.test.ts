@@ -32,3 +32,16 @@ test.each([
   });
   expect(await registry.check("s", { type: "AVRO", text: '"int"', references: [] })).toMatchObject({ isCompatible });
 });
+
+test("tools read an id by the schema that it has in their topic's context", async () => {
+  const linked = new SchemaRegistry({
+    request: async ({ path }) => ({
+      status: 200,
+      body: JSON.stringify({ schema: path.endsWith("=linked-value") ? '"boolean"' : '"int"' }),
+    }),
+  });
+  const records = new SchemaRecords(linked);
+  const bytes = Uint8Array.of(0, 0, 0, 0, 1, 1);
+  for (const topic of ["own", "linked"]) await records.prepare(bytes, [], "value", { topic });
+  expect(["own", "linked"].map((topic) => records.decode(bytes, [], "value", topic)?.json)).toEqual(["-1", "true"]);
+});
