@@ -1,5 +1,5 @@
 import avsc from "avsc";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseSchema } from "../formats/parse.ts";
 import { avro } from "./avro.ts";
 
@@ -10,6 +10,13 @@ const record = (fields: Record<string, unknown>, name = "R"): object => ({
 });
 const roundTrip = (schema: string | object, value: unknown): unknown => avro(schema).decode(avro(schema).encode(value));
 const hex = (text: string): Buffer => Buffer.from(text, "hex");
+
+function collectWarnings(): string[] {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation((warning) => void warnings.push(String(warning)));
+  onTestFinished(() => spy.mockRestore());
+  return warnings;
+}
 
 test("writes the bytes that avsc writes, and reads them as plain objects", () => {
   const schema = record({
@@ -81,6 +88,59 @@ test("unions are plain values, and records that share a union have a $type", () 
   expect(roundTrip(events, { $type: "shop.Closed", id: 1 })).toEqual({ $type: "shop.Closed", id: 1 });
   expect(roundTrip(events, { sum: 1 })).toEqual({ $type: "shop.Paid", sum: 1 });
   expect(() => avro(events).encode({ id: 1 })).toThrow('field "$type" is missing; it must be one of "shop.Opened", "shop.Closed"');
+});
+
+describe("a value that is read and written again keeps its branch", () => {
+  const letters = { type: "enum", name: "Letter", symbols: ["A"] };
+  const cases: [unknown[], string][] = [
+    [["int", "long"], "020a"],
+    [["null", "long", "double"], "04000000000000f03f"],
+    [["float", "double"], "000000803f"],
+    [[letters, "string"], "020241"],
+    [[{ type: "fixed", name: "One", size: 1 }, "bytes"], "0202ff"],
+    [["string", { type: "int", logicalType: "date" }], "0202"],
+  ];
+
+  test.each(cases)("in %j", (union, bytes) => {
+    const warnings = collectWarnings();
+    const holders: [object, string][] = [
+      [record({ a: union }), bytes],
+      [{ type: "array", items: union }, `02${bytes}00`],
+      [{ type: "map", values: union }, `02026b${bytes}00`],
+      [[record({ a: union }), record({}, "Other")], `00${bytes}`],
+    ];
+    for (const [schema, written] of holders) {
+      const codec = avro(schema);
+      for (const writer of [codec, avro(schema)]) expect(writer.encode(codec.decode(hex(written)))).toEqual(hex(written));
+      const tagged = avro(schema, { unions: "tagged" });
+      expect(tagged.encode(structuredClone(tagged.decode(hex(written))))).toEqual(hex(written));
+    }
+    expect(warnings).toEqual([]);
+  });
+
+  test("unless it is changed or copied, which is warned of once", () => {
+    const warnings = collectWarnings();
+    const codec = avro<{ a: unknown }>(record({ a: ["int", "long", "string"] }));
+    const value = codec.decode(hex("020a"));
+    expect(value).toStrictEqual({ a: 5 });
+    expect(avro(record({ a: "int" })).encode(value)).toEqual(hex("0a"));
+    expect(codec.encode(Object.assign(value, { a: "x" }))).toEqual(hex("040278"));
+    expect(codec.encode({ a: { $type: "long", value: 6 } })).toEqual(hex("020c"));
+    expect(warnings).toEqual([]);
+    for (const a of [5, 6]) codec.encode({ a });
+    expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
+  });
+
+  test.each<[unknown[], string, string]>([
+    [["long", "string"], "020237", '"7"'],
+    [["string", "bytes"], "0202ff", '{"$type":"bytes","value":"/w=="}'],
+    [[letters, "string"], "020241", '{"$type":"string","value":"A"}'],
+    [[letters, "string"], "0000", '"A"'],
+  ])("as JSON, in %j", (union, bytes, json) => {
+    const schema = parseSchema({ type: "AVRO", text: JSON.stringify(union), references: [] });
+    expect(schema.toJson(hex(bytes), [])).toBe(json);
+    expect(schema.fromJson(json, [])).toEqual(hex(bytes));
+  });
 });
 
 test("a field that is left out gets its default", () => {

@@ -1,10 +1,11 @@
 import { type SchemaCodec, OptionError, rejectUnknownOptions } from "@ottla/client";
-import { asBuffer } from "@ottla/runtime";
+import { asBuffer, errorLogger } from "@ottla/runtime";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";
 import { createEncoder } from "../formats/avro/encoder.ts";
 import { type Json, stringifyExactJson } from "../formats/avro/exact-json.ts";
+import { describeType } from "../formats/avro/model.ts";
 import { isPlainBytes, withoutLength } from "../formats/avro/plain-bytes.ts";
 import { parseAvroSchema } from "../formats/avro/schema-parser.ts";
 import { namesIn } from "../formats/avro/used-names.ts";
@@ -22,6 +23,12 @@ export interface AvroOptions extends RegistryCodecOptions {
   readonly longs?: "auto" | "bigint";
   /** If false, decimals, dates and other logical types are the bytes and numbers that they are stored as. By default true. */
   readonly logicalTypes?: boolean;
+  /**
+   * How a value is read whose union has several branches for numbers, for text or for bytes, such as `["int", "long"]`. `"plain"`, the
+   * default, gives the value, which keeps its branch only while it stays in the object that was read. `"tagged"` gives
+   * `{ $type: "long", value: 5 }`. Both can always be sent.
+   */
+  readonly unions?: "plain" | "tagged";
 }
 
 /**
@@ -30,11 +37,21 @@ export interface AvroOptions extends RegistryCodecOptions {
  * @throws SchemaError if the schema is invalid
  */
 export function avro<T, Input = T>(schema: string | object, options: AvroOptions = {}): SchemaCodec<T, Input> {
-  rejectUnknownOptions("the avro", options, [...REGISTRY_CODEC_OPTIONS, "references", "longs", "logicalTypes"]);
-  const { references = {}, longs = "auto", logicalTypes = true } = options;
-  if (longs !== "auto" && longs !== "bigint")
-    throw new OptionError("longs", `longs is ${JSON.stringify(longs)}; it must be "auto" or "bigint"`);
-  const values: ValueOptions = { json: false, logicalTypes, longs };
+  rejectUnknownOptions("the avro", options, [...REGISTRY_CODEC_OPTIONS, "references", "longs", "logicalTypes", "unions"]);
+  const { references = {}, logicalTypes = true } = options;
+  const longs = choice("longs", options.longs, ["auto", "bigint"]);
+  const tagsBranches = choice("unions", options.unions, ["plain", "tagged"]) === "tagged";
+  const warn = warnsOnce();
+  const notedBranches: ValueOptions["notedBranches"] = {
+    atRisk: new Set(),
+    onGuess: (union) =>
+      warn(
+        union,
+        () =>
+          `An Avro value for the union ${describeType(union)} is sent without the object in which it was read, so it may change its branch. Give avro() the option unions: "tagged"`,
+      ),
+  };
+  const values: ValueOptions = { json: false, logicalTypes, longs, ...(tagsBranches ? { tagsBranches } : { notedBranches }) };
   const { own, source } = link(textOf(schema), references);
   const { root } = parseAvroSchema(source);
   const write = createEncoder(root, values);
@@ -45,6 +62,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     return (bytes, start) => decode(withLength(asBuffer(bytes).subarray(start), 0), 0);
   };
   const read = readerOf(root);
+  let writeStored: typeof write | undefined;
   return registryCodec<T, Input>(
     {
       name: "avro",
@@ -55,7 +73,9 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
       read,
       upgrade(value) {
         applyAliases(root, value);
-        return isPlainBytes(root) ? value : read(write(value, 0), 0);
+        // Nothing is sent here, so there is nothing to warn of.
+        writeStored ??= createEncoder(root, { json: false, logicalTypes, longs });
+        return isPlainBytes(root) ? value : read(writeStored(value, 0), 0);
       },
       readerFor(writer) {
         checkSchemaLimits(writer);
@@ -64,6 +84,25 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     },
     options,
   );
+}
+
+/** @param choices the first is the default */
+function choice<const Choice extends string>(option: string, given: Choice | undefined, choices: readonly [Choice, ...Choice[]]): Choice {
+  if (given === undefined) return choices[0];
+  if (choices.includes(given)) return given;
+  throw new OptionError(option, `${option} is ${JSON.stringify(given)}; it must be ${choices.map((each) => `"${each}"`).join(" or ")}`);
+}
+
+const MAX_WARNINGS = 20;
+
+/** A codec belongs to no client, and so has no logger. Its warnings are those of the process. */
+function warnsOnce(): (about: unknown, message: () => string) => void {
+  const warned = new Set<unknown>();
+  return (about, message) => {
+    if (warned.has(about) || warned.size >= MAX_WARNINGS) return;
+    warned.add(about);
+    errorLogger.error({}, message());
+  };
 }
 
 function textOf(schema: string | object): string {

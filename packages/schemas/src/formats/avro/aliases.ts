@@ -1,3 +1,4 @@
+import { branchName } from "./branches.ts";
 import type { AvroType } from "./model.ts";
 
 /** Gives the fields of a value that an earlier version of the schema has yielded their present names, in place. */
@@ -19,6 +20,7 @@ export function applyAliases(type: AvroType, value: unknown): void {
 
 function branchOf(branches: readonly AvroType[], value: Readonly<Record<string, unknown>>): AvroType | undefined {
   if (Array.isArray(value)) return branches.find(({ kind }) => kind === "array");
+  if (branches.some((type) => type.kind !== "record" && branchName(type) === value.$type)) return undefined;
   const objects = branches.filter(({ kind }) => kind === "record" || kind === "map");
   if (objects.length === 1) return objects[0];
   const named = objects.find((type) => type.kind === "record" && [type.name, ...type.aliases].includes(value.$type as string));

@@ -5,6 +5,7 @@
 import avscUtils from "avsc/lib/utils.js";
 import { schemaLimits } from "../limits.ts";
 import { Misfit } from "./misfit.ts";
+import type { UnionType } from "./model.ts";
 
 /** Past the end of `buf`, the methods only move `pos`. */
 interface Tap {
@@ -56,6 +57,15 @@ export interface ValueOptions {
   readonly json: boolean;
   readonly logicalTypes: boolean;
   readonly longs: "auto" | "bigint";
+  /** Whether a value that looks like those of another branch of its union is read as `{ $type, value }`. */
+  readonly tagsBranches?: boolean;
+  /** Present if the branches of such values are noted instead. */
+  readonly notedBranches?: {
+    /** The decoder adds each union in which it has met a value that would go to another branch without its note. */
+    readonly atRisk: Set<UnionType>;
+    /** Called when such a union gets a value without a note. */
+    onGuess(union: UnionType): void;
+  };
 }
 
 /** Code of its own for each record lets V8 inline the fields. Of a schema, only names go into `body`, and only as string literals. */

@@ -1,10 +1,20 @@
 import { asBuffer } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
+import { branchName, copyNotes, holdsLookalikes, lookalikes, noteBranches, ReadBranch } from "./branches.ts";
 import { Cursor, generate, type ValueOptions } from "./cursor.ts";
-import { encodeDefault } from "./encoder.ts";
+import { branchChooser, encodeDefault } from "./encoder.ts";
 import type { Json } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
-import { type AvroType, type EnumType, type Field, type FixedType, isTagged, type PrimitiveType, type RecordType } from "./model.ts";
+import {
+  type AvroType,
+  type EnumType,
+  type Field,
+  type FixedType,
+  isTagged,
+  type PrimitiveType,
+  type RecordType,
+  type UnionType,
+} from "./model.ts";
 import { mismatch, Resolution } from "./resolution.ts";
 
 /** @throws Misfit */
@@ -20,7 +30,7 @@ export function createDecoder<T>(reader: AvroType, writer: AvroType, options: Va
       const value = read(cursor);
       const left = bytes.length - cursor.pos;
       if (left > 0) throw new Misfit(`is followed by ${left} more byte${left === 1 ? "" : "s"}; was it written with another schema?`);
-      return value as T;
+      return (value instanceof ReadBranch ? value.value : value) as T;
     } catch (error) {
       throw Misfit.toError(error, "read");
     }
@@ -56,11 +66,20 @@ class Compiler {
 
   resolve(reader: AvroType, writer: AvroType): Read {
     const tagged = reader.kind === "union" && isTagged(reader);
+    const alike = new Set(lookalikes(reader, this.#options));
+    const choose = reader.kind === "union" ? branchChooser(reader, this.#options) : null;
     const branch = (written: AvroType): Read => {
       const match = this.#shared.resolution.readerOf(reader, written);
       if (match === undefined) return () => fail(mismatch(reader, written));
       const read = this.#matched(match, written);
-      return tagged && match.kind === "record" ? (cursor) => ({ $type: match.name, ...(read(cursor) as object) }) : read;
+      if (tagged && match.kind === "record")
+        return (cursor) => {
+          const fields = read(cursor) as object;
+          return copyNotes(fields, { $type: match.name, ...fields });
+        };
+      if (choose === null) return read;
+      if (this.#options.json) return textWithBranch(read, match, choose);
+      return alike.has(match) ? this.#withBranch(read, reader as UnionType, match, choose) : read;
     };
     if (writer.kind !== "union") return branch(writer);
     const branches = writer.branches.map(branch);
@@ -70,15 +89,34 @@ class Compiler {
     };
   }
 
+  #withBranch(read: Read, union: UnionType, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
+    const { tagsBranches, notedBranches } = this.#options;
+    const $type = branchName(branch);
+    if (tagsBranches === true) return (cursor) => ({ $type, value: read(cursor) });
+    if (notedBranches === undefined) return read;
+    return (cursor) => {
+      const value = read(cursor);
+      if (!notedBranches.atRisk.has(union) && choose(value) !== branch) notedBranches.atRisk.add(union);
+      return new ReadBranch($type, value);
+    };
+  }
+
+  #noting(holder: AvroType, read: Read): Read {
+    if (this.#options.notedBranches === undefined || !holdsLookalikes(holder, this.#options)) return read;
+    return (cursor) => noteBranches(read(cursor) as Record<string, unknown>);
+  }
+
   /** The types match, and neither is a union. */
   #matched(reader: AvroType, writer: AvroType): Read {
     if ("items" in reader && "items" in writer)
-      return (reader.kind === "array" ? arrayReader : mapReader)(this.resolve(reader.items, writer.items));
+      return this.#noting(reader, (reader.kind === "array" ? arrayReader : mapReader)(this.resolve(reader.items, writer.items)));
     if (reader.kind !== "record" && reader.kind !== "enum") return this.#primitive(reader as PrimitiveType | FixedType, writer);
     const byWriter = this.#named.get(reader) ?? new Map<AvroType, Read>();
     const read =
       byWriter.get(writer) ??
-      (reader.kind === "record" ? this.#record(reader, writer as RecordType) : this.#enum(reader, writer as EnumType));
+      (reader.kind === "record"
+        ? this.#noting(reader, this.#record(reader, writer as RecordType))
+        : this.#enum(reader, writer as EnumType));
     this.#named.set(reader, byWriter.set(writer, read));
     return read;
   }
@@ -180,6 +218,14 @@ class Compiler {
       };
     return read;
   }
+}
+
+/** In JSON, bytes, dates and more are text too. Text that would be written to another branch says which it is. */
+function textWithBranch(read: Read, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
+  return (cursor) => {
+    const value = read(cursor);
+    return typeof value === "string" && choose(value) !== branch ? { $type: branchName(branch), value } : value;
+  };
 }
 
 /** The float 0.1 is 0.10000000149011612 as a double. */

@@ -1,4 +1,5 @@
 import { asBuffer } from "@ottla/runtime";
+import { branchName, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
 import { Cursor, generate, type ValueOptions } from "./cursor.ts";
 import { asLong, isDefaultOf, jsonDouble } from "./defaults.ts";
 import { ExactNumber, type Json, type JsonObject } from "./exact-json.ts";
@@ -36,6 +37,23 @@ export function encodeDefault(type: AvroType, value: Json): Buffer {
   return toBytes((cursor) => writeDefault(cursor, type, value), null, 0);
 }
 
+/** @returns a function that says to which branch a value without a `$type` is written; null if the union leaves no choice */
+export function branchChooser(union: UnionType, options: ValueOptions): ((value: unknown) => AvroType | undefined) | null {
+  if (union.branches.filter(isScalar).length < 2) return null;
+  let writeScalar: WriteScalar | undefined;
+  return (value) => (writeScalar ??= new Compiler(options).scalarWriter(union))(new Cursor(NO_BYTES, 0), value);
+}
+
+/** Writes a value to the first branch that takes it, and returns that. */
+type WriteScalar = (cursor: Cursor, value: unknown) => AvroType | undefined;
+
+interface Branch {
+  readonly type: AvroType;
+  readonly index: number;
+  readonly write: Write;
+}
+
+const NO_BYTES = Buffer.alloc(0);
 const SCRATCH_BYTES = 64 << 10;
 /** Null while it is in use: a getter of the value might encode another value. */
 let spareScratch: Buffer | null = null;
@@ -80,14 +98,14 @@ class Compiler {
   #type(type: AvroType): Write {
     switch (type.kind) {
       case "array":
-        return arrayWriter(this.#type(type.items));
+        return this.#noted(type, arrayWriter(this.#type(type.items)));
       case "map":
-        return mapWriter(this.#type(type.items));
+        return this.#noted(type, mapWriter(this.#type(type.items)));
       case "union":
         return this.#union(type);
       case "record":
       case "enum": {
-        const write = this.#named.get(type) ?? (type.kind === "record" ? this.#record(type) : enumWriter(type));
+        const write = this.#named.get(type) ?? (type.kind === "record" ? this.#noted(type, this.#record(type)) : enumWriter(type));
         this.#named.set(type, write);
         return write;
       }
@@ -97,6 +115,14 @@ class Compiler {
         return logical === null ? write : (cursor, value) => write(cursor, logical.toStored(value));
       }
     }
+  }
+
+  #noted(holder: RecordType | CollectionType, write: Write): Write {
+    if (!holdsLookalikes(holder, this.#options)) return write;
+    const fields = holder.kind === "record" ? holder.fields.filter(({ type }) => lookalikes(type, this.#options).length > 0) : null;
+    const names = fields && new Set(fields.map(({ name }) => name));
+    const isWanted = (key: string): boolean => names?.has(key) ?? true;
+    return (cursor, value) => write(cursor, withNotedBranches(value, isWanted));
   }
 
   #record(type: RecordType): Write {
@@ -138,29 +164,61 @@ class Compiler {
     const others = all.filter(({ index }) => index !== nullIndex);
     const objects = others.filter(({ type }) => type.kind === "record" || type.kind === "map");
     const array = others.find(({ type }) => type.kind === "array");
-    const scalars = others.filter(({ type }) => scalarOrder.includes(type.kind)).sort((a, b) => rank(a.type) - rank(b.type));
     const only = others.length === 1 ? others[0] : undefined;
+    const scalars = others.filter(({ type }) => isScalar(type));
+    const byName = new Map<unknown, Branch>(scalars.length < 2 ? [] : scalars.map((branch) => [branchName(branch.type), branch]));
+    const writeScalar = this.scalarWriter(union);
+    const alike = new Set(lookalikes(union, this.#options));
+    const { notedBranches } = this.#options;
     const expected = abbreviate(describeType(union));
-    return (cursor, value) => {
-      if (value == null && nullIndex >= 0) return cursor.writeLong(nullIndex);
-      const branch = only ?? (Array.isArray(value) ? array : isObject(value) ? objectBranch(objects, value) : undefined);
+    return (cursor, given) => {
+      if (given == null && nullIndex >= 0) return cursor.writeLong(nullIndex);
+      const noted = given instanceof ReadBranch ? given : null;
+      const value = noted === null ? given : noted.value;
+      // Another codec may have read the value, so that this union need not have its branch.
+      const former = noted === null ? undefined : byName.get(noted.name);
+      if (former !== undefined && tryBranch(cursor, former, value)) return;
+      const tagged = byName.size > 0 && isObject(value) && "value" in value ? byName.get(value.$type) : undefined;
+      const branch = tagged ?? only ?? (Array.isArray(value) ? array : isObject(value) ? objectBranch(objects, value) : undefined);
       if (branch !== undefined) {
         cursor.writeLong(branch.index);
-        return branch.write(cursor, value);
+        return branch.write(cursor, tagged === undefined ? value : (value as { value: unknown }).value);
       }
-      const start = cursor.pos;
-      for (const { index, write } of scalars) {
-        try {
-          cursor.writeLong(index);
-          return write(cursor, value);
-        } catch (error) {
-          if (!(error instanceof Misfit)) throw error;
-          cursor.pos = start;
-        }
-      }
-      throw Misfit.expected(expected, value);
+      const written = writeScalar(cursor, value);
+      if (written === undefined) throw Misfit.expected(expected, value);
+      if (alike.has(written) && notedBranches?.atRisk.has(union)) notedBranches.onGuess(union);
     };
   }
+
+  scalarWriter({ branches }: UnionType): WriteScalar {
+    const scalars = branches
+      .flatMap((type, index) => (isScalar(type) ? { type, index, write: this.#type(type) } : []))
+      .sort((a, b) => rank(a.type) - rank(b.type));
+    // In JSON a long or a double takes some text, such as "12" or "NaN", which a branch for text must get first.
+    const forText = scalars.toSorted((a, b) => Number(isPlainNumber(a.type)) - Number(isPlainNumber(b.type)));
+    return (cursor, value) => (typeof value === "string" ? forText : scalars).find((branch) => tryBranch(cursor, branch, value))?.type;
+  }
+}
+
+function tryBranch(cursor: Cursor, { index, write }: Branch, value: unknown): boolean {
+  const start = cursor.pos;
+  try {
+    cursor.writeLong(index);
+    write(cursor, value);
+    return true;
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error;
+    cursor.pos = start;
+    return false;
+  }
+}
+
+function isScalar({ kind }: AvroType): boolean {
+  return scalarOrder.includes(kind);
+}
+
+function isPlainNumber(type: AvroType): boolean {
+  return ["int", "long", "float", "double"].includes(type.kind) && logicalTypeOf(type) === null;
 }
 
 /** A union takes the narrowest branch that holds a value unchanged, and a logical type only if no plain one does. */
@@ -171,7 +229,7 @@ function rank(type: AvroType): number {
 }
 
 /** The record that `$type` names, or the only one that has the value's properties, or else the map. */
-function objectBranch<Branch extends { type: AvroType }>(branches: readonly Branch[], value: Record<string, unknown>): Branch | undefined {
+function objectBranch(branches: readonly Branch[], value: Record<string, unknown>): Branch | undefined {
   if (branches.length <= 1) return branches[0];
   const named = branches.find(({ type }) => type.kind === "record" && type.name === value.$type);
   if (named !== undefined) return named;
