@@ -158,6 +158,17 @@ test("a field that is left out gets its default", () => {
   });
 });
 
+test("a misspelled optional field is warned of once, or rejected", () => {
+  const warnings = collectWarnings();
+  const schema = record({ id: "int", note: ["null", "string"] });
+  const value = { id: 1, ntoe: "hello", unset: undefined };
+  const [warning, rejecting] = [avro(schema), avro(schema, { unknownFields: "reject" })];
+  for (const codec of [warning, warning, avro(schema, { unknownFields: "ignore" })]) expect(codec.encode(value)).toEqual(hex("0200"));
+  expect(() => rejecting.encode(value)).toThrow('field "ntoe" is not in R, which has id, note');
+  expect(rejecting.stored?.upgrade({ id: 1, removed: 2 })).toEqual({ id: 1, note: null });
+  expect(warnings).toEqual([expect.stringContaining('"ntoe" is not in R, which has id, note')]);
+});
+
 test("errors name the field", () => {
   const codec = avro(record({ items: { type: "array", items: ["null", record({ price: "int" }, "Item")] } }));
   expect(() => codec.encode({ items: [null, { price: "1" }] })).toThrow(

@@ -3,9 +3,9 @@ import { asBuffer, errorLogger } from "@ottla/runtime";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";
-import { createEncoder } from "../formats/avro/encoder.ts";
+import { createEncoder, notAFieldOf, rejectUnknownField } from "../formats/avro/encoder.ts";
 import { type Json, stringifyExactJson } from "../formats/avro/exact-json.ts";
-import { describeType } from "../formats/avro/model.ts";
+import { abbreviate, describeType, type RecordType } from "../formats/avro/model.ts";
 import { isPlainBytes, withoutLength } from "../formats/avro/plain-bytes.ts";
 import { parseAvroSchema } from "../formats/avro/schema-parser.ts";
 import { namesIn } from "../formats/avro/used-names.ts";
@@ -29,6 +29,9 @@ export interface AvroOptions extends RegistryCodecOptions {
    * `{ $type: "long", value: 5 }`. Both can always be sent.
    */
   readonly unions?: "plain" | "tagged";
+  /** What a send does with a property that is no field of its record, such as a misspelled one. `"warn"`, the default, and `"ignore"` leave it
+   * out, the first with one process warning for each name. */
+  readonly unknownFields?: "warn" | "reject" | "ignore";
 }
 
 /**
@@ -37,7 +40,7 @@ export interface AvroOptions extends RegistryCodecOptions {
  * @throws SchemaError if the schema is invalid
  */
 export function avro<T, Input = T>(schema: string | object, options: AvroOptions = {}): SchemaCodec<T, Input> {
-  rejectUnknownOptions("the avro", options, [...REGISTRY_CODEC_OPTIONS, "references", "longs", "logicalTypes", "unions"]);
+  rejectUnknownOptions("the avro", options, [...REGISTRY_CODEC_OPTIONS, "references", "longs", "logicalTypes", "unions", "unknownFields"]);
   const { references = {}, logicalTypes = true } = options;
   const longs = choice("longs", options.longs, ["auto", "bigint"]);
   const tagsBranches = choice("unions", options.unions, ["plain", "tagged"]) === "tagged";
@@ -51,7 +54,21 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
           `An Avro value for the union ${describeType(union)} is sent without the object in which it was read, so it may change its branch. Give avro() the option unions: "tagged"`,
       ),
   };
-  const values: ValueOptions = { json: false, logicalTypes, longs, ...(tagsBranches ? { tagsBranches } : { notedBranches }) };
+  const warnOfField = (name: string, record: RecordType): void =>
+    warn(
+      name,
+      () =>
+        `The property "${abbreviate(name)}" ${notAFieldOf(record)}, so it is not sent. Correct its name, or give avro() the option unknownFields: "reject" or "ignore"`,
+    );
+  const unknownFields = choice("unknownFields", options.unknownFields, ["warn", "reject", "ignore"]);
+  const onUnknownField = { warn: warnOfField, reject: rejectUnknownField, ignore: undefined }[unknownFields];
+  const values: ValueOptions = {
+    json: false,
+    logicalTypes,
+    longs,
+    onUnknownField,
+    ...(tagsBranches ? { tagsBranches } : { notedBranches }),
+  };
   const { own, source } = link(textOf(schema), references);
   const { root } = parseAvroSchema(source);
   const write = createEncoder(root, values);
@@ -73,7 +90,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
       read,
       upgrade(value) {
         applyAliases(root, value);
-        // Nothing is sent here, so there is nothing to warn of.
+        // A stored value may have fields that the schema has lost since, which is no mistake of the program.
         writeStored ??= createEncoder(root, { json: false, logicalTypes, longs });
         return isPlainBytes(root) ? value : read(writeStored(value, 0), 0);
       },

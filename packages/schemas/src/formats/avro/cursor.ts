@@ -5,7 +5,7 @@
 import avscUtils from "avsc/lib/utils.js";
 import { schemaLimits } from "../limits.ts";
 import { Misfit } from "./misfit.ts";
-import type { UnionType } from "./model.ts";
+import type { RecordType, UnionType } from "./model.ts";
 
 /** Past the end of `buf`, the methods only move `pos`. */
 interface Tap {
@@ -57,6 +57,9 @@ export interface ValueOptions {
   readonly json: boolean;
   readonly logicalTypes: boolean;
   readonly longs: "auto" | "bigint";
+  /** Called for each property of a value that is no field of its record. Without it they are ignored.
+   * @throws Misfit */
+  readonly onUnknownField?: ((name: string, record: RecordType) => void) | undefined;
   /** Whether a value that looks like those of another branch of its union is read as `{ $type, value }`. */
   readonly tagsBranches?: boolean;
   /** Present if the branches of such values are noted instead. */

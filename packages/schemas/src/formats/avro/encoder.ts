@@ -32,6 +32,15 @@ export function createEncoder(type: AvroType, options: ValueOptions): (value: un
   };
 }
 
+/** Continues a sentence that starts with the property. */
+export function notAFieldOf({ name, fields }: RecordType): string {
+  return `is not in ${name}, which has ${abbreviate(fields.map((field) => field.name).join(", "))}`;
+}
+
+export function rejectUnknownField(name: string, record: RecordType): never {
+  throw Misfit.within(new Misfit(notAFieldOf(record)), `.${name}`);
+}
+
 /** @throws Misfit if it is beyond the limits */
 export function encodeDefault(type: AvroType, value: Json): Buffer {
   return toBytes((cursor) => writeDefault(cursor, type, value), null, 0);
@@ -139,12 +148,15 @@ class Compiler {
       return `at = ${at}; item = ${get}; ${orDefault} writers[${at}](cursor, item);`;
     });
     const names = new Set(type.fields.map(({ name }) => name));
+    const { onUnknownField } = this.#options;
     const check = (value: unknown): void => {
       if (!isObject(value)) throw Misfit.expected(`an object (${type.name})`, value);
-      // Nothing else catches a misspelled field in JSON, whereas TypeScript allows objects to have more properties than their type.
-      const unknown = this.#options.json ? Object.keys(value).find((key) => key !== "$type" && !names.has(key)) : undefined;
-      if (unknown !== undefined)
-        throw Misfit.within(new Misfit(`is not in ${type.name}, which has ${abbreviate([...names].join(", "))}`), `.${unknown}`);
+      if (onUnknownField === undefined) return;
+      let at = 0;
+      // Properties usually come in the order of the fields, which saves looking them up.
+      for (const key in value)
+        if (key !== type.fields[at++]?.name && !names.has(key) && key !== "$type" && Object.hasOwn(value, key) && value[key] !== undefined)
+          onUnknownField(key, type);
     };
     return generate(
       `(cursor, value) => {

@@ -4,7 +4,7 @@ import type { ParsedSchema, SchemaField, SchemaSource } from "../schema.ts";
 import { incompatibilities } from "./compatibility.ts";
 import type { ValueOptions } from "./cursor.ts";
 import { createDecoder } from "./decoder.ts";
-import { createEncoder } from "./encoder.ts";
+import { createEncoder, rejectUnknownField } from "./encoder.ts";
 import { parseExactJson, stringifyExactJson } from "./exact-json.ts";
 import { abbreviate, type AvroType, describeType, fieldPath, itemsPath, type RecordType, shortName } from "./model.ts";
 import { isPlainBytes, withoutLength } from "./plain-bytes.ts";
@@ -16,7 +16,7 @@ export function parseAvro(source: SchemaSource): ParsedSchema {
   return new ParsedAvro(parseAvroSchema(source));
 }
 
-const asJson: ValueOptions = { json: true, logicalTypes: true, longs: "auto" };
+const asJson: ValueOptions = { json: true, logicalTypes: true, longs: "auto", onUnknownField: rejectUnknownField };
 
 class ParsedAvro implements ParsedSchema {
   readonly type = "AVRO";
