@@ -199,10 +199,19 @@ test('the schema "bytes" is the payload itself, as for Confluent\'s serializers'
 describe("hostile input", () => {
   test("a few bytes cannot claim billions of items", () => {
     const nulls = { type: "array", items: "null" };
-    expect(() => avro(nulls).decode(hex("feffffff1f00"))).toThrow("limit of 1000000 items");
+    expect(() => avro(nulls).decode(hex("feffffff1f00"))).toThrow("limit of");
     expect(() => avro({ type: "array", items: nulls }).decode(hex(`08${"c0cf2400".repeat(4)}00`))).toThrow("limit of");
     expect(() => avro("string").decode(hex("feffffff1f00"))).toThrow("cut off");
     expect(() => avro("long").decode(Buffer.alloc(300, 0xff).fill(1, 299))).toThrow("64 bits");
+  });
+
+  test("a value has no more items than its bytes warrant", () => {
+    const empties = { type: "array", items: record({}) };
+    const schema = parseSchema({ type: "AVRO", text: JSON.stringify(empties), references: [] });
+    for (const read of [() => avro(empties).decode(hex("fe887a00")), () => schema.toJson(hex("fe887a00"), [])])
+      expect(read).toThrow("limit of 11024 items and fields in one value of so few bytes");
+    expect(() => avro(empties).encode(Array.from({ length: 20_000 }, () => ({})))).toThrow("so few bytes");
+    expect(roundTrip({ type: "array", items: ["null", "int"] }, Array(200_000).fill(null))).toHaveLength(200_000);
   });
 
   test("recursion is bounded", () => {

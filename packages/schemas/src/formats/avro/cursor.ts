@@ -34,14 +34,27 @@ const Tap: new (buf: Buffer, pos: number) => Tap = avscUtils.Tap;
 const { valueItems, valueNesting } = schemaLimits;
 const MAX_BYTES = 256 << 20;
 
+/** Nulls and empty records take no bytes, so without this a few bytes could stand for a million items, which take seconds to build. */
+const ITEMS = { free: 10_000, perByte: 256 };
+
+/** How many items and fields a value of this size may have. */
+export function itemLimit(bytes: number): number {
+  return Math.min(valueItems, ITEMS.free + ITEMS.perByte * bytes);
+}
+
+export function tooManyItems(limit: number): Misfit {
+  return new Misfit(`exceeds the limit of ${limit} items and fields in one value${limit < valueItems ? " of so few bytes" : ""}`);
+}
+
 /** A position in one value's bytes, with what the value has used of the limits. */
 export class Cursor extends Tap {
   items = 0;
+  maxItems: number = valueItems;
   depth = 0;
 
   /** Starts a record, array or map, or a further block of one. */
   enter(items: number): void {
-    if ((this.items += items) > valueItems) throw new Misfit(`exceeds the limit of ${valueItems} items and fields in one value`);
+    if ((this.items += items) > this.maxItems) throw tooManyItems(this.maxItems);
     if (++this.depth > valueNesting) throw new Misfit(`is nested more than ${valueNesting} deep`);
     if (this.pos > MAX_BYTES) throw new Misfit(`exceeds the limit of ${MAX_BYTES} bytes in one value`);
   }

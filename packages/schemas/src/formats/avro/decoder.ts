@@ -1,7 +1,7 @@
 import { asBuffer } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
 import { branchName, copyNotes, holdsLookalikes, lookalikes, noteBranches, ReadBranch } from "./branches.ts";
-import { Cursor, generate, type ValueOptions } from "./cursor.ts";
+import { Cursor, generate, itemLimit, type ValueOptions } from "./cursor.ts";
 import { branchChooser, encodeDefault } from "./encoder.ts";
 import type { Json } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
@@ -27,6 +27,7 @@ export function createDecoder<T>(reader: AvroType, writer: AvroType, options: Va
   return (bytes, start) => {
     try {
       const cursor = new Cursor(asBuffer(bytes), start);
+      cursor.maxItems = itemLimit(bytes.length - start);
       const value = read(cursor);
       const left = bytes.length - cursor.pos;
       if (left > 0) throw new Misfit(`is followed by ${left} more byte${left === 1 ? "" : "s"}; was it written with another schema?`);

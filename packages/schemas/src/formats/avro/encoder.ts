@@ -1,6 +1,6 @@
 import { asBuffer } from "@ottla/runtime";
 import { branchName, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
-import { Cursor, generate, type ValueOptions } from "./cursor.ts";
+import { Cursor, generate, itemLimit, tooManyItems, type ValueOptions } from "./cursor.ts";
 import { asLong, isDefaultOf, jsonDouble } from "./defaults.ts";
 import { ExactNumber, type Json, type JsonObject } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
@@ -22,7 +22,14 @@ type Write = (cursor: Cursor, value: unknown) => void;
 
 /** @returns a function that returns new bytes, of which the first `start` are left to the caller, or throws ValueError */
 export function createEncoder(type: AvroType, options: ValueOptions): (value: unknown, start: number) => Uint8Array {
-  const write = new Compiler(options).compile(type);
+  const writeValue = new Compiler(options).compile(type);
+  const write: Write = (cursor, value) => {
+    const start = cursor.pos;
+    writeValue(cursor, value);
+    // What could not be read is not sent.
+    const limit = itemLimit(cursor.pos - start);
+    if (cursor.items > limit) throw tooManyItems(limit);
+  };
   return (value, start) => {
     try {
       return toBytes(write, value, start);
