@@ -125,15 +125,21 @@ async function storedForms(
   subject: string,
   content: SchemaContent,
 ): Promise<[SchemaContent, ...SchemaContent[]]> {
-  const normalize = query.flag("normalize") || effectiveSettings(catalog, subject).normalize;
+  const settings = effectiveSettings(catalog, subject);
+  const normalize = query.flag("normalize") || settings.normalize;
   if (!normalize && catalog.find(content).length > 0) return [content];
-  const { text, normalized } = await thread.run("parse", { source: sourceOf(catalog, content), normalize }, signal);
-  if (normalized === null) return [{ ...content, text }];
+  const { text, normalized, fault } = await thread.run("parse", { source: sourceOf(catalog, content), normalize }, signal);
   const references = content.references.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  return [
-    { ...content, text: normalized, references },
-    { ...content, text },
-  ];
+  const written = { ...content, text };
+  const forms: [SchemaContent, ...SchemaContent[]] =
+    normalized === null ? [written] : [{ ...content, text: normalized, references }, written];
+  if (fault === null || settings.mode === "IMPORT" || forms.some((form) => catalog.find(form).length > 0)) return forms;
+  // The producers of an imported subject, such as Debezium's connectors, cannot correct their names, and must be able to add a column.
+  const latest = liveVersions(catalog, subject).at(-1);
+  const previous =
+    latest && (await thread.run("parse", { source: sourceOf(catalog, schemaOf(catalog, latest)), normalize: false }, signal));
+  if (previous === undefined || previous.fault === null) throw new RegistryError("INVALID_SCHEMA", fault);
+  return forms;
 }
 
 function findVersion(

@@ -25,11 +25,11 @@ function run(job: Job): Jobs[keyof Jobs]["result"] {
   const schema = parse(job.source);
   switch (job.kind) {
     case "parse":
-      return { text: schema.text, normalized: job.normalize ? schema.normalized() : null };
+      return { text: schema.text, normalized: job.normalize ? schema.normalized() : null, fault: faultOf(job.source) };
     case "serialize":
       return schema.serialized?.() ?? schema.text;
     case "compare": {
-      const old = parseSchema(job.old);
+      const old = parseSchema(job.old, { lenient: true });
       return job.directions.flatMap((direction) => {
         const [reader, writer] = direction === "BACKWARD" ? [schema, old] : [old, schema];
         return reader
@@ -40,8 +40,18 @@ function run(job: Job): Jobs[keyof Jobs]["result"] {
   }
 }
 
+function faultOf(source: SchemaSource): string | null {
+  try {
+    if (source.type === "AVRO") parseSchema(source);
+    return null;
+  } catch (error) {
+    if (error instanceof SchemaError) return shortened(error.message, MAX_REASON_CHARACTERS);
+    throw error;
+  }
+}
+
 function parse(source: SchemaSource): ParsedSchema {
   const key = JSON.stringify(source);
-  if (last?.key !== key) last = { key, parsed: parseSchema(source) };
+  if (last?.key !== key) last = { key, parsed: parseSchema(source, { lenient: true }) };
   return last.parsed;
 }

@@ -5,6 +5,8 @@ interface SchemaTexts {
   readonly text: string;
   /** Null unless it was requested. */
   readonly normalized: string | null;
+  /** Why only a lenient parser accepts the schema; null if it is valid. */
+  readonly fault: string | null;
 }
 
 /** BACKWARD: the new schema reads what the old one has written. FORWARD: the reverse. */

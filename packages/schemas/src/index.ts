@@ -6,6 +6,7 @@ export type {
   CompatibilityPolicy,
   Incompatibility,
   ParsedSchema,
+  ParseOptions,
   SchemaField,
   SchemaReference,
   SchemaSource,

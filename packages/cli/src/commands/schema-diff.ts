@@ -51,7 +51,7 @@ async function diff(words: readonly string[], flags: SubjectFlags & FileFlags, c
   const load = async (word: string): Promise<{ name: string; schema: ParsedSchema }> => {
     const found = isVersion(word) ? await requireVersion(registry, subject, parseVersion("The version", word), signal) : null;
     const source = await registry.withReferences(found ?? (await readSchemaFile(word, flags, registry, signal)), { signal });
-    return { name: found === null ? word : `version ${found.version}`, schema: parseSchema(source) };
+    return { name: found === null ? word : `version ${found.version}`, schema: parseSchema(source, { lenient: true }) };
   };
   const [first, second] = given.length > 0 ? given : (await requireVersions(registry, subject, signal)).slice(-2).map(String);
   if (first === undefined || (given.length === 0 && second === undefined))

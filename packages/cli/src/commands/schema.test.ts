@@ -253,3 +253,29 @@ test("copy keeps ids, versions, references, configs and soft deletes, can be rep
     text: expect.stringMatching(/Nothing was copied.*\n +id \d+ of version 1 of "here" is another schema/),
   });
 });
+
+test("schemas that only other registries admit are copied, pulled, read and continued", async () => {
+  const city = { name: "city-name", type: "string", default: null };
+  const row = (...fields: object[]): object => ({ ...record("Row-1", ...fields), namespace: "shop-db.public" });
+  const first = await file("row.avsc", row(city));
+  expect(await schema("register", "rows", first)).toEqual({ code: 1, text: expect.stringContaining('its part "shop-db"') });
+
+  await using source = await TestNode.start();
+  const old = new SchemaRegistry(source.schemaRegistry);
+  await old.call("PUT", "/mode", { mode: "IMPORT" });
+  await old.register("rows-value", { type: "AVRO", text: JSON.stringify(row(city)), references: [] }, { id: 7001, version: 1 });
+  expect(await schema("copy", "--from", source.schemaRegistry, "--to", node.schemaRegistry)).toMatchObject({ code: 0 });
+  expect(JSON.parse((await registry.schema(7001)).text)).toEqual(row(city));
+
+  const out = join(directory, "rows.ts");
+  await schema("pull", "rows", "--out", out);
+  expect(await readFile(out, "utf8")).toContain('export interface Row1 {\n  "city-name": string;');
+  const { rows } = (await import(out)) as { rows: Topic<unknown, string> };
+  await ottla.producer().send(rows, { value: { "city-name": "Oslo" } });
+  const values: unknown[] = [];
+  for await (const { value } of ottla.consumer({ assign: [rows], offsetReset: "earliest", until: "end" })) values.push(value);
+  expect(values).toEqual([{ "city-name": "Oslo" }]);
+
+  expect((await schema("register", "rows", await file("row2.avsc", row(city, note)))).text).toContain("Registered version 2");
+  expect((await schema("diff", "rows")).text).toContain("+  note");
+});

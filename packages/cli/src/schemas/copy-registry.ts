@@ -137,7 +137,8 @@ async function rejectConflicts(
     if (source.type !== target.type || !isDeepStrictEqual(named(source), named(target))) return false;
     if (source.text === target.text) return true;
     const linked = await from.withReferences(source, { signal });
-    return parseSchema(linked).normalized() === parseSchema({ ...linked, text: target.text }).normalized();
+    const normalized = (text: string): string => parseSchema({ ...linked, text }, { lenient: true }).normalized();
+    return normalized(source.text) === normalized(target.text);
   };
   const found = await mapInChunks(versions, async (version) => {
     const present = existing.get(keyOf(version));

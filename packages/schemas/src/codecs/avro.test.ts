@@ -169,6 +169,14 @@ test("a misspelled optional field is warned of once, or rejected", () => {
   expect(warnings).toEqual([expect.stringContaining('"ntoe" is not in R, which has id, note')]);
 });
 
+test("a default that does not fit its type counts as none", () => {
+  const inner = { type: "record", name: "Inner", fields: [{ name: "city", type: "string", default: null }] };
+  const codec = avro({ type: "record", name: "Row", namespace: "shop-db", fields: [{ name: "inner", type: inner, default: {} }] });
+  expect(codec.decode(codec.encode({ inner: { city: "Oslo" } }))).toEqual({ inner: { city: "Oslo" } });
+  expect(() => codec.encode({ inner: {} })).toThrow('field "inner.city" is missing');
+  expect(() => codec.encode({})).toThrow('field "inner" is missing');
+});
+
 test("errors name the field", () => {
   const codec = avro(record({ items: { type: "array", items: ["null", record({ price: "int" }, "Item")] } }));
   expect(() => codec.encode({ items: [null, { price: "1" }] })).toThrow(
@@ -240,6 +248,7 @@ describe("hostile input", () => {
     const value = roundTrip(schema, JSON.parse(json));
     expect(JSON.stringify(value)).toBe(`${json.slice(0, -1)},"toString":null}`);
     expect(Object.getPrototypeOf(value)).toBe(Object.prototype);
-    expect(() => avro(record({ "a;process.exit()": "int" }))).toThrow("invalid field name");
+    const code = { '"];throw 1;//': 1 };
+    expect(roundTrip(record({ '"];throw 1;//': "int" }), code)).toEqual(code);
   });
 });

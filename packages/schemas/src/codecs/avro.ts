@@ -70,7 +70,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     ...(tagsBranches ? { tagsBranches } : { notedBranches }),
   };
   const { own, source } = link(textOf(schema), references);
-  const { root } = parseAvroSchema(source);
+  const { root } = parseAvroSchema(source, { lenient: true });
   const write = createEncoder(root, values);
   const readerOf = (writer: typeof root): PayloadReader<T> => {
     const decode = createDecoder<T>(root, writer, values);
@@ -96,7 +96,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
       },
       readerFor(writer) {
         checkSchemaLimits(writer);
-        return afterId(readerOf(parseAvroSchema(writer, "writer").root));
+        return afterId(readerOf(parseAvroSchema(writer, { lenient: true }).root));
       },
     },
     options,
@@ -124,7 +124,7 @@ function warnsOnce(): (about: unknown, message: () => string) => void {
 
 function textOf(schema: string | object): string {
   // `trim` also removes the byte-order mark that a file may start with.
-  if (typeof schema === "string") return /^[\w.]+$/.test(schema) ? JSON.stringify(schema) : schema.trim();
+  if (typeof schema === "string") return /^[\w.-]+$/.test(schema) ? JSON.stringify(schema) : schema.trim();
   if (typeof schema !== "object" || schema === null || schema instanceof Uint8Array)
     throw new SchemaError('An Avro schema must be text or an object; read a file with readFileSync(path, "utf8")');
   // A type of avsc has `toJSON`.

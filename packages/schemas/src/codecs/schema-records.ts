@@ -42,7 +42,7 @@ export class SchemaRecords {
 
   constructor(registry: SchemaRegistry) {
     this.#registry = registry;
-    this.#schemas = new SchemaCache(registry, parseSchema);
+    this.#schemas = new SchemaCache(registry, (source) => parseSchema(source, { lenient: true }));
   }
 
   /** @returns null if the bytes name no schema */
@@ -95,7 +95,7 @@ export class SchemaRecords {
       "id" in which
         ? { ...(await this.#registry.schema(which.id, options)), id: which.id, guid: null }
         : await this.#registry.version(which.subject, which.version ?? "latest", options);
-    const parsed = parseSchema(await this.#registry.withReferences(found, options));
+    const parsed = parseSchema(await this.#registry.withReferences(found, options), { lenient: true });
     const indexes = parsed.type === "PROTOBUF" ? findMessage(parsed, options.message) : [];
     const schema = { id: found.id, type: parsed.type, name: parsed.recordName(indexes) };
     let convert: ChosenEncoder["fromCells"] | undefined;

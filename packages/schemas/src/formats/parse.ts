@@ -6,14 +6,14 @@ import { jsonSchemaTypes } from "./json-schema/types.ts";
 import { checkSchemaLimits } from "./limits.ts";
 import { parseProtobuf } from "./protobuf/protobuf-schema.ts";
 import { protobufTypes } from "./protobuf/types.ts";
-import type { GeneratedTypes, ParsedSchema, SchemaSource } from "./schema.ts";
+import type { GeneratedTypes, ParsedSchema, ParseOptions, SchemaSource } from "./schema.ts";
 
 /** @throws SchemaError if the schema is invalid or beyond a limit */
-export function parseSchema(source: SchemaSource): ParsedSchema {
+export function parseSchema(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
   checkSchemaLimits(source);
   switch (source.type) {
     case "AVRO":
-      return parseAvro(source);
+      return parseAvro(source, options);
     case "PROTOBUF":
       return parseProtobuf(source);
     case "JSON":
@@ -23,7 +23,7 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
   }
 }
 
-/** @throws SchemaError as {@link parseSchema} */
+/** @throws SchemaError as a lenient {@link parseSchema} */
 export function generateTypes(source: SchemaSource): GeneratedTypes {
   checkSchemaLimits(source);
   switch (source.type) {

@@ -16,6 +16,15 @@ export interface SchemaSource {
   readonly references: readonly { readonly name: string; readonly text: string }[];
 }
 
+/** The options of `parseSchema`. */
+export interface ParseOptions {
+  /**
+   * Admits what other registries hold against Avro's specification: any characters in names, and defaults that do not fit their type. Such
+   * a default counts as none. By default false.
+   */
+  readonly lenient?: boolean;
+}
+
 /** LENIENT lets an open JSON Schema object gain and lose optional properties. It changes nothing for other formats. */
 export type CompatibilityPolicy = "STRICT" | "LENIENT";
 

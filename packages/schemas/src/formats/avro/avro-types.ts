@@ -17,7 +17,7 @@ const scalars = {
 /** The types of the values that the codec reads with its default options.
  * @throws SchemaError */
 export function avroTypes(source: SchemaSource): GeneratedTypes {
-  const { root } = parseAvroSchema(source);
+  const { root } = parseAvroSchema(source, { lenient: true });
   // The declarations use these global types, so that they must not hide them.
   const taken = new Set(["Date", "Uint8Array", "Array", "Object"]);
   const names = new Map<NamedType, string>();
@@ -42,14 +42,14 @@ export function avroTypes(source: SchemaSource): GeneratedTypes {
       case "union": {
         const tagged = isTagged(type);
         const branches = type.branches.flatMap((branch) => {
-          if (tagged && branch.kind === "record") return `({ $type: "${branch.name}" } & ${reference(branch)})`;
+          if (tagged && branch.kind === "record") return `({ $type: ${quoted(branch.name)} } & ${reference(branch)})`;
           return branch.kind === "long" && branch.logical === null ? ["number", "bigint"] : reference(branch);
         });
         return [...new Set(branches)].sort((a, b) => Number(a === "null") - Number(b === "null")).join(" | ") || "never";
       }
       case "record":
       case "enum": {
-        const name = names.get(type) ?? claim(capitalize(shortName(type.name)), type.name.split(".").map(capitalize).join(""));
+        const name = names.get(type) ?? claim(identifier(shortName(type.name)), identifier(type.name));
         names.set(type, name);
         return name;
       }
@@ -64,14 +64,30 @@ export function avroTypes(source: SchemaSource): GeneratedTypes {
   // The map grows while it is iterated, as fields name further types.
   for (const [type, name] of names) {
     if (type.kind === "enum") {
-      const symbols = [...type.symbols].map((symbol) => `"${symbol}"`).join(" | ") || "never";
+      const symbols = [...type.symbols].map(quoted).join(" | ") || "never";
       declarations.push(`${comment(type.doc, "")}export type ${name} = ${symbols};\n`);
     } else if (type.kind === "record") {
-      const fields = type.fields.map((field) => `${comment(field.doc, "  ")}  ${field.name}: ${reference(field.type)};\n`);
+      const fields = type.fields.map(
+        (field) =>
+          `${comment(field.doc, "  ")}  ${/^[A-Za-z_]\w*$/.test(field.name) ? field.name : quoted(field.name)}: ${reference(field.type)};\n`,
+      );
       declarations.push(`${comment(type.doc, "")}export interface ${name} {\n${fields.join("")}}\n`);
     }
   }
   return { declarations: declarations.join("\n"), typeName };
+}
+
+/** The names in other registries' schemas can have any characters. */
+function identifier(name: string): string {
+  return name
+    .split(/\W+/)
+    .map(capitalize)
+    .join("")
+    .replace(/^(?=\d|$)/, "_");
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text).replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029");
 }
 
 /** Also keeps names apart from TypeScript's keywords, which are all in lower case. */

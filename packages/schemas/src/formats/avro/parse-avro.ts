@@ -1,6 +1,6 @@
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
-import type { ParsedSchema, SchemaField, SchemaSource } from "../schema.ts";
+import type { ParsedSchema, ParseOptions, SchemaField, SchemaSource } from "../schema.ts";
 import { incompatibilities } from "./compatibility.ts";
 import type { ValueOptions } from "./cursor.ts";
 import { createDecoder } from "./decoder.ts";
@@ -12,8 +12,8 @@ import { type AvroSchema, parseAvroSchema } from "./schema-parser.ts";
 import { schemaText } from "./schema-text.ts";
 
 /** @throws SchemaError */
-export function parseAvro(source: SchemaSource): ParsedSchema {
-  return new ParsedAvro(parseAvroSchema(source));
+export function parseAvro(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
+  return new ParsedAvro(parseAvroSchema(source, options));
 }
 
 const asJson: ValueOptions = { json: true, logicalTypes: true, longs: "auto", onUnknownField: rejectUnknownField };

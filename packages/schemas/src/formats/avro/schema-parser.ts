@@ -1,6 +1,6 @@
 import { SchemaError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
-import type { SchemaSource } from "../schema.ts";
+import type { ParseOptions, SchemaSource } from "../schema.ts";
 import { isDefaultOf } from "./defaults.ts";
 import { isJsonObject, type Json, type JsonObject, parseExactJson, stringifyExactJson } from "./exact-json.ts";
 import { findLogicalType } from "./logical-types.ts";
@@ -25,38 +25,37 @@ export interface AvroSchema {
   readonly imported: ReadonlySet<NamedType>;
 }
 
-/**
- * @param strictness "writer" skips the rules for names and defaults: older libraries did not enforce them, and their records can be read
- * @throws SchemaError
- */
-export function parseAvroSchema(source: SchemaSource, strictness: "strict" | "writer" = "strict"): AvroSchema {
-  const parser = new SchemaParser(strictness === "strict");
-  // Two references may name different types of one text.
+/** @throws SchemaError */
+export function parseAvroSchema(source: SchemaSource, { lenient = false }: ParseOptions = {}): AvroSchema {
+  const parser = new SchemaParser();
+  // Two references may name different types of one text. A registry has admitted them already.
   for (const [text, name] of new Map(source.references.map(({ text, name }) => [text, name])))
-    parser.parse(text, `Invalid Avro schema in the reference "${name}"`);
+    parser.parse(text, `Invalid Avro schema in the reference "${name}"`, { strict: false });
   const imported = new Set(parser.named.values());
-  return { root: parser.parse(source.text, "Invalid Avro schema"), imported };
+  return { root: parser.parse(source.text, "Invalid Avro schema", { strict: !lenient }), imported };
 }
 
 /** Bounds the length of messages and paths, which repeat names. */
 const MAX_NAME_LENGTH = 1000;
 const NAME_RULE = `a name starts with a letter or _, and has only letters, digits and _ (at most ${MAX_NAME_LENGTH})`;
 
+interface FieldWithDefault {
+  readonly field: { -readonly [Key in keyof Field]: Field[Key] };
+  readonly path: string;
+}
+
 class SchemaParser {
   readonly named = new Map<string, NamedType>();
-  readonly #strict: boolean;
+  #strict = true;
   #prefix = "";
   #parts = 0;
   #defaultSteps = 0;
   /** Checked last, because a default may be of a record whose fields are still being parsed. */
-  #defaults: { type: AvroType; value: Json; path: string }[] = [];
+  #defaults: FieldWithDefault[] = [];
 
-  constructor(strict: boolean) {
-    this.#strict = strict;
-  }
-
-  parse(text: string, errorPrefix: string): AvroType {
+  parse(text: string, errorPrefix: string, { strict }: { strict: boolean }): AvroType {
     this.#prefix = errorPrefix;
+    this.#strict = strict;
     let json: Json;
     try {
       json = parseExactJson(text);
@@ -64,7 +63,13 @@ class SchemaParser {
       throw new SchemaError(`${errorPrefix}: it is not JSON (${(cause as Error).message})`, { cause });
     }
     const root = this.#type(json, "", "", 0);
-    if (this.#strict) for (const { type, value, path } of this.#defaults.splice(0)) this.#checkDefault(type, value, path);
+    // The default of a record can rely on those of its fields, so dropping one can make another invalid.
+    for (
+      let left = this.#defaults.splice(0), before = Infinity;
+      left.length < before;
+      left = left.filter((each) => this.#keepsDefault(each))
+    )
+      before = left.length;
     return root;
   }
 
@@ -77,11 +82,19 @@ class SchemaParser {
     if (this.#parts > schemaLimits.parts) this.#fail("", `it has more than ${schemaLimits.parts} fields, types and symbols`);
   }
 
-  #checkDefault(type: AvroType, value: Json, path: string): void {
+  /** An invalid default becomes a mere attribute: it stays in the text, and no value ever gets it. */
+  #keepsDefault({ field, path }: FieldWithDefault): boolean {
+    const { type } = field;
+    const value = field.default as Json;
     const step = (): void => {
       if (++this.#defaultSteps > schemaLimits.valueItems) this.#fail(path, "the default is too complex to check");
     };
-    if (isDefaultOf(type, value, step)) return;
+    if (isDefaultOf(type, value, step)) return true;
+    if (!this.#strict) {
+      field.default = undefined;
+      field.attributes = [...field.attributes, ["default", value]];
+      return false;
+    }
     const fix = value === null ? 'make the type a union with "null", or remove the default' : "change or remove the default";
     this.#fail(path, `the default ${show(value)} is not of type ${abbreviate(describeType(type))}; ${fix}`);
   }
@@ -157,7 +170,9 @@ class SchemaParser {
     const fallback = list.find((symbol) => symbol === json.default) ?? null;
     if (this.#strict && fallback === null && json.default != null)
       this.#fail(path, `the default ${show(json.default)} of the enum ${naming.name} is not one of its symbols`);
-    return this.#define({ ...naming, kind: "enum", symbols: new Set(list), default: fallback }, path);
+    const attributes: Attributes =
+      fallback === null && json.default != null ? [...naming.attributes, ["default", json.default]] : naming.attributes;
+    return this.#define({ ...naming, attributes, kind: "enum", symbols: new Set(list), default: fallback }, path);
   }
 
   #field(json: Json, namespace: string, recordPath: string, depth: number): Field {
@@ -169,8 +184,7 @@ class SchemaParser {
     const { order = "ascending" } = json;
     if (this.#strict && !(typeof order === "string" && /^(ascending|descending|ignore)$/i.test(order)))
       this.#fail(path, `"order" must be ascending, descending or ignore, but is ${show(order)}`);
-    if (json.default !== undefined) this.#defaults.push({ type, value: json.default, path });
-    return {
+    const field: Field = {
       name: json.name,
       type,
       aliases: this.#strings(json, "aliases", path),
@@ -178,6 +192,8 @@ class SchemaParser {
       default: json.default,
       attributes: others(json, ["name", "type", "aliases", "doc", "default", ...(order === "ascending" ? ["order"] : [])]),
     };
+    if (json.default !== undefined) this.#defaults.push({ field, path });
+    return field;
   }
 
   #naming(json: JsonObject, enclosing: string, path: string, ownKeys: readonly string[]): Named {
