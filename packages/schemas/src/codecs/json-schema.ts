@@ -83,6 +83,8 @@ export function jsonSchema(schema: string | object, options: JsonSchemaOptions &
       read,
       readerFor: null,
       readWithoutWriter: afterId(read),
+      // The topic may have had `json()` before. No JSON text starts like a label.
+      readsUnlabeled: true,
       ...(standard && { upgrade: standardSchemaValues(standard).upgrade }),
     },
     options,

@@ -2,8 +2,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import type { SchemaRegistryOptions, TopicCodec } from "@ottla/client";
+import { json, type SchemaRegistryOptions, type TopicCodec } from "@ottla/client";
 import { expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
 import { avro } from "./avro.ts";
 import { jsonSchema } from "./json-schema.ts";
 import { trustingReaders } from "./protobuf-readers.ts";
@@ -200,6 +201,13 @@ test("a request ends when nobody waits for it any more", async () => {
   abort.abort(new Error("closing"));
   await expect(fetching).rejects.toThrow("closing");
   await closed;
+});
+
+test("a topic that moves from json() to jsonSchema() keeps its records readable and checked", () => {
+  const order = z.object({ id: z.number() });
+  const codec = jsonSchema(order).forTopic!({ topic: "orders", part: "value", schemaRegistry: undefined });
+  expect(codec.decode(json(order).encode({ id: 1 }), [])).toEqual({ id: 1 });
+  expect(() => codec.decode(json().encode({ id: "1" }), [])).toThrow("id");
 });
 
 test("a client without a registry is told which option it lacks", async () => {

@@ -161,9 +161,10 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
   }
 
   decode(bytes: Uint8Array, headers: readonly Header[]): T {
-    const { name } = this.#format;
+    const { name, read, readsUnlabeled } = this.#format;
     const label = labelOf(bytes, headers, this.#context.part);
     const id = readSchemaId(label);
+    if (id === null && readsUnlabeled === true) return read(bytes, 0);
     if (id === null) throw new ValueError(`The ${this.#context.part} names no schema, so it was not written by a registry's ${name} codec`);
     return (this.#readWithoutWriter ?? this.#connected().readers.get(id, this.#subject))(bytes, label, idLength(id));
   }

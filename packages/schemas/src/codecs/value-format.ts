@@ -42,6 +42,8 @@ export interface ValueFormat<T, Input> {
   /** Null if no schema has to be fetched. Called once for each writer.
    * @throws SchemaError if this schema cannot read the writer's records */
   readonly readerFor: ((writer: SchemaSource) => RecordReader<T>) | null;
+  /** Whether a key or value without a schema id is given to `read`. */
+  readonly readsUnlabeled?: boolean;
   /** Used if `readerFor` is null, or the client has no registry. */
   readonly readWithoutWriter?: RecordReader<T>;
 }
