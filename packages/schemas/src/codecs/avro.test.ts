@@ -188,6 +188,14 @@ test("errors name the field", () => {
   expect(() => codec.decode(hex("000000"))).toThrow("followed by 2 more bytes");
 });
 
+test("the text of a file may have comments", () => {
+  const text = `\ufeff/* The "licence" */\r\n{ "type": "record", "name": "R", // why\r\n "fields": [{ "name": "url", "type": "string", "default": "a://b/*c*/" }] }`;
+  expect(roundTrip(text, {})).toEqual({ url: "a://b/*c*/" });
+  const inUtf16 = Buffer.from(text, "utf16le");
+  expect(() => avro(inUtf16.toString())).toThrow('readFileSync(path, "utf16le")');
+  expect(roundTrip(inUtf16.toString("utf16le"), { url: "" })).toEqual({ url: "" });
+});
+
 test("references may come in any order and use each other", () => {
   const references = {
     "a.Address": record({ zip: "Zip" }, "a.Address"),

@@ -13,6 +13,7 @@ import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
+import { jsonOfFile } from "./schema-file-text.ts";
 import { afterId, type OwnSchema, type PayloadReader } from "./value-format.ts";
 
 /** The options of {@link avro}. */
@@ -123,8 +124,7 @@ function warnsOnce(): (about: unknown, message: () => string) => void {
 }
 
 function textOf(schema: string | object): string {
-  // `trim` also removes the byte-order mark that a file may start with.
-  if (typeof schema === "string") return /^[\w.-]+$/.test(schema) ? JSON.stringify(schema) : schema.trim();
+  if (typeof schema === "string") return /^[\w.-]+$/.test(schema) ? JSON.stringify(schema) : jsonOfFile(schema);
   if (typeof schema !== "object" || schema === null || schema instanceof Uint8Array)
     throw new SchemaError('An Avro schema must be text or an object; read a file with readFileSync(path, "utf8")');
   // A type of avsc has `toJSON`.

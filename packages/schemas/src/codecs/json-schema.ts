@@ -17,6 +17,7 @@ import { trustedValidator, type Validator } from "../formats/json-schema/validat
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
+import { jsonOfFile } from "./schema-file-text.ts";
 import { afterId, type OwnSchema } from "./value-format.ts";
 
 /** The options of `jsonSchema` for a JSON Schema. */
@@ -178,8 +179,7 @@ function mustFit(problem: string | null): void {
 
 function sourceOf(schema: string | object, references: Readonly<Record<string, string | object>>): SchemaSource {
   const textOf = (given: string | object): string => {
-    // `trim` also removes the byte-order mark that a file may start with.
-    if (typeof given === "string") return given.trim();
+    if (typeof given === "string") return jsonOfFile(given);
     rejectLookalike(given);
     try {
       return stringify(given);
