@@ -73,13 +73,17 @@ class Loader {
     proto.name = name;
     if (new Set(proto.dependency).size < proto.dependency.length) throw new SchemaError("a file is imported twice");
     const imports = proto.dependency.map((dependency) => this.#import(dependency));
+    // Generated code leaves out the files that only declare options, so clients do not register them. Their options stay undeclared.
+    const optionImports = proto.optionDependency
+      .filter((dependency) => wellKnownFiles.has(dependency) || this.#references.has(dependency) || commonFiles.has(dependency))
+      .map((dependency) => this.#import(dependency));
     const visible = new Set(imports);
     for (const file of visible) for (const index of file.proto.publicDependency) visible.add(file.dependencies[index] ?? file);
 
     const home = declareNames(this.#root, proto);
     resolveNames(home, proto, new Set([name, ...[...visible].map((file) => file.proto.name)]));
-    setStandardOptions(parsed);
-    const file = describe(proto, imports, visible);
+    setStandardOptions(parsed, forOptions(this.#registry));
+    const file = describe(proto, [...imports, ...optionImports], visible);
     validate(file);
     this.#add(file);
     return { file, registry: this.#registry, home, undeclared: setCustomOptions(parsed, home, forOptions(this.#registry)) };
@@ -98,7 +102,12 @@ class Loader {
     }
     const file = fromBinary(FileDescriptorProtoSchema, bytes);
     const visit = (within: FileDescriptorProto | DescriptorProto): void => {
-      const lists = [within.extension, within.enumType, messagesIn(within), "field" in within ? within.field : within.dependency];
+      const lists = [
+        within.extension,
+        within.enumType,
+        messagesIn(within),
+        ...("field" in within ? [within.field] : [within.dependency, within.optionDependency]),
+      ];
       for (const list of [...lists, ...within.enumType.map(({ value }) => value)]) list.forEach(this.#count);
       // Descriptors in generated code have a JSON name only where the text sets one.
       for (const field of "field" in within ? within.field : []) field.jsonName ||= camelCase(field.name);

@@ -35,11 +35,12 @@ export function forOptions(registry: Registry): Registry {
   return Object.assign(Object.create(registry) as Registry, guarded);
 }
 
-/** Sets Protobuf's own options, on which the meaning of fields depends. */
-export function setStandardOptions({ options }: ParsedText): void {
+/** Sets Protobuf's own options, on which the meaning of fields depends.
+ * @param registry for the features of a language within `features = { … }` */
+export function setStandardOptions({ options }: ParsedText, registry: Registry): void {
   for (const [owner, { schema, options: written }] of options) {
     const standard = written.filter(({ name }) => !name.some(isExtension));
-    merge(owner, schema, standard, undefined);
+    merge(owner, schema, standard, registry);
   }
 }
 
@@ -68,7 +69,7 @@ function isExtension(part: string): boolean {
   return part.startsWith("(");
 }
 
-function merge(owner: Declaration, schema: DescMessage, options: readonly WrittenOption[], registry: Registry | undefined): void {
+function merge(owner: Declaration, schema: DescMessage, options: readonly WrittenOption[], registry: Registry): void {
   if (options.length === 0) return;
   const parts = options.map(({ name, value }) => {
     try {
@@ -90,10 +91,20 @@ export function printOptions(schema: DescMessage, options: Message, registry: Re
     if (start !== null) printed.push([`${start[2] ?? `(${start[1]})`} = ${start[3]}`]);
     else if (line !== "") printed.at(-1)?.push(line.trim());
   }
-  return printed.flatMap((lines) => {
-    // protobufjs understands features only one by one.
-    const features = lines[0] === "features = {" ? lines.slice(1, -1) : [];
-    if (features.length === 0 || !features.every((line) => /^\w+: \w+$/.test(line))) return lines.join(" ");
-    return features.map((line) => `features.${line.replace(":", " =")}`);
-  });
+  return printed.flatMap((lines) => (lines[0] === "features = {" ? singleFeatures(lines.slice(1, -1)) : null) ?? lines.join(" "));
+}
+
+/** protobufjs understands features only one by one.
+ * @returns null if there are none, or one is not a plain value */
+function singleFeatures(lines: readonly string[]): string[] | null {
+  const features: string[] = [];
+  let prefix = "features";
+  for (const line of lines) {
+    const [, language] = /^\[([\w.]+)\]:? \{$/.exec(line) ?? [];
+    if (language !== undefined && prefix === "features") prefix = `features.(${language})`;
+    else if (line === "}") prefix = "features";
+    else if (/^\w+: \w+$/.test(line)) features.push(`${prefix}.${line.replace(":", " =")}`);
+    else return null;
+  }
+  return features.length === 0 ? null : features;
 }

@@ -45,6 +45,11 @@ export function parseText(text: string, count: CountPart): ParsedText {
 
 const labels = new Map(Object.entries({ optional: Label.OPTIONAL, required: Label.REQUIRED, repeated: Label.REPEATED }));
 
+const editions = new Map(Object.entries({ 2023: pb.Edition.EDITION_2023, 2024: pb.Edition.EDITION_2024 }));
+const visibilities = new Map(
+  Object.entries({ export: pb.SymbolVisibility.VISIBILITY_EXPORT, local: pb.SymbolVisibility.VISIBILITY_LOCAL }),
+);
+
 class Parser {
   readonly #tokens: Tokens;
   readonly #count: CountPart;
@@ -66,17 +71,11 @@ class Parser {
       if (file.package === "" && tokens.accept("package")) {
         file.package = tokens.dottedName();
         tokens.expect(";");
-      } else if (tokens.accept("import")) {
-        this.#count();
-        if (tokens.accept("public")) file.publicDependency.push(file.dependency.length);
-        else if (tokens.accept("weak")) file.weakDependency.push(file.dependency.length);
-        file.dependency.push(tokens.string().toString());
-        tokens.expect(";");
-      } else if (tokens.accept("message")) file.messageType.push(this.#message(tokens.identifier()));
-      else if (tokens.accept("enum")) file.enumType.push(this.#enum());
+      } else if (tokens.accept("import")) this.#import();
       else if (tokens.accept("service")) file.service.push(this.#service());
       else if (tokens.accept("extend")) this.#extend(file.extension, file.messageType);
-      else throw tokens.expected("message, enum, import, option, service, extend or one package");
+      else if (!this.#typeDeclaration(file.messageType, file.enumType))
+        throw tokens.expected("message, enum, import, option, service, extend or one package");
     }
     return { file, options: this.#options };
   }
@@ -89,9 +88,36 @@ class Parser {
     const value = tokens.string().toString();
     const stated = `${keyword} ${JSON.stringify(value.slice(0, 40))}`;
     if (stated === 'syntax "proto3"') this.#file.syntax = value;
-    else if (stated === 'edition "2023"') Object.assign(this.#file, { syntax: "editions", edition: pb.Edition.EDITION_2023 });
-    else if (stated !== 'syntax "proto2"') throw tokens.error(`${stated} is not supported; use proto2, proto3 or edition 2023`);
+    else if (keyword === "edition" && editions.has(value)) Object.assign(this.#file, { syntax: "editions", edition: editions.get(value) });
+    else if (stated !== 'syntax "proto2"') throw tokens.error(`${stated} is not supported; use proto2, proto3, or edition 2023 or 2024`);
     tokens.expect(";");
+  }
+
+  #import(): void {
+    const tokens = this.#tokens;
+    const file = this.#file;
+    const isRecent = file.edition >= pb.Edition.EDITION_2024;
+    this.#count();
+    if (isRecent && tokens.accept("option")) file.optionDependency.push(tokens.string().toString());
+    else {
+      if (tokens.accept("public")) file.publicDependency.push(file.dependency.length);
+      else if (!isRecent && tokens.accept("weak")) file.weakDependency.push(file.dependency.length);
+      file.dependency.push(tokens.string().toString());
+    }
+    tokens.expect(";");
+  }
+
+  /** @returns false if no message or enum is declared here */
+  #typeDeclaration(messages: pb.DescriptorProto[], enums: pb.EnumDescriptorProto[]): boolean {
+    const tokens = this.#tokens;
+    // A field's type may be called `local` too.
+    const hasVisibility =
+      this.#file.edition >= pb.Edition.EDITION_2024 && visibilities.has(tokens.next) && /^(message|enum)$/.test(tokens.peek());
+    const visibility = hasVisibility ? { visibility: visibilities.get(tokens.take()) } : {};
+    if (tokens.accept("message")) messages.push(Object.assign(this.#message(tokens.identifier()), visibility));
+    else if (tokens.accept("enum")) enums.push(Object.assign(this.#enum(), visibility));
+    else return false;
+    return true;
   }
 
   #block(statement: () => void): void {
@@ -111,9 +137,8 @@ class Parser {
     this.#scope = [...outer, name];
     this.#block(() => {
       if (this.#optionStatement(message, pb.MessageOptionsSchema, outer)) return;
-      if (tokens.accept("message")) message.nestedType.push(this.#message(tokens.identifier()));
-      else if (tokens.accept("enum")) message.enumType.push(this.#enum());
-      else if (tokens.accept("extend")) this.#extend(message.extension, message.nestedType);
+      if (this.#typeDeclaration(message.nestedType, message.enumType)) return;
+      if (tokens.accept("extend")) this.#extend(message.extension, message.nestedType);
       else if (tokens.accept("oneof")) this.#oneof(message);
       else if (tokens.accept("extensions")) this.#extensionRanges(message);
       else if (tokens.accept("reserved")) {

@@ -57,6 +57,7 @@ class Printer {
       return `import ${kind}${quote(name)};`;
     });
     for (const line of this.#sorted(imports, (text) => text)) this.#line(line);
+    for (const name of this.#sorted(file.optionDependency, (text) => text)) this.#line(`import option ${quote(name)};`);
     this.#gap();
     this.#optionLines(file, pb.FileOptionsSchema);
     this.#declarations(this.#scope(this.#loaded.home, file), file);
@@ -108,7 +109,7 @@ class Printer {
       const next = message;
       scope.left.pop();
       this.#gap();
-      this.#block(`message ${next.name}`, () => this.#messageBody(scope.name, next));
+      this.#block(`${visibilityOf(next)}message ${next.name}`, () => this.#messageBody(scope.name, next));
     }
   }
 
@@ -184,7 +185,7 @@ class Printer {
 
   #enum(type: pb.EnumDescriptorProto): void {
     this.#gap();
-    this.#block(`enum ${type.name}`, () => {
+    this.#block(`${visibilityOf(type)}enum ${type.name}`, () => {
       this.#optionLines(type, pb.EnumOptionsSchema);
       this.#reserved(type.reservedRange, type.reservedName, 2 ** 31 - 1);
       // The first value is the default, so it stays first.
@@ -230,6 +231,14 @@ class Printer {
 
 function sortedBy<T>(items: readonly T[], key: (item: T) => string | number): T[] {
   return items.toSorted((a, b) => (key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0));
+}
+
+function visibilityOf({ visibility }: pb.DescriptorProto | pb.EnumDescriptorProto): string {
+  return visibility === pb.SymbolVisibility.VISIBILITY_EXPORT
+    ? "export "
+    : visibility === pb.SymbolVisibility.VISIBILITY_LOCAL
+      ? "local "
+      : "";
 }
 
 function bracketed(options: readonly string[]): string {

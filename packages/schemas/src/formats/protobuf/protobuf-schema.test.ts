@@ -78,6 +78,24 @@ describe("text and descriptors", () => {
       ['edition = "2023";', "[features.field_presence = IMPLICIT]", "reserved b;"],
     ],
     [
+      `edition = "2023"; import "google/protobuf/cpp_features.proto"; option features = { [pb.cpp] { legacy_closed_enum: true } };
+        message M { string a = 1 [features.(pb.cpp).string_type = CORD, features.field_presence = IMPLICIT]; }`,
+      ["option features.(pb.cpp).legacy_closed_enum = true;", "[features.(pb.cpp).string_type = CORD, features.field_presence = IMPLICIT]"],
+    ],
+    [
+      `edition = "2024"; import option "google/protobuf/cpp_features.proto"; import option "unregistered.proto";
+        option features.(pb.cpp).string_type = VIEW; option features.(pb.cpp).enum_name_uses_string_view = false;
+        local message M { export enum E { A = 0; } message local {} local one = 1; }`,
+      [
+        'edition = "2024";',
+        'import option "unregistered.proto";',
+        "string_type = VIEW;",
+        "view = false;",
+        "local message M",
+        "export enum E",
+      ],
+    ],
+    [
       proto3("package a; message B {} message string {} message M { message B {} .a.B outer = 1; B inner = 2; .a.string s = 3; }"),
       ["  a.B outer = 1;", "  B inner = 2;", "  a.string s = 3;"],
     ],
@@ -119,7 +137,7 @@ describe("text and descriptors", () => {
 test.each<[string, string, Record<string, string>?]>([
   [proto3("message M {\n int32 a = 1 }"), 'line 2: expected ";", found "}"'],
   ["message M { int32 a = 1; }", 'start the text with syntax = "proto3";'],
-  ['edition = "2024";', 'edition "2024" is not supported'],
+  ['edition = "2099";', 'edition "2099" is not supported'],
   ["nonsense", "neither .proto text nor a FileDescriptorProto"],
   ["/* message M {}", "the comment has no end"],
   [proto3("message M { int32 a = 1; int32 b = 1; }"), "a and b of M both have the number 1"],

@@ -36,6 +36,18 @@ export class Tokens {
     return taken;
   }
 
+  /** The token after `next`. */
+  peek(): string {
+    const { next } = this;
+    const [start, end] = [this.#start, this.#end];
+    this.take();
+    const peeked = this.next;
+    this.next = next;
+    this.#start = start;
+    this.#end = end;
+    return peeked;
+  }
+
   #finishString(): void {
     for (let at = this.#end; at < this.#text.length && this.#text[at] !== "\n"; at++) {
       if (this.#text[at] === "\\") at++;
