@@ -18,7 +18,8 @@ export type { RegistryCodecOptions } from "./codecs/registry-codec.ts";
 export { type ChosenEncoder, type DecodedValue, type RecordSchema, type SchemaEncoder, SchemaRecords } from "./codecs/schema-records.ts";
 export type { SubjectNameStrategy } from "./codecs/subjects.ts";
 export { isNotRegistered, SchemaRegistryError } from "./registry/errors.ts";
-export { httpTransport, type RegistryRequest, type RegistryTransport } from "./registry/http.ts";
+export { httpTransport, type RegistryRequest, type RegistryResponse, type RegistryTransport } from "./registry/http.ts";
+export type { RateLimitOptions } from "./registry/rate-limits.ts";
 export {
   type RegistryCallOptions,
   type RegistrySchema,

@@ -57,7 +57,7 @@ async function open(side: Side, flags: CopyFlags, context: CommandContext): Prom
     registryCa: flags[`${side}Ca`],
   };
   try {
-    return await openRegistry(own, { ...cluster, registryVariables: undefined, context: { env } });
+    return await openRegistry(own, { ...cluster, registryVariables: undefined, context: { ...context, env } });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     throw new UsageError(error.message.replaceAll("--registry", `--${side}`).replace(/, or (set )?OTTLA_SCHEMA_REGISTRY_\w+/, ""));

@@ -1,6 +1,9 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { SchemaRegistryOptions, SecurityOptions } from "@ottla/client";
-import { expect, test } from "vitest";
-import { type RegistryFlags, registryOptions } from "./registry-options.ts";
+import { expect, onTestFinished, test } from "vitest";
+import { openRegistry, type RegistryFlags, registryOptions } from "./registry-options.ts";
 
 const secured = { user: "ann", password: "secret", tls: { ca: "the CA" } };
 
@@ -41,4 +44,17 @@ test("the login in the variables goes only to the registry that they name", () =
 test("a URL without a scheme and a user without a password are rejected", () => {
   expect(() => optionsFor("localhost:9093", { registry: "registry:8081" })).toThrow("--registry must be a URL that begins with http://");
   expect(() => optionsFor("localhost:9093", { registryUser: "bob" })).toThrow("--registry-password-file");
+});
+
+test("a command waits for a registry that limits its rate, and says so", async () => {
+  const waits = ["0", "3600"];
+  const server = createServer((_, response) => response.writeHead(429, { "retry-after": waits.shift() ?? "" }).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  const notes: string[] = [];
+  const terminal = { interactive: false, write: async () => {}, error: (text: string) => void notes.push(text) };
+  const flags = { registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+  const registry = await openRegistry(flags, { bootstrap: ["broker.example:9093"], security: {}, context: { env: {}, terminal } });
+  await expect(registry.subjects()).rejects.toMatchObject({ status: 429, retryAfterMs: 3_600_000 });
+  expect(notes).toEqual([expect.stringContaining("limits the rate of requests")]);
 });

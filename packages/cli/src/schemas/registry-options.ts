@@ -17,7 +17,11 @@ export interface RegistryFlags {
 }
 
 type Cluster = Pick<ClusterOptions, "bootstrap" | "security" | "registryVariables"> & { readonly context: Pick<CommandContext, "env"> };
+type ClusterWithTerminal = Cluster & { readonly context: Pick<CommandContext, "terminal"> };
 type Login = Pick<SchemaRegistryOptions, "username" | "password" | "token">;
+
+/** Two windows of a limit that counts by the minute. */
+const RATE_LIMIT_WAIT_MS = 125_000;
 
 const options = [
   ["--registry <url>", "the schema registry (OTTLA_SCHEMA_REGISTRY, else http://localhost:9094/registry for a node on this machine)"],
@@ -41,10 +45,15 @@ export function withRegistryOptions(command: Command): Command {
 
 /** A client of the registry that the flags and variables name. The schema libraries are loaded only now.
  * @throws UsageError as {@link registryOptions} */
-export async function openRegistry(flags: RegistryFlags, cluster: Cluster): Promise<SchemaRegistry> {
+export async function openRegistry(flags: RegistryFlags, cluster: ClusterWithTerminal): Promise<SchemaRegistry> {
   const found = registryOptions(flags, cluster);
   const { SchemaRegistry } = await import("@ottla/schemas");
-  return new SchemaRegistry(found);
+  let hasWaited = false;
+  const onWait = (ms: number): void => {
+    if (!hasWaited) cluster.context.terminal.error(`The schema registry limits the rate of requests; waiting ${Math.ceil(ms / 1000)} s\n`);
+    hasWaited = true;
+  };
+  return new SchemaRegistry(found, { maxWaitMs: RATE_LIMIT_WAIT_MS, onWait });
 }
 
 /** @throws UsageError if no registry is named and none follows from the bootstrap address, or for a wrong URL or an unreadable file */

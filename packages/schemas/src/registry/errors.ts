@@ -6,13 +6,19 @@ export class SchemaRegistryError extends Error {
   readonly errorCode: number | null;
   /** Whether the same request may succeed later. */
   readonly retriable: boolean;
+  /** How long the registry has asked to wait, in its header Retry-After; null if it has not. */
+  readonly retryAfterMs: number | null;
 
-  constructor(message: string, options: { status?: number; errorCode?: number | undefined; retriable: boolean; cause?: unknown }) {
+  constructor(
+    message: string,
+    options: { status?: number; errorCode?: number | undefined; retriable: boolean; retryAfterMs?: number | undefined; cause?: unknown },
+  ) {
     super(message, { cause: options.cause });
     this.name = "SchemaRegistryError";
     this.status = options.status ?? null;
     this.errorCode = options.errorCode ?? null;
     this.retriable = options.retriable;
+    this.retryAfterMs = options.retryAfterMs ?? null;
   }
 }
 

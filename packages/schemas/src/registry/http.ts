@@ -13,8 +13,16 @@ export interface RegistryRequest {
   readonly body?: string | undefined;
 }
 
+/** A registry's response, whatever its status. */
+export interface RegistryResponse {
+  status: number;
+  body: string;
+  /** From the header Retry-After. */
+  retryAfterMs?: number | undefined;
+}
+
 /** Carries a request to a registry, and returns its response whatever the status. */
-export type RegistryTransport = (request: RegistryRequest, signal: AbortSignal | undefined) => Promise<{ status: number; body: string }>;
+export type RegistryTransport = (request: RegistryRequest, signal: AbortSignal | undefined) => Promise<RegistryResponse>;
 
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
 const TIMEOUT_MS = 30_000;
@@ -66,7 +74,7 @@ async function exchange(
   options: SchemaRegistryOptions,
   { method, path, body }: RegistryRequest,
   signal: AbortSignal | undefined,
-): Promise<{ status: number; body: string }> {
+): Promise<RegistryResponse> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
   try {
@@ -93,7 +101,7 @@ async function exchange(
       });
       sent.once("response", resolve).on("error", reject).end(body);
     });
-    return { status: response.statusCode ?? 0, body: await readBody(response, url) };
+    return { status: response.statusCode ?? 0, body: await readBody(response, url), retryAfterMs: retryAfterMs(response) };
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof SchemaRegistryError) throw cause;
@@ -105,6 +113,13 @@ async function exchange(
       cause,
     });
   }
+}
+
+/** The header has seconds or a date. A date is compared with the server's own, because the clocks may differ. */
+function retryAfterMs({ headers }: IncomingMessage): number | undefined {
+  const text = headers["retry-after"] ?? "";
+  const ms = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text) - Date.parse(headers.date ?? "");
+  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
 }
 
 async function readBody(response: IncomingMessage, url: URL): Promise<string> {

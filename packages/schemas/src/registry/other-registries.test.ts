@@ -1,3 +1,4 @@
+import { ManualClock } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { SchemaRecords } from "../codecs/schema-records.ts";
 import { SchemaRegistry } from "./schema-registry.ts";
@@ -44,4 +45,31 @@ test("tools read an id by the schema that it has in their topic's context", asyn
   const bytes = Uint8Array.of(0, 0, 0, 0, 1, 1);
   for (const topic of ["own", "linked"]) await records.prepare(bytes, [], "value", { topic });
   expect(["own", "linked"].map((topic) => records.decode(bytes, [], "value", topic)?.json)).toEqual(["-1", "true"]);
+});
+
+test.each([true, false])("all subjects are listed by a registry that has pages: %s", async (hasPages) => {
+  const all = ["a", "b", "c", "d", "e"];
+  const registry = new SchemaRegistry({
+    request: async ({ path }) => {
+      const offset = Number(/[?&]offset=(\d+)/.exec(path)?.[1] ?? 0);
+      return { status: 200, body: JSON.stringify(hasPages ? all.slice(offset, offset + 2) : all) };
+    },
+  });
+  for (const deleted of [false, true]) expect(await registry.subjects({ deleted })).toEqual(all);
+});
+
+test("a rate limit is waited out for as long as the registry says, within a bound", async () => {
+  const clock = new ManualClock();
+  let opensAtMs = clock.monotonicMs() + 40_000;
+  let requests = 0;
+  const request = async () => {
+    requests++;
+    const retryAfterMs = opensAtMs - clock.monotonicMs();
+    return retryAfterMs > 0 ? { status: 429, body: "", retryAfterMs } : { status: 200, body: "[1]" };
+  };
+  const registry = new SchemaRegistry({ request }, { maxWaitMs: 60_000, clock });
+  expect(await clock.run(registry.versions("s"))).toEqual([1]);
+  expect(requests).toBe(2);
+  opensAtMs += 3_600_000;
+  await expect(clock.run(registry.versions("s"))).rejects.toThrow("limits the rate of requests");
 });

@@ -5,6 +5,7 @@ import type { SchemaReference, SchemaSource, SchemaType } from "../formats/schem
 import { contextOf, referredSubject } from "./contexts.ts";
 import { isNotRegistered, SchemaRegistryError } from "./errors.ts";
 import { httpTransport, type RegistryRequest, type RegistryTransport, shownUrls } from "./http.ts";
+import { type RateLimitOptions, waitingOutRateLimits } from "./rate-limits.ts";
 
 /** A schema as a registry stores it. */
 export interface RegistrySchema {
@@ -45,23 +46,41 @@ interface VersionBody extends SchemaBody {
 }
 
 /**
- * A client for the HTTP API of Ottla's schema registry, Confluent's, Karapace, Redpanda or Apicurio. It makes one attempt for each call,
- * and caches nothing. Every call can reject with a {@link SchemaRegistryError}.
+ * A client for the HTTP API of Ottla's schema registry, Confluent's, Karapace, Redpanda or Apicurio. It caches nothing, and by default
+ * makes one attempt for each request. Every call can reject with a {@link SchemaRegistryError}.
  */
 export class SchemaRegistry {
   readonly #transport: RegistryTransport;
   /** What messages call this registry. */
   readonly #name: string;
 
-  /** @param options a URL, the client's option `schemaRegistry`, or a function in place of HTTP */
-  constructor(options: string | SchemaRegistryOptions | { readonly request: RegistryTransport }) {
+  /** @param options a URL, the client's option `schemaRegistry`, or a function in place of HTTP
+   * @param rateLimits if given, a request with status 429 is repeated, no sooner than its Retry-After says */
+  constructor(options: string | SchemaRegistryOptions | { readonly request: RegistryTransport }, rateLimits?: RateLimitOptions) {
     const given = typeof options === "string" ? { url: options } : options;
-    this.#transport = "request" in given ? given.request : httpTransport(given);
+    const transport = "request" in given ? given.request : httpTransport(given);
+    this.#transport = rateLimits === undefined ? transport : waitingOutRateLimits(transport, rateLimits);
     this.#name = "request" in given ? "The schema registry" : `The schema registry at ${shownUrls(given)}`;
   }
 
-  subjects(options: RegistryCallOptions & { readonly deleted?: boolean } = {}): Promise<string[]> {
-    return this.call("GET", `/subjects${flag("deleted", options.deleted)}`, undefined, options);
+  /** All subjects. Some registries cut the list off without saying so, so this asks for more until no new ones come. */
+  async subjects(options: RegistryCallOptions & { readonly deleted?: boolean } = {}): Promise<string[]> {
+    const path = `/subjects${flag("deleted", options.deleted)}`;
+    const page = async (query: string): Promise<string[]> => {
+      const names = await this.call<string[]>("GET", path + query, undefined, options);
+      if (Array.isArray(names)) return names;
+      throw new SchemaRegistryError(`${this.#name} answers without a list of subjects${CHECK_URL}`, { retriable: false });
+    };
+    const subjects = new Set(await page(""));
+    const limit = subjects.size;
+    for (let offset = limit; limit > 0; offset += limit) {
+      if (offset > MAX_SUBJECTS)
+        throw new SchemaRegistryError(`${this.#name} lists more than ${MAX_SUBJECTS} subjects, which is the limit`, { retriable: false });
+      const before = subjects.size;
+      for (const name of await page(`${options.deleted === true ? "&" : "?"}offset=${offset}&limit=${limit}`)) subjects.add(name);
+      if (subjects.size === before) break;
+    }
+    return [...subjects];
   }
 
   versions(subject: string, options: RegistryCallOptions & { readonly deleted?: boolean } = {}): Promise<number[]> {
@@ -180,16 +199,17 @@ export class SchemaRegistry {
 
   /** Any call of the API, such as `call("PUT", "/config/orders-value", { compatibility: "FULL" })`. */
   async call<R>(method: RegistryRequest["method"], path: string, body?: object, { signal }: RegistryCallOptions = {}): Promise<R> {
-    const { status, body: text } = await this.#transport({ method, path, body: body && JSON.stringify(body) }, signal);
+    const { status, body: text, retryAfterMs } = await this.#transport({ method, path, body: body && JSON.stringify(body) }, signal);
     const result = parseJson(text);
     if (status >= 200 && status < 300 && result !== null) return result as R;
     const retriable = status >= 500 || status === 408 || status === 429;
     const { error_code: errorCode, message } = (result ?? {}) as { error_code?: unknown; message?: unknown };
     if (typeof errorCode === "number" && typeof message === "string")
-      throw new SchemaRegistryError(`${this.#name} rejects the request: ${message}`, { status, errorCode, retriable });
+      throw new SchemaRegistryError(`${this.#name} rejects the request: ${message}`, { status, errorCode, retriable, retryAfterMs });
     throw new SchemaRegistryError(`${this.#name} answers ${method} ${path} with status ${status}${explanation(status, text)}`, {
       status,
       retriable,
+      retryAfterMs,
     });
   }
 
@@ -211,6 +231,7 @@ export class SchemaRegistry {
   }
 }
 
+const MAX_SUBJECTS = 1_000_000;
 const CHECK_URL = ". Check that this is the URL of a schema registry: that of an Ottla node ends with /registry";
 
 function isUnknownCall(error: unknown): boolean {
@@ -223,7 +244,8 @@ function explanation(status: number, body: string): string {
   if (isSentence && status >= 400 && status !== 404 && status !== 405) return `: ${body.trim()}`;
   if (status === 401) return ". Check the user and password, or the token";
   if (status === 403) return ". Check the user's permissions";
-  return status < 500 && status !== 408 && status !== 429 ? CHECK_URL : "";
+  if (status === 429) return ". It limits the rate of requests: try again later";
+  return status < 500 && status !== 408 ? CHECK_URL : "";
 }
 
 function subjectPath(subject: string): string {
