@@ -51,6 +51,7 @@ const variables: ReadonlySet<string> = new Set([
   "OTTLA_BOOTSTRAP",
   "OTTLA_CONTEXT",
   "OTTLA_SASL_MECHANISM",
+  "OTTLA_SASL_EXTENSIONS",
   "OTTLA_TLS",
   "OTTLA_TLS_CA",
   "OTTLA_TLS_CRL",
@@ -65,7 +66,7 @@ const variables: ReadonlySet<string> = new Set([
   "OTTLA_NEW_PASSWORD_FILE",
   "OTTLA_TOKEN",
   "OTTLA_TOKEN_FILE",
-  ...["", "_USER", "_PASSWORD", "_PASSWORD_FILE", "_TOKEN", "_TOKEN_FILE", "_CA"].map((end) => `OTTLA_SCHEMA_REGISTRY${end}`),
+  ...["", "_USER", "_PASSWORD", "_PASSWORD_FILE", "_TOKEN", "_TOKEN_FILE", "_CA", "_HEADERS"].map((end) => `OTTLA_SCHEMA_REGISTRY${end}`),
 ]);
 
 /** Returns the names in {@link variables} that are set in `env`. */
@@ -132,7 +133,19 @@ function credentialsOf(flags: SecurityFlags, env: Environment): SecurityOptions 
   // The file is read again for each connection, because the token in it may be rotated.
   const token = fileReaderOf("--token-file", flags.tokenFile, "OTTLA_TOKEN_FILE", env) ?? env.OTTLA_TOKEN;
   if (typeof token === "function") token(); // reads it once now, so that an unreadable file is reported before connecting
-  return token === undefined ? {} : { token };
+  if (token === undefined) return {};
+  return { token, ...(env.OTTLA_SASL_EXTENSIONS && { saslExtensions: parsePairs("OTTLA_SASL_EXTENSIONS", env.OTTLA_SASL_EXTENSIONS) }) };
+}
+
+/** Parses `name=value,name=value`. A comma that no name follows is part of a value, as in a list of identity pools.
+ * @throws UsageError */
+export function parsePairs(source: string, text: string): Record<string, string> {
+  const pairs = text.split(/,(?=\s*[\w-]+=)/).map((pair) => {
+    const [, name, value] = /^([\w-]+)=([ -~]*)$/.exec(pair.trim()) ?? [];
+    if (name === undefined || value === undefined) throw new UsageError(`${source} must have the form name=value,name=value`);
+    return [name, value] as const;
+  });
+  return Object.fromEntries(pairs);
 }
 
 /**

@@ -5,9 +5,9 @@ import { messageOf } from "@ottla/host";
 import { shellQuote } from "@ottla/protocol";
 import { parseProperties } from "@ottla/settings";
 import { UsageError } from "../exit-codes.ts";
-import { type Environment, saslMechanisms } from "../security-flags.ts";
+import { type Environment, parsePairs, saslMechanisms } from "../security-flags.ts";
 import { decodeSettings, decodeValue } from "../text-files.ts";
-import { jaasOption } from "./jaas.ts";
+import { jaasOption, jaasOptions } from "./jaas.ts";
 
 const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
 const JKS_MAGIC = /^(feedfeed|cececece)/;
@@ -71,19 +71,39 @@ export class ClientProperties {
     return { user, password, ...(saslMechanism !== undefined && { saslMechanism }) };
   }
 
-  /** The schema registry, as the `OTTLA_SCHEMA_REGISTRY…` variables would name it; null if the file has none. */
-  registryVariables(): Environment | null {
+  /** What goes with a token. Confluent Cloud demands the cluster and the identity pool. */
+  saslExtensions(): Record<string, string> {
+    const listed = this.#get("sasl.oauthbearer.extensions");
+    const inJaas = [...jaasOptions(this.#get("sasl.jaas.config") ?? "")].filter(([name]) => name.startsWith("extension_"));
+    return {
+      ...(listed !== undefined && parsePairs(`${this.#path}: sasl.oauthbearer.extensions`, listed)),
+      ...Object.fromEntries(inJaas.map(([name, value]) => [name.slice("extension_".length), value])),
+    };
+  }
+
+  /** The schema registry, as the `OTTLA_SCHEMA_REGISTRY…` variables would name it; null if the file has none.
+   * @param clusterToken the variables with the token for the brokers, which the file may share with the registry */
+  registryVariables(clusterToken: Environment): Environment | null {
     const url = this.#get("schema.registry.url")?.split(",")[0]?.trim();
     if (url === undefined) return null;
     const userInfo = this.#get("basic.auth.user.info") ?? this.#get("schema.registry.basic.auth.user.info");
     if (userInfo?.includes(":") === false) throw this.#error("basic.auth.user.info must be USER:PASSWORD");
     const inherited = this.#get("basic.auth.credentials.source")?.toUpperCase() === "SASL_INHERIT" ? this.login(false) : null;
     const truststore = "schema.registry.ssl.truststore.location";
+    const bearer = (name: string): string | undefined =>
+      this.#get(`bearer.auth.${name}`) ?? this.#get(`schema.registry.bearer.auth.${name}`);
+    const inheritsToken = bearer("credentials.source")?.toUpperCase() === "SASL_OAUTHBEARER_INHERIT";
+    const headers = Object.entries({
+      "target-sr-cluster": bearer("logical.cluster"),
+      "Confluent-Identity-Pool-Id": bearer("identity.pool.id") ?? (inheritsToken ? this.saslExtensions().identityPoolId : undefined),
+    }).flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`));
     return {
       OTTLA_SCHEMA_REGISTRY: url,
+      OTTLA_SCHEMA_REGISTRY_HEADERS: headers.join(),
       OTTLA_SCHEMA_REGISTRY_USER: inherited?.user ?? userInfo?.slice(0, userInfo.indexOf(":")),
       OTTLA_SCHEMA_REGISTRY_PASSWORD: inherited?.password ?? userInfo?.slice(userInfo.indexOf(":") + 1),
-      OTTLA_SCHEMA_REGISTRY_TOKEN: this.#get("bearer.auth.token"),
+      OTTLA_SCHEMA_REGISTRY_TOKEN: bearer("token"),
+      ...(inheritsToken && clusterToken),
       OTTLA_SCHEMA_REGISTRY_CA: this.#store(truststore) === undefined ? undefined : this.#location(truststore),
     };
   }

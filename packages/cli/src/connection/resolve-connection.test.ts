@@ -151,3 +151,32 @@ test("contexts are kept where each platform keeps settings", () => {
   expect(contextsDirectory({ HOME: "/ann" }, "darwin")).toBe(join("/ann/Library/Application Support/ottla/contexts"));
   expect(contextsDirectory({ APPDATA: "/roaming" }, "win32")).toBe(join("/roaming/ottla/contexts"));
 });
+
+test.each([
+  'sasl.jaas.config=OAuthBearerLoginModule required clientId="x" extension_logicalCluster="lkc-1" extension_identityPoolId="pool-1,pool-2";',
+  "sasl.oauthbearer.extensions=logicalCluster=lkc-1,identityPoolId=pool-1,pool-2",
+])("a token goes with the extensions and headers of Confluent Cloud: %s", (line) => {
+  const registry =
+    "schema.registry.url=https://r\nbearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT\nbearer.auth.logical.cluster=lsrc-1";
+  const commandConfig = file("oauth.properties", `${SASL}sasl.mechanism=OAUTHBEARER\n${line}\n${registry}\n`);
+  const connection = resolved({ commandConfig, tokenFile: file("oauth.token", "t") });
+  expect(connection.security.saslExtensions).toEqual({ logicalCluster: "lkc-1", identityPoolId: "pool-1,pool-2" });
+  expect(registryOf(connection)).toEqual({
+    url: "https://r",
+    token: expect.any(Function),
+    headers: { "target-sr-cluster": "lsrc-1", "Confluent-Identity-Pool-Id": "pool-1,pool-2" },
+  });
+});
+
+test("variables give extensions and headers too", () => {
+  const env = {
+    OTTLA_TOKEN: "t",
+    OTTLA_SASL_EXTENSIONS: "a=1",
+    OTTLA_SCHEMA_REGISTRY: "https://r",
+    OTTLA_SCHEMA_REGISTRY_HEADERS: "x-b=2",
+  };
+  const connection = resolved({ bootstrap: "b:9092" }, env);
+  expect(connection.security.saslExtensions).toEqual({ a: "1" });
+  expect(registryOf(connection, env)).toEqual({ url: "https://r", headers: { "x-b": "2" } });
+  expect(() => resolved({}, { ...env, OTTLA_SASL_EXTENSIONS: "a" })).toThrow("OTTLA_SASL_EXTENSIONS must have the form");
+});

@@ -60,15 +60,22 @@ function connectionOf(flags: ConnectionFlags, env: Environment, warn: Warn): Con
     // The default addresses are gRPC listeners.
     protocol: flags.protocol ?? (text === undefined && security.saslMechanism === undefined ? "grpc" : undefined),
     security,
-    registryVariables: () => file?.registryVariables() ?? null,
+    registryVariables: () => file?.registryVariables(tokenVariables(flags, security)) ?? null,
   };
+}
+
+/** A file is named and not read, because the token in it may be rotated. */
+function tokenVariables({ tokenFile }: ConnectionFlags, { token }: SecurityOptions): Environment {
+  if (tokenFile !== undefined) return { OTTLA_SCHEMA_REGISTRY_TOKEN_FILE: tokenFile };
+  return typeof token === "string" ? { OTTLA_SCHEMA_REGISTRY_TOKEN: token } : {};
 }
 
 function securityWithFile(flags: ConnectionFlags, env: Environment, file: ClientProperties): SecurityOptions {
   const { tls: givenTls, ...given } = securityOf(flags, secretsFor(flags, env));
   const tls = file.tls(typeof givenTls === "object" ? givenTls : {}) ?? givenTls;
   const login = given.token === undefined ? file.login(given.user !== undefined) : {};
-  return { ...(tls !== undefined && { tls }), ...login, ...given };
+  const saslExtensions = given.token === undefined ? {} : file.saslExtensions();
+  return { ...(tls !== undefined && { tls }), ...login, ...(Object.keys(saslExtensions).length > 0 && { saslExtensions }), ...given };
 }
 
 /** The variables with the passwords that belong to flags, such as that of --user. */

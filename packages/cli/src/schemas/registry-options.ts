@@ -5,7 +5,7 @@ import { type Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import type { ClusterOptions, CommandContext } from "../invocation.ts";
 import { defaultClusterDirectory, localClusterAddresses } from "../local-cluster/control-file.ts";
-import { fileReaderOf } from "../security-flags.ts";
+import { fileReaderOf, parsePairs } from "../security-flags.ts";
 
 /** The raw values of the options that {@link withRegistryOptions} adds. */
 export interface RegistryFlags {
@@ -71,7 +71,7 @@ export function registryOptions(flags: RegistryFlags, cluster: Cluster): SchemaR
   // The login in the variables belongs to the URL in the variable.
   const { OTTLA_SCHEMA_REGISTRY_PASSWORD, OTTLA_SCHEMA_REGISTRY_PASSWORD_FILE } = cluster.context.env;
   const passwordOfFlag = saved !== null && flags.registryUser !== undefined;
-  const env = {
+  const env: CommandContext["env"] = {
     ...((named === undefined || named === text) && variables),
     ...(passwordOfFlag && { OTTLA_SCHEMA_REGISTRY_PASSWORD, OTTLA_SCHEMA_REGISTRY_PASSWORD_FILE }),
   };
@@ -86,9 +86,11 @@ export function registryOptions(flags: RegistryFlags, cluster: Cluster): SchemaR
   const ca = fileReaderOf("--registry-ca", flags.registryCa, "OTTLA_SCHEMA_REGISTRY_CA", env)?.();
   // A client certificate is no secret, and a node's listener may ask for one whoever logs in.
   const tls = definedIn({ ...clusterTls, ...(ca !== undefined && { ca, crl: undefined }) });
+  const headers = env.OTTLA_SCHEMA_REGISTRY_HEADERS;
   const { user: username, password, token } = security;
   return {
     url: text,
+    ...(headers && { headers: parsePairs("OTTLA_SCHEMA_REGISTRY_HEADERS", headers) }),
     ...(ownLogin ?? (getsClusterLogin ? definedIn({ username, password, token }) : {})),
     ...(url.protocol === "https:" && Object.keys(tls).length > 0 && { tls }),
   };
