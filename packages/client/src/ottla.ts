@@ -107,7 +107,7 @@ export class Ottla implements AsyncDisposable {
       unit: "ms",
     });
     const security = parseSecurity(options);
-    const schemaRegistry = options.schemaRegistry === undefined ? undefined : parseSchemaRegistry(options.schemaRegistry);
+    const schemaRegistry = options.schemaRegistry === undefined ? undefined : parseSchemaRegistry(options.schemaRegistry, options.tls);
     const kafkaOptions = (["saslMechanism", "saslExtensions"] as const).filter((option) => options[option] !== undefined);
     if (named === "grpc" && kafkaOptions[0] !== undefined)
       throw new OptionError(kafkaOptions[0], `Cannot use ${kafkaOptions[0]} with protocol: "grpc", which does not use SASL`);

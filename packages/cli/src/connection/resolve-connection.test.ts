@@ -59,7 +59,12 @@ test("a client.properties file gives addresses, TLS, login and registry, however
       password: 'sé=cret username="x"',
       saslMechanism: "SCRAM-SHA-256",
     });
-    expect(registryOf(connection)).toEqual({ url: "https://registry:8081", username: "key", password: "se:cret" });
+    expect(registryOf(connection)).toEqual({
+      url: "https://registry:8081",
+      username: "key",
+      password: "se:cret",
+      clusterTrust: { ca: PEM },
+    });
   }
 });
 

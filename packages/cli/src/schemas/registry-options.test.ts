@@ -37,8 +37,17 @@ test.each([
 
 test("the login in the variables goes only to the registry that they name", () => {
   const env = { OTTLA_SCHEMA_REGISTRY: "https://a.example", OTTLA_SCHEMA_REGISTRY_USER: "bob", OTTLA_SCHEMA_REGISTRY_PASSWORD: "his" };
-  expect(optionsFor("broker.example:9093", {}, secured, env)).toEqual({ url: "https://a.example", username: "bob", password: "his" });
-  expect(optionsFor("broker.example:9093", { registry: "https://b.example" }, secured, env)).toEqual({ url: "https://b.example" });
+  const clusterTrust = { ca: "the CA" };
+  expect(optionsFor("broker.example:9093", {}, secured, env)).toEqual({
+    url: "https://a.example",
+    username: "bob",
+    password: "his",
+    clusterTrust,
+  });
+  expect(optionsFor("broker.example:9093", { registry: "https://b.example" }, secured, env)).toEqual({
+    url: "https://b.example",
+    clusterTrust,
+  });
 });
 
 test("a URL without a scheme and a user without a password are rejected", () => {

@@ -87,12 +87,15 @@ export function registryOptions(flags: RegistryFlags, cluster: Cluster): SchemaR
   // A client certificate is no secret, and a node's listener may ask for one whoever logs in.
   const tls = definedIn({ ...clusterTls, ...(ca !== undefined && { ca, crl: undefined }) });
   const headers = env.OTTLA_SCHEMA_REGISTRY_HEADERS;
+  const clusterTrust =
+    typeof security.tls === "object" && tls.ca === undefined ? definedIn({ ca: security.tls.ca, crl: security.tls.crl }) : {};
   const { user: username, password, token } = security;
   return {
     url: text,
     ...(headers && { headers: parsePairs("OTTLA_SCHEMA_REGISTRY_HEADERS", headers) }),
     ...(ownLogin ?? (getsClusterLogin ? definedIn({ username, password, token }) : {})),
     ...(url.protocol === "https:" && Object.keys(tls).length > 0 && { tls }),
+    ...(url.protocol === "https:" && clusterTrust.ca !== undefined && { clusterTrust }),
   };
 }
 

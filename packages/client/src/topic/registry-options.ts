@@ -1,3 +1,4 @@
+import type { SecurityOptions } from "../connection/security.ts";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions } from "../options.ts";
 import type { SchemaRegistryOptions } from "./topic-codec.ts";
@@ -7,7 +8,7 @@ import type { SchemaRegistryOptions } from "./topic-codec.ts";
  * can be shown. No error quotes a value, because any of them may hold a secret.
  * @throws OptionError
  */
-export function parseSchemaRegistry(option: string | SchemaRegistryOptions): SchemaRegistryOptions {
+export function parseSchemaRegistry(option: string | SchemaRegistryOptions, clusterTls?: SecurityOptions["tls"]): SchemaRegistryOptions {
   const options = typeof option === "string" ? { url: option } : option;
   if (typeof options !== "object" || options === null || Array.isArray(options) || options instanceof URL)
     throw invalid("", 'it must be a URL as text, such as "http://registry:8081", or an object with url');
@@ -27,7 +28,13 @@ export function parseSchemaRegistry(option: string | SchemaRegistryOptions): Sch
     if ((tls.cert === undefined) !== (tls.key === undefined)) throw invalid(".tls", "give both cert and key, or neither");
   }
   const shown = urls.map(({ origin, pathname }) => origin + pathname.replace(/\/$/, ""));
-  return { ...options, ...credentials, url: typeof options.url === "string" ? shown.join() : shown };
+  const { ca, crl } = typeof clusterTls === "object" ? clusterTls : {};
+  return {
+    ...options,
+    ...credentials,
+    ...(ca !== undefined && { clusterTrust: { ca, crl } }),
+    url: typeof options.url === "string" ? shown.join() : shown,
+  };
 }
 
 function parseUrl(text: unknown): URL {

@@ -12,8 +12,11 @@ export interface SchemaRegistryOptions {
   readonly token?: string | (() => string | Promise<string>);
   /** Sent with each request. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Certificates and key for `https:`, as PEM. By default Node.js's authorities are trusted. */
+  /** Certificates and key for `https:`, as PEM. Without `ca`, Node.js's CAs and those of the client's `tls.ca` are trusted. */
   readonly tls?: TlsOptions;
+  /** The CAs that the client trusts for its brokers.
+   * @internal */
+  readonly clusterTrust?: Pick<TlsOptions, "ca" | "crl">;
 }
 
 /** Where a codec is used. */

@@ -1,7 +1,7 @@
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { OptionError, type SchemaRegistryOptions } from "@ottla/client";
-import { abortable, messageOf } from "@ottla/runtime";
+import { abortable, messageOf, withPemLines } from "@ottla/runtime";
 import { SchemaRegistryError } from "./errors.ts";
 
 /** One request of a registry's HTTP API. */
@@ -29,6 +29,7 @@ const TIMEOUT_MS = 30_000;
 const MAX_RESPONSE_BYTES = 64 << 20;
 /** Node.js's codes for failures that another attempt would meet too. */
 const LASTING_FAILURE = /CERT|SELF_SIGNED|UNABLE_TO_|^ERR_(SSL|OSSL|INVALID)|^EPROTO$|^HPE_/;
+const UNKNOWN_ISSUER = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
 
 /** Sends each request to the URL that answered last, and to the others in turn if that one fails.
  * @throws OptionError for a URL that is not `http:` or `https:` */
@@ -42,7 +43,7 @@ export function httpTransport(options: SchemaRegistryOptions): RegistryTransport
       const index = (first + attempt) % urls.length;
       const isLast = attempt === urls.length - 1;
       try {
-        const response = await exchange(urls[index] as URL, options, request, signal);
+        const response = await exchangeWithEitherCa(urls[index] as URL, options, request, signal);
         if (response.status < 500) preferred = index;
         if (response.status < 500 || isLast) return response;
       } catch (error) {
@@ -69,6 +70,23 @@ function parseUrl(text: string): URL {
   throw new OptionError("schemaRegistry", `${withoutPassword} is not the URL of a schema registry: write it as http://registry:8081`);
 }
 
+/** Giving Node.js a CA replaces its own, and a registry may have a public certificate although the brokers have private ones. */
+async function exchangeWithEitherCa(
+  url: URL,
+  options: SchemaRegistryOptions,
+  request: RegistryRequest,
+  signal: AbortSignal | undefined,
+): Promise<RegistryResponse> {
+  try {
+    return await exchange(url, options, request, signal);
+  } catch (error) {
+    const { tls, clusterTrust } = options;
+    const code = error instanceof SchemaRegistryError ? (error.cause as NodeJS.ErrnoException | undefined)?.code : undefined;
+    if (clusterTrust === undefined || tls?.ca !== undefined || !UNKNOWN_ISSUER.test(code ?? "")) throw error;
+    return exchange(url, { ...options, tls: { ...tls, ...clusterTrust } }, request, signal);
+  }
+}
+
 async function exchange(
   url: URL,
   options: SchemaRegistryOptions,
@@ -93,8 +111,8 @@ async function exchange(
           ...options.headers,
         },
         ...(options.username !== undefined && { auth: `${options.username}:${options.password ?? ""}` }),
-        ...(ca !== undefined && { ca: Buffer.from(ca) }),
-        ...(crl !== undefined && { crl: Buffer.from(crl) }),
+        ...(ca !== undefined && { ca: withPemLines(Buffer.from(ca).toString()) }),
+        ...(crl !== undefined && { crl: withPemLines(Buffer.from(crl).toString()) }),
         ...(passphrase !== undefined && { passphrase }),
         ...(cert !== undefined && { cert: Buffer.from(cert), key: Buffer.from(key ?? cert) }),
         signal: either,
