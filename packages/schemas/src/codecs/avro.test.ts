@@ -133,6 +133,9 @@ describe("a value that is read and written again keeps its branch", () => {
 
   test.each<[unknown[], string, string]>([
     [["long", "string"], "020237", '"7"'],
+    [["long", "double"], "02000000000000f03f", "1.0"],
+    [["long", "double"], "02000000000000b043", "1152921504606847000.0"],
+    [["long", "double"], "0002", "1"],
     [["string", "bytes"], "0202ff", '{"$type":"bytes","value":"/w=="}'],
     [[letters, "string"], "020241", '{"$type":"string","value":"A"}'],
     [[letters, "string"], "0000", '"A"'],
@@ -140,6 +143,10 @@ describe("a value that is read and written again keeps its branch", () => {
     const schema = parseSchema({ type: "AVRO", text: JSON.stringify(union), references: [] });
     expect(schema.toJson(hex(bytes), [])).toBe(json);
     expect(schema.fromJson(json, [])).toEqual(hex(bytes));
+  });
+
+  test("and 1.0 is still an int where there is no double", () => {
+    expect(parseSchema({ type: "AVRO", text: '["string", "int"]', references: [] }).fromJson("1.0", [])).toEqual(hex("0202"));
   });
 });
 

@@ -3,13 +3,14 @@ import type { PayloadReader } from "../../codecs/value-format.ts";
 import { branchName, copyNotes, holdsLookalikes, lookalikes, noteBranches, ReadBranch } from "./branches.ts";
 import { Cursor, generate, itemLimit, type ValueOptions } from "./cursor.ts";
 import { branchChooser, encodeDefault } from "./encoder.ts";
-import type { Json } from "./exact-json.ts";
+import { type Json, WholeFloat } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
 import {
   type AvroType,
   type EnumType,
   type Field,
   type FixedType,
+  isFloat,
   isTagged,
   type PrimitiveType,
   type RecordType,
@@ -79,7 +80,7 @@ class Compiler {
           return copyNotes(fields, { $type: match.name, ...fields });
         };
       if (choose === null) return read;
-      if (this.#options.json) return textWithBranch(read, match, choose);
+      if (this.#options.json) return jsonWithBranch(read, match, choose);
       return alike.has(match) ? this.#withBranch(read, reader as UnionType, match, choose) : read;
     };
     if (writer.kind !== "union") return branch(writer);
@@ -221,10 +222,15 @@ class Compiler {
   }
 }
 
-/** In JSON, bytes, dates and more are text too. Text that would be written to another branch says which it is. */
-function textWithBranch(read: Read, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
+/**
+ * In JSON, bytes, dates and more are text too. Text that would be written to another branch says which it is. Numbers stay numbers for the
+ * sake of searches, and only a fraction tells a double from a long.
+ */
+function jsonWithBranch(read: Read, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
+  const needsFraction = isFloat(branch) && ["int", "long"].includes(choose(0)?.kind ?? "");
   return (cursor) => {
     const value = read(cursor);
+    if (needsFraction && typeof value === "number" && /^-?\d+$/.test(String(value))) return new WholeFloat(`${value}.0`);
     return typeof value === "string" && choose(value) !== branch ? { $type: branchName(branch), value } : value;
   };
 }

@@ -2,7 +2,7 @@ import { asBuffer } from "@ottla/runtime";
 import { branchName, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
 import { Cursor, generate, itemLimit, tooManyItems, type ValueOptions } from "./cursor.ts";
 import { asLong, isDefaultOf, jsonDouble } from "./defaults.ts";
-import { ExactNumber, type Json, type JsonObject } from "./exact-json.ts";
+import { ExactNumber, type Json, type JsonObject, WholeFloat } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
 import {
   abbreviate,
@@ -11,6 +11,7 @@ import {
   describeType,
   type EnumType,
   type FixedType,
+  isFloat,
   logicalTypeOf,
   type PrimitiveType,
   type RecordType,
@@ -128,7 +129,10 @@ class Compiler {
       default: {
         const logical = this.#options.logicalTypes ? type.logical : null;
         const write = primitiveWriter(type, this.#options.json && logical === null);
-        return logical === null ? write : (cursor, value) => write(cursor, logical.toStored(value));
+        const converting: Write = logical === null ? write : (cursor, value) => write(cursor, logical.toStored(value));
+        return this.#options.json
+          ? (cursor, value) => converting(cursor, value instanceof WholeFloat ? Number(value.text) : value)
+          : converting;
       }
     }
   }
@@ -215,7 +219,11 @@ class Compiler {
       .sort((a, b) => rank(a.type) - rank(b.type));
     // In JSON a long or a double takes some text, such as "12" or "NaN", which a branch for text must get first.
     const forText = scalars.toSorted((a, b) => Number(isPlainNumber(a.type)) - Number(isPlainNumber(b.type)));
-    return (cursor, value) => (typeof value === "string" ? forText : scalars).find((branch) => tryBranch(cursor, branch, value))?.type;
+    const forWholeFloat = scalars.toSorted((a, b) => Number(isFloat(b.type)) - Number(isFloat(a.type)));
+    return (cursor, value) => {
+      const order = typeof value === "string" ? forText : value instanceof WholeFloat ? forWholeFloat : scalars;
+      return order.find((branch) => tryBranch(cursor, branch, value))?.type;
+    };
   }
 }
 

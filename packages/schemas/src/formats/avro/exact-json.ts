@@ -10,6 +10,9 @@ export class ExactNumber {
   }
 }
 
+/** A number such as `1.0`, which in a union means the double and not the long. */
+export class WholeFloat extends ExactNumber {}
+
 export type Json = null | boolean | number | string | ExactNumber | readonly Json[] | JsonObject;
 
 export interface JsonObject {
@@ -21,18 +24,22 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 const mayRound = /[\d.]{16}|\d[eE][+-]?\d{3}/;
+const wholeFloat = /\d\.0+(?![\d.eE])/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** @throws SyntaxError, or RangeError if it is nested too deeply */
-export function parseExactJson(text: string): Json {
+export function parseExactJson(text: string, { wholeFloats = false } = {}): Json {
+  const isSpecial = (part: string): boolean => mayRound.test(part) || (wholeFloats && wholeFloat.test(part));
   const plain: Json = JSON.parse(text);
-  if (!mayRound.test(text)) return plain;
+  if (!isSpecial(text)) return plain;
   // Before Node.js 22 a reviver does not see a number's digits, so they travel in strings with a prefix that no input can know.
   const mark = randomUUID();
-  const marked = text.replace(stringOrNumber, (token) => (token[0] !== '"' && mayRound.test(token) ? `"${mark}${token}"` : token));
-  return JSON.parse(marked, (_, value: unknown) =>
-    typeof value === "string" && value.startsWith(mark) ? new ExactNumber(value.slice(mark.length)) : value,
-  );
+  const marked = text.replace(stringOrNumber, (token) => (token[0] !== '"' && isSpecial(token) ? `"${mark}${token}"` : token));
+  return JSON.parse(marked, (_, value: unknown) => {
+    if (typeof value !== "string" || !value.startsWith(mark)) return value;
+    const digits = value.slice(mark.length);
+    return mayRound.test(digits) ? new ExactNumber(digits) : new WholeFloat(digits);
+  });
 }
 
 /** One byte of a record can stand for a long field name or symbol. */

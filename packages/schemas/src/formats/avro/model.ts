@@ -81,6 +81,10 @@ export function logicalTypeOf(type: AvroType): LogicalType | null {
   return "logical" in type ? type.logical : null;
 }
 
+export function isFloat({ kind }: AvroType): boolean {
+  return kind === "float" || kind === "double";
+}
+
 /** Whether the records of this union carry their name in `$type`, because their values could not be told apart otherwise. */
 export function isTagged({ branches }: UnionType): boolean {
   return branches.filter(({ kind }) => kind === "record" || kind === "map").length > 1;

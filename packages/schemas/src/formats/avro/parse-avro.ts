@@ -59,7 +59,7 @@ class ParsedAvro implements ParsedSchema {
     const { root } = this.#schema;
     let value: unknown;
     try {
-      value = parseExactJson(json);
+      value = parseExactJson(json, { wholeFloats: true });
     } catch (cause) {
       throw new ValueError(`Cannot write Avro: the value is not JSON (${(cause as Error).message})`, { cause });
     }
