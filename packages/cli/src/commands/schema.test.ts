@@ -279,3 +279,8 @@ test("schemas that only other registries admit are copied, pulled, read and cont
   expect((await schema("register", "rows", await file("row2.avsc", row(city, note)))).text).toContain("Registered version 2");
   expect((await schema("diff", "rows")).text).toContain("+  note");
 });
+
+test("a second schema for keys comes with a warning", async () => {
+  expect((await schema("register", "keyed", "--key", await file("key1.avsc", record("Key", id)))).text).not.toContain("Warning");
+  expect((await schema("register", "keyed", "--key", await file("key2.avsc", record("Key", id, note)))).text).toContain("other partitions");
+});

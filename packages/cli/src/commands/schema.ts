@@ -101,6 +101,8 @@ function registerCommand(context: CommandContext): Command {
     const before = await unlessMissing(registry.lookUp(subject, schema, options));
     if (before === null) await registry.register(subject, schema, options);
     const { version, id } = before ?? (await registry.lookUp(subject, schema, options));
+    if (before === null && version > 1 && subject.endsWith("-key"))
+      terminal.error("Warning: keys that start with the new id move to other partitions, and compaction keeps their older records\n");
     if (flags.json) return showJson(terminal, { subject, version, id, isNew: before === null });
     await terminal.write(`${before === null ? "Registered" : "Already registered as"} version ${version} of ${subject}, id ${id}\n`);
   });

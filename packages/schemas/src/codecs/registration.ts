@@ -9,6 +9,8 @@ interface RegistrationOptions {
   readonly normalize: boolean;
   readonly referenceSubjects: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  /** Called with each version that had to be registered. */
+  readonly onRegistered: (version: SubjectVersion) => void;
 }
 
 /** Finds the id of a program's schema in a subject, and registers the schema and its references if that is needed and wanted.
@@ -43,7 +45,9 @@ export async function findOrRegister(
     await registry.register(subject, schema, options).catch((error: unknown) => {
       throw withPolicyHint(error);
     });
-    return lookUpNew(subject, schema);
+    const added = await lookUpNew(subject, schema);
+    options.onRegistered(added);
+    return added;
   }
 
   /** To a registry, the same references in another order are another schema. This tries the order of the latest version. */

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { json, type SchemaRegistryOptions, type TopicCodec } from "@ottla/client";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { avro } from "./avro.ts";
 import { jsonSchema } from "./json-schema.ts";
@@ -84,6 +84,22 @@ test.for([
   const { url, requests } = await serve(found);
   await encode(codecAt({ url }, { subjectNameStrategy }), "a");
   expect(requests).toEqual([`POST /subjects/${subject}`]);
+});
+
+test.for([
+  ["key", 2, 1],
+  ["key", 1, 0],
+  ["value", 2, 0],
+] as const)("a %s schema that becomes version %i causes %i warnings that keys move", async ([part, version, count]) => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  let isRegistered = false;
+  const { url } = await serve((request) => {
+    isRegistered ||= request.endsWith("/versions");
+    return isRegistered ? [200, { id: 2, subject: `orders-${part}`, version, schema: "own" }] : notFound(40403);
+  });
+  await encode(registryCodec(format).forTopic!({ topic: "orders", part, schemaRegistry: { url } }), "a");
+  expect(warn.mock.calls.filter(([text]) => String(text).includes("keys move to other partitions"))).toHaveLength(count);
 });
 
 test("without autoRegister an unknown schema is an error that names the command", async () => {

@@ -8,6 +8,7 @@ import {
   type TopicCodec,
 } from "@ottla/client";
 import { crc32c, type Header } from "@ottla/protocol";
+import { errorLogger } from "@ottla/runtime";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { SchemaCache } from "../registry/schema-cache.ts";
@@ -98,17 +99,25 @@ class RegistryConnection<T> {
     this.readers = new SchemaCache(registry, (writer) => this.#readerFor(writer));
   }
 
-  async register(subject: string, signal: AbortSignal): Promise<Uint8Array> {
-    return this.labels.get(subject) ?? this.#registrations.run(subject, (shared) => this.#register(subject, shared), signal);
+  async register(subject: string, part: CodecContext["part"], signal: AbortSignal): Promise<Uint8Array> {
+    return this.labels.get(subject) ?? this.#registrations.run(subject, (shared) => this.#register(subject, part, shared), signal);
   }
 
-  async #register(subject: string, signal: AbortSignal): Promise<Uint8Array> {
+  async #register(subject: string, part: CodecContext["part"], signal: AbortSignal): Promise<Uint8Array> {
     const { autoRegister, normalize, idLocation, referenceSubjects } = this.#settings;
     const { id, guid } = await findOrRegister(this.#registry, subject, this.#format.schema, {
       autoRegister,
       normalize,
       referenceSubjects,
       signal,
+      onRegistered(added) {
+        // Other clients partition by a key's bytes too, so leaving the id out of the hash would only disagree with them.
+        if (part === "key" && idLocation === "prefix" && added.subject === subject && added.version > 1)
+          errorLogger.error(
+            {},
+            `The keys' schema is now version ${added.version} of "${subject}". Its id is part of each key's bytes, so keys move to other partitions, and compaction keeps their older records. Return to the earlier schema, or use a new topic whose key codec is string() or has idLocation: "header"`,
+          );
+      },
     });
     const label = writeLabel(idLocation === "header" ? (guid ?? id) : id, this.#format.messageIndexes);
     this.labels.set(subject, label);
@@ -149,7 +158,8 @@ class RegistryTopicCodec<T, Input> implements TopicCodec<T, Input> {
     const bytes = this.#format.write(value, this.#prefixLength);
     const label = this.#label ?? this.#connection?.labels.get(this.#subject);
     if (label !== undefined) return this.#labeled(bytes, label);
-    const step: CodecStep<Uint8Array> = async (signal) => this.#labeled(bytes, await this.#connected().register(this.#subject, signal));
+    const step: CodecStep<Uint8Array> = async (signal) =>
+      this.#labeled(bytes, await this.#connected().register(this.#subject, this.#context.part, signal));
     return Object.assign(step, { heldBytes: bytes.length });
   }
 
