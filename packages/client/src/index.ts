@@ -82,6 +82,7 @@ export type {
   ReceivedRecord,
   RecordHeader,
   RecordOf,
+  RecordWithValue,
   RetryOptions,
   RunOptions,
   SeekTarget,
@@ -113,6 +114,7 @@ export { Ottla, type OttlaOptions } from "./ottla.ts";
 export type {
   OffsetSource,
   OutgoingRecord,
+  OutgoingRecordFor,
   Partitioner,
   PartitionerInput,
   ProducerOptions,
@@ -133,5 +135,5 @@ export { bytes, encoded, json, string, writesText, type Codec, type SchemaCodec 
 export type { HeadersInput } from "./topic/headers.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator, type StandardSchema } from "./topic/standard-schema.ts";
-export { topic, type SchemaTopic, type Topic, type TopicAccepting } from "./topic/topic.ts";
+export { tombstoneError, topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";
 export type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic/topic-codec.ts";

@@ -1,5 +1,5 @@
 import type { Transaction } from "../producer/api.ts";
-import type { Topic } from "../topic/topic.ts";
+import type { Topic, WithoutTombstones } from "../topic/topic.ts";
 
 export interface RecordHeader {
   readonly key: string;
@@ -28,6 +28,11 @@ export interface ReceivedRecord<V = Buffer, K = Buffer> extends ConsumerRecord<V
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
   /** The value of the last header with this name; undefined if there is none. */
   header(name: string): Buffer | null | undefined;
+}
+
+/** A record of a topic that is declared with `tombstones: false`. */
+export interface RecordWithValue<V, K> extends ReceivedRecord<V, K> {
+  readonly value: V;
 }
 
 /** Consecutive records of one partition. */
@@ -70,7 +75,9 @@ export type Assignable =
 export type RecordOf<A> = A extends string
   ? ReceivedRecord
   : A extends Topic<infer V, infer K, never, never>
-    ? ReceivedRecord<V, K>
+    ? A extends WithoutTombstones
+      ? RecordWithValue<V, K>
+      : ReceivedRecord<V, K>
     : A extends { readonly topic: infer T }
       ? RecordOf<T>
       : never;

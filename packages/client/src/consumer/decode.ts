@@ -3,6 +3,7 @@ import { ConsumeError, RecordDecodeError } from "../errors.ts";
 import { AsyncSchemaError } from "../topic/standard-schema.ts";
 import type { CodecStep } from "../topic/topic-codec.ts";
 import type { BoundCodecs } from "../topic/topic-codecs.ts";
+import { tombstoneError } from "../topic/topic.ts";
 import type { ReceivedRecord } from "./api.ts";
 import type { Partition, RawRecord } from "./partition.ts";
 import { DeliveredRecord } from "./record.ts";
@@ -15,6 +16,8 @@ export function decodeRecord(
 ): ReceivedRecord<unknown, unknown> {
   if (codecs === null) return record;
   const { topic, partition, offset } = record;
+  if (record.value === null && codecs.tombstones === false)
+    throw new RecordDecodeError(topic, partition, offset, "value", codecs.value.name, tombstoneError(topic));
   const read = (what: "key" | "value", bytes: Uint8Array | null): unknown => {
     if (bytes === null) return null;
     const codec = what === "key" ? codecs.key : codecs.value;

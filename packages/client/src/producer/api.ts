@@ -24,6 +24,10 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
   readonly timestamp?: number;
 }
 
+/** A record for a typed topic. If the topic is declared with `tombstones: false`, its value must not be null. */
+export type OutgoingRecordFor<V, K, Tombstones extends boolean> = OutgoingRecord<V, K> &
+  (Tombstones extends false ? { readonly value: NonNullable<unknown> } : unknown);
+
 /** The position of an acknowledged record in the log. */
 export interface RecordMetadata {
   readonly topic: string;
@@ -108,10 +112,18 @@ export interface OffsetSource {
  */
 export interface Transaction {
   /** Like `Producer.send`. */
-  send<V, K>(topic: TopicAccepting<V, K>, record: OutgoingRecord<V, K>, options?: SendOptions): Promise<RecordMetadata>;
+  send<V, K, T extends boolean = boolean>(
+    topic: TopicAccepting<V, K, T>,
+    record: OutgoingRecordFor<V, K, T>,
+    options?: SendOptions,
+  ): Promise<RecordMetadata>;
   send(topic: string, record: OutgoingRecord, options?: SendOptions): Promise<RecordMetadata>;
   /** Like `Producer.sendAll`. */
-  sendAll<V, K>(topic: TopicAccepting<V, K>, records: readonly OutgoingRecord<V, K>[], options?: SendOptions): Promise<RecordMetadata[]>;
+  sendAll<V, K, T extends boolean = boolean>(
+    topic: TopicAccepting<V, K, T>,
+    records: readonly OutgoingRecordFor<V, K, T>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata[]>;
   sendAll(topic: string, records: readonly OutgoingRecord[], options?: SendOptions): Promise<RecordMetadata[]>;
   /**
    * Commits offsets of the consumer's group as part of the transaction. The consumer needs `autoCommit: false`.

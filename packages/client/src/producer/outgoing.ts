@@ -7,7 +7,7 @@ import { type HeadersInput, replaceHeaders, toHeaders } from "../topic/headers.t
 import { AsyncSchemaError } from "../topic/standard-schema.ts";
 import type { CodecStep } from "../topic/topic-codec.ts";
 import type { BoundCodecs } from "../topic/topic-codecs.ts";
-import type { Topic } from "../topic/topic.ts";
+import { tombstoneError, type Topic } from "../topic/topic.ts";
 import type { OutgoingRecord } from "./api.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
 
@@ -66,6 +66,8 @@ export function serializeRecord(
     );
   if (partition !== null && !(Number.isInteger(partition) && partition >= 0))
     throw new OptionError("partition", `Cannot send to "${name}" partition ${partition}: it must be a whole number, at least 0`);
+  if (input.value === null && typeof topic !== "string" && topic.tombstones === false)
+    throw new ProduceError("INVALID_RECORD", name, null, "not-appended", `Cannot send to "${name}": ${tombstoneError(name).message}`);
   const pending: PendingFields | null = codecs === null ? null : { key: null, value: null, codecs };
   const encodedKey = encodeField(name, "key", typeof topic === "string" ? null : topic.key, input.key ?? null, pending);
   // The codec of the value may write into the same buffer as that of the key.

@@ -5,7 +5,15 @@ import { abortable, createChildSignal, onAbort } from "../connection/abortable.t
 import { wholeNumberOption } from "../options.ts";
 import type { SendSpan } from "../telemetry/send-span.ts";
 import { topicName, type Topic, type TopicAccepting } from "../topic/topic.ts";
-import type { OutgoingRecord, ProducerOptions, RecordMetadata, SendOptions, Transaction, TransactionOptions } from "./api.ts";
+import type {
+  OutgoingRecord,
+  OutgoingRecordFor,
+  ProducerOptions,
+  RecordMetadata,
+  SendOptions,
+  Transaction,
+  TransactionOptions,
+} from "./api.ts";
 import { checkSendArguments, serializeRecord, serializeRecords } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
@@ -75,7 +83,11 @@ export class Producer implements AsyncDisposable {
    * limit how many calls are pending.
    * @throws ProduceError (as a rejection); OptionError for a record that cannot be sent; the reason of the signal
    */
-  send<V, K>(topic: TopicAccepting<V, K>, record: OutgoingRecord<V, K>, options?: SendOptions): Promise<RecordMetadata>;
+  send<V, K, T extends boolean = boolean>(
+    topic: TopicAccepting<V, K, T>,
+    record: OutgoingRecordFor<V, K, T>,
+    options?: SendOptions,
+  ): Promise<RecordMetadata>;
   send(topic: string, record: OutgoingRecord, options?: SendOptions): Promise<RecordMetadata>;
   send(
     topic: string | Topic<unknown, unknown>,
@@ -108,7 +120,11 @@ export class Producer implements AsyncDisposable {
    * @throws SendAllError with the outcome of each record if any was not acknowledged; the reason of the signal if it aborts before any was
    *   buffered
    */
-  sendAll<V, K>(topic: TopicAccepting<V, K>, records: readonly OutgoingRecord<V, K>[], options?: SendOptions): Promise<RecordMetadata[]>;
+  sendAll<V, K, T extends boolean = boolean>(
+    topic: TopicAccepting<V, K, T>,
+    records: readonly OutgoingRecordFor<V, K, T>[],
+    options?: SendOptions,
+  ): Promise<RecordMetadata[]>;
   sendAll(topic: string, records: readonly OutgoingRecord[], options?: SendOptions): Promise<RecordMetadata[]>;
   sendAll(
     topic: string | Topic<unknown, unknown>,
