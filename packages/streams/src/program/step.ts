@@ -1,4 +1,4 @@
-import type { Codec, ConsumerRecord } from "@ottla/client";
+import { type Codec, type ConsumerRecord, tombstoneError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import type { StepTime } from "../state/step-time.ts";
@@ -12,6 +12,7 @@ export interface TopicUse {
   readonly name: string;
   readonly key: Codec<unknown>;
   readonly value: Codec<unknown>;
+  readonly tombstones?: boolean;
   /** Whether the program creates the topic itself, to repartition records by key. Its full name begins with the program's id. */
   readonly isInternal: boolean;
   /** For an internal topic that repartitions a table: the name of the table's topic. */
@@ -197,7 +198,11 @@ export function writeTo(input: Step, writes: TopicUse, valueOf?: (value: unknown
     writes,
     convert: unchanged,
     open: ({ send }) => ({
-      take: (record) => send(writes, valueOf === undefined ? record : withValue(record, valueOf(record.value))),
+      take(record) {
+        const written = valueOf === undefined ? record : withValue(record, valueOf(record.value));
+        if (written.value === null && writes.tombstones === false) throw tombstoneError(writes.name);
+        send(writes, written);
+      },
     }),
   });
 }

@@ -1,4 +1,4 @@
-import { type Codec, type ConsumerRecord, encoded, OptionError, UnreadRecord } from "@ottla/client";
+import { type Codec, type ConsumerRecord, encoded, OptionError, tombstoneError, UnreadRecord } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { sourceKeyCodec } from "../program/key-codecs.ts";
 import { withEndlessLoopCheck } from "../program/loops.ts";
@@ -264,6 +264,7 @@ export class Task implements Stores {
   #decodeAndProcess(step: Step, worker: StepProcessor, record: ConsumerRecord): void {
     const { reads, timeOf } = step;
     if (reads === null) return;
+    if (reads.tombstones === false && isTombstone(record)) throw tombstoneError(reads.name);
     const decoded = this.#decode(reads, record);
     const timestamp = timeOf === null || isTombstone(record) ? record.timestamp : Math.floor(timeOf(decoded));
     if (!(timestamp >= 0)) return this.#drop(step, "no time");

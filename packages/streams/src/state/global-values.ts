@@ -1,4 +1,4 @@
-import type { ConsumerRecord } from "@ottla/client";
+import { type ConsumerRecord, tombstoneError } from "@ottla/client";
 import type { GlobalTable } from "../program/global-table.ts";
 import { sourceKeyCodec } from "../program/key-codecs.ts";
 import type { BoundCodecs } from "../run/topic-codecs.ts";
@@ -82,6 +82,7 @@ export class GlobalValues {
   #set(table: AnyTable, id: string, value: Uint8Array | null, headers: ConsumerRecord["headers"]): void {
     const { values } = this.#stateOf(table);
     const bound = this.#boundCodecsOf(table)?.value;
+    if (value === null && table.topic.tombstones === false) throw tombstoneError(table.topic.name);
     if (value === null) values.delete(id);
     else values.set(id, bound ? bound.decode(value, headers) : table.topic.value.decode(value));
   }
