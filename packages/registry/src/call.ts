@@ -1,6 +1,6 @@
 import type { Query } from "./input.ts";
 import type { SubjectAccess } from "./permissions.ts";
-import type { SchemaThread } from "./schema-thread.ts";
+import type { JobRunner } from "./schema-jobs.ts";
 import type { StoreAccess } from "./store.ts";
 
 /** One request, with what it takes to answer it. */
@@ -9,6 +9,6 @@ export interface Call {
   readonly body: unknown;
   readonly access: SubjectAccess;
   readonly store: StoreAccess;
-  readonly thread: SchemaThread;
+  readonly thread: JobRunner;
   readonly signal: AbortSignal;
 }

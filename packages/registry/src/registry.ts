@@ -3,6 +3,7 @@ import { RegistryError } from "./errors.ts";
 import { Query } from "./input.ts";
 import { type Permissions, SubjectAccess } from "./permissions.ts";
 import { route, SchemaText } from "./routes.ts";
+import type { JobRunner } from "./schema-jobs.ts";
 import { SchemaThread } from "./schema-thread.ts";
 import { type SchemaStore, StoreAccess } from "./store.ts";
 
@@ -30,13 +31,13 @@ export interface RegistryResponse {
 export class Registry {
   readonly #store: SchemaStore;
   readonly #clock: Clock;
-  readonly #thread: SchemaThread;
+  readonly #thread: JobRunner;
   readonly #countByStatus = new Map<number, number>();
 
-  constructor(store: SchemaStore, clock: Clock) {
+  constructor(store: SchemaStore, clock: Clock, thread: JobRunner = new SchemaThread(clock)) {
     this.#store = store;
     this.#clock = clock;
-    this.#thread = new SchemaThread(clock);
+    this.#thread = thread;
   }
 
   /** @throws the signal's reason */

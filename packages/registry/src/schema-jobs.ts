@@ -29,4 +29,13 @@ export interface Jobs {
 
 export type Job = { [K in keyof Jobs]: { readonly kind: K } & Jobs[K]["job"] }[keyof Jobs];
 
+/** Where a registry parses and compares schemas. */
+export interface JobRunner {
+  /** Running and waiting. */
+  readonly jobs: number;
+  /** @throws RegistryError */
+  run<K extends keyof Jobs>(kind: K, job: Jobs[K]["job"], signal: AbortSignal): Promise<Jobs[K]["result"]>;
+  close(): Promise<void>;
+}
+
 export type JobOutcome = { readonly result: unknown } | { readonly invalid: string };

@@ -12,7 +12,9 @@ export function parseSchemaRegistry(option: string | SchemaRegistryOptions, clus
   const options = typeof option === "string" ? { url: option } : option;
   if (typeof options !== "object" || options === null || Array.isArray(options) || options instanceof URL)
     throw invalid("", 'it must be a URL as text, such as "http://registry:8081", or an object with url');
-  rejectUnknownOptions("schemaRegistry", options, ["url", "username", "password", "token", "headers", "tls"]);
+  // A simulation passes `request`, a function in place of HTTP. It is not one of the options that an error should suggest.
+  const { request: _, ...named }: SchemaRegistryOptions & { readonly request?: unknown } = options;
+  rejectUnknownOptions("schemaRegistry", named, ["url", "username", "password", "token", "headers", "tls"]);
   const urls = [options.url].flat().map(parseUrl);
   if (urls.length === 0) throw invalid(".url", "the list is empty");
   const credentials = credentialsOf(options, urls);
