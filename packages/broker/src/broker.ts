@@ -48,6 +48,7 @@ export interface BrokerInspection {
   readonly replicas: readonly Partition[];
   readonly shareGroups: Pick<ShareGroups, "all" | "observeLocks">;
   readonly markers: Pick<MarkerWriter, "delayMs">;
+  readonly schemaValidation: Pick<BatchPreparation["schemaValidation"], "wasRegistered">;
 }
 
 export interface BrokerHealth {
@@ -94,6 +95,7 @@ export class Broker implements AsyncDisposable {
    * wait times out.
    */
   readonly #catchingUp: CatchingUp;
+  readonly #batchPreparation: BatchPreparation;
   readonly #clients: ClientConnections;
   readonly #groupLag: GroupLag;
   readonly #lagSampler: LagSampler;
@@ -210,6 +212,8 @@ export class Broker implements AsyncDisposable {
       controllerLink: this.#membership.controllerLink,
       askBroker: this.#askBroker,
     });
+    const { controllerLink } = this.#membership;
+    this.#batchPreparation = new BatchPreparation({ clock, codecs: options.host.codecs, logger, image, controllerLink });
     // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
     this.#clients = new ClientConnections(this.#operationComponents(), options.kafka, () =>
       this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: "is starting" },
@@ -300,6 +304,7 @@ export class Broker implements AsyncDisposable {
       replicas: this.#partitions.all(),
       shareGroups: this.#shareGroups,
       markers: this.#membership.markers,
+      schemaValidation: this.#batchPreparation.schemaValidation,
     };
   }
 
@@ -428,7 +433,7 @@ export class Broker implements AsyncDisposable {
       controllerLink,
       lostBrokers,
       producerIds: new ProducerIds(controllerLink),
-      batchPreparation: new BatchPreparation({ clock, codecs, logger, image: this.#image, controllerLink }),
+      batchPreparation: this.#batchPreparation,
       heartbeats: new MemberHeartbeats(clock, this.#timeouts, controllerLink),
       shareGroups: this.#shareGroups,
       lagSampler: this.#lagSampler,

@@ -52,3 +52,19 @@ test("what is registered between tests stays, with its id", async () => {
   expect(await call("GET", "/schemas")).toMatchObject([{ subject: "kept-value", version: 1, id }]);
   expect(await call("GET", "/config/kept-value")).toEqual({ compatibilityLevel: "NONE" });
 });
+
+test("a topic that validates schemas accepts, after a reset, the ids that it has accepted before, and no others", async () => {
+  const framed = async (subject: string, schema: string): Promise<{ value: Buffer }[]> => {
+    const value = Buffer.alloc(6);
+    value.writeInt32BE((await call("POST", `/subjects/${subject}/versions`, { schema })).id, 1);
+    return [{ value }];
+  };
+  await calls.createTopics([{ name: "checked", configs: { "confluent.value.schema.validation": "true" } }]);
+  const [own, foreign] = [await framed("checked-value", '"long"'), await framed("unchecked-value", '"boolean"')];
+  await calls.reset();
+  await calls.broker(1, "kill", undefined);
+  await calls.reset();
+
+  expect(await calls.send("checked", own, 60_000)).toHaveLength(1);
+  await expect(calls.send("checked", foreign, 60_000)).rejects.toThrow("is not registered");
+});

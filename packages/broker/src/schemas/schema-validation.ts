@@ -19,6 +19,8 @@ interface ValidatedPartition {
  * so an id counts as unknown only after a catch-up with the controllers that began after its batch arrived.
  */
 export class SchemaValidation {
+  /** For a test cluster, whose reset clears the registry while clients go on using their ids. */
+  wasRegistered: (subject: string, id: number | string) => boolean = () => false;
   readonly #clock: Clock;
   readonly #image: ClusterImage;
   readonly #controllerLink: Pick<ControllerLink, "waitUntilCaughtUp">;
@@ -43,7 +45,7 @@ export class SchemaValidation {
   newScan({ topicName, settings }: ValidatedPartition): SchemaIdScan | null {
     if (!settings.confluentValueSchemaValidation && !settings.confluentKeySchemaValidation) return null;
     const inSubject = (subject: string): AcceptsSchema => {
-      return (id) => this.#image.schemas.isRegistered(subject, id);
+      return (id) => this.#image.schemas.isRegistered(subject, id) || this.wasRegistered(subject, id);
     };
     return new SchemaIdScan({
       key: settings.confluentKeySchemaValidation ? inSubject(`${topicName}-key`) : null,

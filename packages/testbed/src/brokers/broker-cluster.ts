@@ -119,9 +119,19 @@ export class BrokerCluster implements AsyncDisposable {
           settings: { "controller.quorum.voters": voters, ...testSettings(count), ...imitation?.settings, ...security[at], ...settings },
           clientConnections,
           markerDelayMs: imitation === null ? 0 : MARKER_DELAY_MS,
+          wasRegistered: (subject, id): boolean => cluster.registry.removedIds.get(subject)?.has(id) === true,
         }),
     );
-    const cluster = new BrokerCluster({ brokers, ports, faults, fetched, clients, requestNames, secured, isImitation: imitation !== null });
+    const cluster: BrokerCluster = new BrokerCluster({
+      brokers,
+      ports,
+      faults,
+      fetched,
+      clients,
+      requestNames,
+      secured,
+      isImitation: imitation !== null,
+    });
     try {
       await Promise.all([cluster.registry.listen(), ...brokers.map((broker) => broker.start())]);
       if (secured !== null && secured.acls.length > 0) await cluster.ottla.admin().createAcls(secured.acls);

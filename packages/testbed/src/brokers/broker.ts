@@ -20,6 +20,8 @@ export interface BrokerOptions {
   readonly clientConnections: ClientConnections;
   /** How long after the end of a transaction its markers are written. */
   readonly markerDelayMs: number;
+  /** Whether a reset has removed this id or GUID from the subject. Topics that validate schemas still accept it. */
+  readonly wasRegistered: (subject: string, id: number | string) => boolean;
 }
 
 /** The schema registry of a running broker. */
@@ -100,6 +102,7 @@ export class Broker {
       const inspector: NodeInspector = {
         broker: (broker) => {
           broker.inspect().markers.delayMs = this.#options.markerDelayMs;
+          broker.inspect().schemaValidation.wasRegistered = this.#options.wasRegistered;
           store = broker.schemas;
         },
         registry: (registry) => void (process.registry = { ...registry, store }),

@@ -15,6 +15,8 @@ export class TestRegistry {
   readonly configuredSubjects = new Set<string>();
   /** The responses for schemas that a reset has removed, by path. Clients keep ids, and go on writing them into records. */
   readonly removed = new Map<string, { readonly id: number }>();
+  /** The ids and GUIDs that a reset has removed, by subject. */
+  readonly removedIds = new Map<string, Set<number | string>>();
   readonly #brokers: readonly Broker[];
   readonly #server: Server;
 

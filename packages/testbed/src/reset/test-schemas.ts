@@ -52,9 +52,11 @@ export class TestSchemas {
 
   /** Only clearing makes versions begin at 1 again. What stays is then imported with its ids. */
   async #replace(now: Snapshot, wanted: Snapshot): Promise<void> {
-    const { store } = this.#registry;
+    const { store, removedIds } = this.#registry;
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     for (const version of now.versions.values()) this.#keepReadable(version, now);
+    for (const { subject, schema } of now.versions.values())
+      removedIds.set(subject, (removedIds.get(subject) ?? new Set()).add(schema.id).add(schema.guid));
     await store.change({ kind: "clear" }, signal);
     const restored = new Map<string, Version>();
     const restore = async (path: string): Promise<void> => {

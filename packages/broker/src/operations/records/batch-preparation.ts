@@ -64,6 +64,10 @@ export class BatchPreparation {
     this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
   }
 
+  get schemaValidation(): SchemaValidation {
+    return this.#schemas;
+  }
+
   /** Prepares a batch, and appends it after the earlier ones of its partition.
    * @param append appends the batch; called immediately if the batch need not wait */
   appendInOrder<T>(partition: Partition, batch: Uint8Array, append: (ready: PreparedBatch) => T): T | Promise<T> {
