@@ -59,7 +59,10 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/testbed",
     ],
   ],
-  ["@ottla/test", ["@ottla/runtime", "@ottla/host", "@ottla/client", "@ottla/node", "@ottla/simulator", "@ottla/testbed"]],
+  [
+    "@ottla/test",
+    ["@ottla/runtime", "@ottla/host", "@ottla/client", "@ottla/node", "@ottla/registry", "@ottla/simulator", "@ottla/testbed"],
+  ],
   [
     "ottla",
     [

@@ -133,6 +133,7 @@ export { Telemetry } from "./telemetry/telemetry.ts";
 export { standardSchemaValues, type StoredValues } from "./topic/stored-values.ts";
 export { bytes, encoded, json, string, writesText, type Codec, type SchemaCodec } from "./topic/codec.ts";
 export type { HeadersInput } from "./topic/headers.ts";
+export { RecordConverter } from "./topic/record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator, type StandardSchema } from "./topic/standard-schema.ts";
 export { tombstoneError, topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";

@@ -1,14 +1,25 @@
 import { resolve } from "node:path";
-import type { CreatedTopic, ErrorName, RecordMetadata } from "@ottla/client";
+import type { CreatedTopic, ErrorName, OutgoingRecord, OutgoingRecordFor, RecordMetadata, Topic, TopicAccepting } from "@ottla/client";
 import { parseDurationMs } from "@ottla/runtime";
 import type { AnswerFault } from "@ottla/testbed";
-import { type ClusterOptions, threadOptions, type TopicOptions } from "./options.ts";
-import { type EncodeOptions, toOutgoingRecord, type ReceivedRecord, toReceivedRecord, type RecordToSend } from "./records.ts";
+import { type AnyTopic, type ClusterOptions, nameOf, threadOptions, type TopicOptions } from "./options.ts";
+import {
+  type EncodeOptions,
+  toOutgoingRecord,
+  type ReceivedRecord,
+  toReceivedRecord,
+  type RecordToSend,
+  type TypedRecord,
+  warnOfIgnoredFields,
+} from "./records.ts";
+import type { TypedRecords } from "./typed-records.ts";
 import { TestBroker } from "./test-broker.ts";
 import { BrokersThread } from "./brokers-thread.ts";
 
 /** The default timeout of a call outside of a test, where no runner gives a time limit. Just below the 5 s of Jest and Vitest. */
 const DEFAULT_TIMEOUT_MS = 4500;
+/** The least time that codecs get for their requests to the schema registry, even if a wait has used up the timeout. */
+const MIN_REGISTRY_TIMEOUT_MS = 10_000;
 
 export interface WaitOptions {
   /** How long to wait at most. By default until shortly before the test itself would time out. */
@@ -25,7 +36,7 @@ export interface AnswerOptions {
   /** How many requests get the fault. 1 by default. */
   readonly times?: number;
   /** Only requests that name this topic. */
-  readonly topic?: string;
+  readonly topic?: AnyTopic;
   /** Only requests of clients with this id. */
   readonly clientId?: string;
   /** Whether the test may end although no request has met the fault. By default it then fails. */
@@ -90,35 +101,51 @@ export class Cluster implements AsyncDisposable {
     return this;
   }
 
-  createTopic(name: string, options: Omit<TopicOptions, "name"> = {}): Promise<CreatedTopic> {
-    return this.#brokers.call("createTopics", [{ ...options, name }]).then(([created]) => created as CreatedTopic);
+  createTopic(topic: AnyTopic, options: Omit<TopicOptions, "name"> = {}): Promise<CreatedTopic> {
+    return this.#brokers.call("createTopics", [{ ...options, name: nameOf(topic) }]).then(([created]) => created as CreatedTopic);
   }
 
+  /** Writes records with the codecs of their topic, as a producer does. Resolves once every in-sync replica has them. */
+  send<V, K, T extends boolean = boolean>(
+    topic: TopicAccepting<V, K, T>,
+    records: NoInfer<OutgoingRecordFor<V, K, T> | readonly OutgoingRecordFor<V, K, T>[]>,
+    options?: WaitOptions,
+  ): Promise<RecordMetadata[]>;
   /** Writes records. Resolves once every in-sync replica has them. */
+  send(topic: string, records: RecordToSend | readonly RecordToSend[], options?: WaitOptions & EncodeOptions): Promise<RecordMetadata[]>;
   send(
-    topic: string,
-    records: RecordToSend | readonly RecordToSend[],
+    topic: string | Topic<unknown, unknown>,
+    records: OutgoingRecord<unknown, unknown> | readonly OutgoingRecord<unknown, unknown>[],
     options: WaitOptions & EncodeOptions = {},
   ): Promise<RecordMetadata[]> {
-    const all = Array.isArray(records) ? (records as readonly RecordToSend[]) : [records as RecordToSend];
+    const all = [records].flat();
+    for (const record of all) warnOfIgnoredFields(record);
+    if (typeof topic !== "string") return this.#sendTyped(topic, all, options);
     const { encode, keyMessage, valueMessage, idsInHeaders } = options;
     const [keySchema, valueSchema] = [options.keySchema?.toString(), options.valueSchema?.toString()];
     const hasSchema = encode === true || valueSchema !== undefined || valueMessage !== undefined;
-    const outgoing = all.map((record) => toOutgoingRecord(record, hasSchema));
+    const outgoing = all.map((record) => toOutgoingRecord(record as RecordToSend, hasSchema));
     const encoding = { encode, keySchema, valueSchema, keyMessage, valueMessage, idsInHeaders };
     return this.#brokers.call("send", topic, outgoing, this.#timeoutMs(options), encoding);
   }
 
+  /** Waits until a topic has at least `count` records, and returns all its records, decoded by its codecs, the oldest first.
+   * @throws Error on timeout, listing the records that did arrive; RecordDecodeError */
+  received<T extends Exclude<AnyTopic, string>>(topic: T, count?: number, options?: WaitOptions): Promise<TypedRecord<T>[]>;
   /** Waits until a topic has at least `count` records, and returns all its records, the oldest first. Without a count it does not wait.
    * @param options.decode whether keys and values that name a schema of the cluster's registry are decoded
    * @throws Error on timeout, listing the records that did arrive */
-  async received<V = unknown>(
-    topic: string,
+  received<V = unknown>(topic: string, count?: number, options?: WaitOptions & { readonly decode?: boolean }): Promise<ReceivedRecord<V>[]>;
+  async received(
+    topic: string | Topic<unknown, unknown>,
     count = 0,
     options: WaitOptions & { readonly decode?: boolean } = {},
-  ): Promise<ReceivedRecord<V>[]> {
-    const records = await this.#brokers.call("received", topic, count, this.#timeoutMs(options), options.decode === true);
-    return records.map((record) => toReceivedRecord<V>(record));
+  ): Promise<ReceivedRecord<unknown, unknown>[]> {
+    const records = await this.#brokers.call("received", nameOf(topic), count, this.#timeoutMs(options), options.decode === true);
+    if (typeof topic === "string") return records.map((record) => toReceivedRecord(record));
+    const typed = await this.#typedRecords();
+    await typed.prepare(topic, records, this.#registryDeadline(options));
+    return typed.decode(topic, records);
   }
 
   /**
@@ -157,10 +184,10 @@ export class Cluster implements AsyncDisposable {
    * The leader of a partition: `await cluster.leaderOf("orders").kill()`. It is looked up at the first action on the result. With several
    * brokers it is never the {@link coordinator}.
    */
-  leaderOf(topic: string, partition = 0): TestBroker {
+  leaderOf(topic: AnyTopic, partition = 0): TestBroker {
     return new TestBroker(
       () => this.#brokers,
-      () => this.#brokers.call("leaderOf", topic, partition, this.#timeoutMs({})),
+      () => this.#brokers.call("leaderOf", nameOf(topic), partition, this.#timeoutMs({})),
     );
   }
 
@@ -187,7 +214,14 @@ export class Cluster implements AsyncDisposable {
    * @param api Kafka's name of the request, such as Produce, Fetch, Metadata, JoinGroup or OffsetCommit */
   async answer(api: string, outcome: Outcome, { times = 1, topic, clientId, optional = false }: AnswerOptions = {}): Promise<void> {
     if (!(times >= 1)) throw new RangeError(`Cannot inject a fault with times: ${times}; the number must be 1 or more`);
-    await this.#brokers.call("answer", { api, fault: faultOf(outcome), times, topic: topic ?? null, clientId: clientId ?? null, optional });
+    await this.#brokers.call("answer", {
+      api,
+      fault: faultOf(outcome),
+      times,
+      topic: topic === undefined ? null : nameOf(topic),
+      clientId: clientId ?? null,
+      optional,
+    });
   }
 
   /** Expires the records, committed offsets and open transactions that would expire within this time. No clock is changed.
@@ -201,7 +235,7 @@ export class Cluster implements AsyncDisposable {
   /**
    * Removes all records, open transactions, groups without members and the state of stream applications that have stopped. Ends all faults,
    * and restarts brokers that were killed. Settings, quotas, ACLs, added users and deleted topics become what they were after the previous
-   * reset. Topics stay. Subjects are removed from the schema registry; their ids stay readable, because clients keep them.
+   * reset. Topics stay. Subjects are removed from the schema registry; their ids stay valid, because clients keep them.
    */
   async reset(): Promise<void> {
     warnOfUnmetFaults(await this.#brokers.call("dropAnswers"));
@@ -245,6 +279,27 @@ export class Cluster implements AsyncDisposable {
    * @param timeoutMs returns the timeout of a call that names none; null outside of a test */
   setDefaultTimeout(timeoutMs: () => number | null): void {
     this.#defaultTimeoutMs = timeoutMs;
+  }
+
+  async #sendTyped(
+    topic: Topic<unknown, unknown>,
+    records: readonly OutgoingRecord<unknown, unknown>[],
+    options: WaitOptions,
+  ): Promise<RecordMetadata[]> {
+    const typed = await this.#typedRecords();
+    const encoded = await typed.encode(topic, records, this.#registryDeadline(options));
+    return this.#brokers.call("send", topic.name, encoded, this.#timeoutMs(options));
+  }
+
+  /** A new one for each call: it caches the ids of schemas, and would not register them again after a reset. */
+  async #typedRecords(): Promise<TypedRecords> {
+    // Imported lazily, so that tests without typed topics do not load the client.
+    const [{ TypedRecords }, registry] = await Promise.all([import("./typed-records.ts"), this.#brokers.call("registryAccess")]);
+    return new TypedRecords(registry);
+  }
+
+  #registryDeadline(options: WaitOptions): AbortSignal {
+    return AbortSignal.timeout(Math.ceil(Math.max(MIN_REGISTRY_TIMEOUT_MS, this.#timeoutMs(options))));
   }
 
   get #brokers(): BrokersThread {

@@ -1,9 +1,9 @@
 // The public API of `@ottla/test`, with which applications test their code against a cluster.
 
 export { type AnswerOptions, Cluster, type Login, type Outcome, startCluster, type WaitOptions } from "./cluster.ts";
-export type { ClusterOptions, TopicOptions } from "./options.ts";
-export type { ImitatedCluster, Rights, Users } from "@ottla/testbed";
-export type { EncodeOptions, ReceivedRecord, ReceivedSchema, RecordToSend } from "./records.ts";
+export type { AnyTopic, ClusterOptions, Rights, TopicOptions, Users } from "./options.ts";
+export type { ImitatedCluster } from "@ottla/testbed";
+export type { EncodeOptions, ReceivedRecord, ReceivedSchema, RecordToSend, TypedRecord } from "./records.ts";
 export type { TestBroker } from "./test-broker.ts";
 export { useCluster } from "./use-cluster.ts";
 export { explore, type ExploreOptions, type Explored } from "./explore/explore.ts";

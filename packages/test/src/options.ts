@@ -1,18 +1,30 @@
-import type { NewTopic } from "@ottla/client";
+import type { NewTopic, Topic } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-import type { ImitatedCluster, Users } from "@ottla/testbed";
+import type { ImitatedCluster, Rights as NamedRights } from "@ottla/testbed";
 import type { ThreadData } from "./thread/messages.ts";
 
 export type TopicOptions = Pick<NewTopic, "name" | "partitions" | "replicationFactor" | "configs">;
+
+/** A topic by its name, or a typed one that `topic()` of `@ottla/client` has created. */
+export type AnyTopic = string | Topic<unknown, unknown, never, never>;
+
+/** The permissions of a user. `*` stands for every topic or group. */
+export interface Rights extends Pick<NamedRights, "groups"> {
+  readonly read?: readonly AnyTopic[];
+  readonly write?: readonly AnyTopic[];
+}
+
+/** The users of a cluster by their names. */
+export type Users = Readonly<Record<string, Rights>>;
 
 export interface ClusterOptions {
   /** How many brokers the cluster has, from 1 to 9. 1 by default; with 3 the cluster survives the loss of one. */
   readonly brokers?: number;
   /**
    * Topics to create at the start; others are created when they are first used. A topic has as many partitions as there are brokers, unless
-   * `partitions` says otherwise.
+   * `partitions` says otherwise. For a typed topic that is `{ ...orders, partitions: 1 }`.
    */
-  readonly topics?: readonly (string | TopicOptions)[];
+  readonly topics?: readonly (AnyTopic | TopicOptions)[];
   /** Settings of the brokers by their dotted names, such as `{ "auto.create.topics.enable": false }`. */
   readonly settings?: Settings;
   /**
@@ -53,5 +65,21 @@ export function threadOptions(options: ClusterOptions): Omit<ThreadData, "starte
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > BROKERS_MAX)
     throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; the number must be from 1 to ${BROKERS_MAX}`);
   checkImitated(imitate);
-  return { brokers, settings, users, imitate, topics: topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic)) };
+  const named = users && Object.fromEntries(Object.entries(users).map(([user, rights]) => [user, namedRights(rights)]));
+  return { brokers, settings, users: named, imitate, topics: topics.map(newTopic) };
+}
+
+export function nameOf(topic: AnyTopic): string {
+  return typeof topic === "string" ? topic : topic.name;
+}
+
+/** Leaves out the codecs of a typed topic, because functions cannot be posted to another thread. */
+export function newTopic(topic: AnyTopic | TopicOptions): TopicOptions {
+  if (typeof topic === "string") return { name: topic };
+  const { key: _key, value: _value, ...rest }: TopicOptions & { readonly key?: unknown; readonly value?: unknown } = topic;
+  return rest;
+}
+
+function namedRights({ read = [], write = [], groups = [] }: Rights): NamedRights {
+  return { read: read.map(nameOf), write: write.map(nameOf), groups };
 }

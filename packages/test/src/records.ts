@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { OutgoingRecord } from "@ottla/client";
+import type { OutgoingRecord, Topic, WithoutTombstones } from "@ottla/client";
 import type { PlainRecord } from "@ottla/testbed";
 import { parseExactJson, stringifyExactJson } from "./exact-json.ts";
 
@@ -42,14 +42,14 @@ export interface ReceivedSchema {
 }
 
 /** A record that a test reads. */
-export interface ReceivedRecord<V = unknown> {
+export interface ReceivedRecord<V = unknown, K = string> {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
   /** Milliseconds since the Unix epoch. */
   readonly timestamp: number;
   /** The key as text. Bytes that are not UTF-8 are given in hexadecimal, as "0xff00". */
-  readonly key: string | null;
+  readonly key: K | null;
   /** The parsed value if it is a JSON object or array; a string for other text; a Buffer for bytes that are not UTF-8. */
   readonly value: V;
   /** The headers as text, like the key. If a name occurs twice, the last value is used. */
@@ -63,14 +63,21 @@ export interface ReceivedRecord<V = unknown> {
   readonly keyError?: string;
 }
 
-/** @param hasSchema whether the value is going to be encoded by a schema */
-export function toOutgoingRecord({ value, ...record }: RecordToSend, hasSchema = false): OutgoingRecord {
-  // The client that sends the record runs in the brokers' thread, where nobody sees its warnings.
+/** A record of the typed topic `T`, whose codecs have decoded its key and value. */
+export type TypedRecord<T> =
+  T extends Topic<infer V, infer K, never, never> ? ReceivedRecord<T extends WithoutTombstones ? V : V | null, K> : never;
+
+/** The client that sends the record runs in the brokers' thread, where nobody sees its warnings. */
+export function warnOfIgnoredFields(record: object): void {
   for (const option of ["delay", "priority", "jobId"])
     if (Reflect.get(record, option) !== undefined)
       process.emitWarning(`send ignores ${option}: a record has value, key, headers, partition, timestamp and, to delay a job, deliverAt`, {
         type: "OttlaWarning",
       });
+}
+
+/** @param hasSchema whether the value is going to be encoded by a schema */
+export function toOutgoingRecord({ value, ...record }: RecordToSend, hasSchema = false): OutgoingRecord {
   const isPlain = value === null || typeof value === "string" || ArrayBuffer.isView(value);
   return { ...record, value: isPlain ? (value as string | Uint8Array | null) : (hasSchema ? stringifyExactJson : JSON.stringify)(value) };
 }

@@ -1,10 +1,11 @@
-import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata } from "@ottla/client";
+import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata, SchemaRegistryOptions } from "@ottla/client";
 import type { EncodingOptions } from "@ottla/records";
 import { waitUntilCaughtUp, waitForGroupReady } from "./operations/groups.ts";
 import { CaptureLoader } from "./operations/load.ts";
 import { leaderOf } from "./operations/leaders.ts";
 import { TimeSkipper } from "./operations/pass-time.ts";
 import { decodeRecords, type PlainRecord, waitForTopicRecords, send } from "./operations/records.ts";
+import { registryAccess } from "./operations/schemas.ts";
 import { healBrokers, removeData } from "./reset/reset.ts";
 import { TestChanges } from "./reset/test-changes.ts";
 import { TestSchemas } from "./reset/test-schemas.ts";
@@ -62,6 +63,11 @@ export class Calls {
   async received(topic: string, count: number, timeoutMs: number, decodes = false): Promise<PlainRecord[]> {
     const records = await waitForTopicRecords(this.#cluster, topic, count, timeoutMs);
     return decodes ? decodeRecords(this.#cluster, records) : records;
+  }
+
+  /** How the test's thread reaches the schema registry with all permissions. */
+  async registryAccess(): Promise<SchemaRegistryOptions> {
+    return registryAccess(this.#cluster);
   }
 
   /** Waits until the group has at least `members` members, which are assigned their partitions and fetch them. */

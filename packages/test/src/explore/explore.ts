@@ -1,12 +1,12 @@
 import type { ImitatedCluster } from "@ottla/testbed";
-import { checkImitated, type TopicOptions } from "../options.ts";
+import { type AnyTopic, checkImitated, type TopicOptions } from "../options.ts";
 import { runningTestLimitMs } from "../runners/find-runner.ts";
 import { TIMEOUT_MARGIN } from "../runners/runner.ts";
 import type { Scenario } from "./seed-run.ts";
 
 export interface ExploreOptions {
-  /** Topics to create at the start. */
-  readonly topics: readonly (string | TopicOptions)[];
+  /** Topics to create at the start. A check can read a typed topic whose codecs need the schema registry only if it is listed here. */
+  readonly topics: readonly (AnyTopic | TopicOptions)[];
   /** How many seeds to try, from `firstSeed` on. 100 by default. */
   readonly seeds?: number;
   /** 1 by default. */
@@ -44,9 +44,8 @@ export async function explore(options: ExploreOptions, scenario: Scenario): Prom
   const testLimitMs = runningTestLimitMs();
   // Imported lazily, so that tests without `explore` do not load the simulator.
   const [{ SeedRun }, { installVirtualGlobals }] = await Promise.all([import("./seed-run.ts"), import("./virtual-globals.ts")]);
-  const { firstSeed = 1, seeds = 100, seconds = 30, faultSeconds = 10, brokers = 3, imitate } = options;
+  const { topics, firstSeed = 1, seeds = 100, seconds = 30, faultSeconds = 10, brokers = 3, imitate } = options;
   checkImitated(imitate ?? null);
-  const topics = options.topics.map((topic) => (typeof topic === "string" ? { name: topic } : topic));
   const onlySeed = process.env[SEED_VARIABLE];
   const [from, count] = onlySeed === undefined ? [firstSeed, seeds] : [Number(onlySeed), 1];
   const untilMs = performance.now() + 1000 * seconds;

@@ -1,12 +1,14 @@
-import { Ottla } from "@ottla/client";
-import { delay, memoryHost, type MemoryHost, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
+import { Ottla, type Topic } from "@ottla/client";
+import { deadline, delay, memoryHost, type MemoryHost, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
 import { Cluster, Trace } from "@ottla/simulator";
-import type { ImitatedCluster } from "@ottla/testbed";
-import type { TopicOptions } from "../options.ts";
-import { type ReceivedRecord, toReceivedRecord } from "../records.ts";
+import type { ImitatedCluster, PlainRecord } from "@ottla/testbed";
+import { type AnyTopic, nameOf, newTopic, type TopicOptions } from "../options.ts";
+import { type ReceivedRecord, toReceivedRecord, type TypedRecord } from "../records.ts";
+import { TypedRecords } from "../typed-records.ts";
 import { injectFaults } from "./faults.ts";
 import { currentProcess } from "./running-process.ts";
 import { type Program, SimulatedProcess } from "./simulated-process.ts";
+import { SimulatedRegistry } from "./simulated-registry.ts";
 
 /** The number of simulated machines for programs. Each program needs one. */
 const MACHINES = 8;
@@ -17,9 +19,13 @@ const IDLE_MS = 3000;
 /** A run fails as hanging if the cluster is not idle this long after the last fault. */
 const HANG_TIMEOUT_MS = 300_000;
 const START_TIMEOUT_MS = 60_000;
+const SCHEMAS_TIMEOUT_MS = 60_000;
 
 /** Returns the records that a topic has at the end of the run, in the order of their partitions and offsets. */
-export type Topics = <V = unknown>(name: string) => readonly ReceivedRecord<V>[];
+export interface Topics {
+  <T extends Exclude<AnyTopic, string>>(topic: T): readonly TypedRecord<T>[];
+  <V = unknown>(name: string): readonly ReceivedRecord<V>[];
+}
 
 /** The functions with which a scenario sets up its programs and checks. */
 export interface Scene {
@@ -37,7 +43,7 @@ export type Scenario = (scene: Scene) => unknown;
 
 export interface RunOptions {
   readonly brokers: number;
-  readonly topics: readonly TopicOptions[];
+  readonly topics: readonly (AnyTopic | TopicOptions)[];
   readonly imitate: ImitatedCluster | undefined;
   /** How long faults are injected, in virtual time. */
   readonly faultsMs: number;
@@ -57,6 +63,7 @@ export class SeedRun {
   readonly #driver: MemoryHost;
   readonly #random: SeededRandom;
   readonly #cluster: Cluster;
+  readonly #registry: SimulatedRegistry;
   readonly #options: RunOptions;
   readonly #processes: SimulatedProcess[] = [];
   readonly #checks: { readonly name: string; readonly holds: (topics: Topics) => unknown }[] = [];
@@ -82,11 +89,13 @@ export class SeedRun {
       onReplayed: () => {},
       onEnded: (nodeId, error) => this.#logEvent(`broker ${nodeId} exits unexpectedly: ${messageOf(error)}`),
     });
+    this.#registry = new SimulatedRegistry(this.#cluster, this.#driver.clock);
   }
 
   /** Returns what went wrong; null if all checks pass. */
   async run(scenario: Scenario): Promise<Failure | null> {
     const { clock } = this.#driver;
+    await this.#registry.load();
     const outcome = this.#runScenario(scenario);
     try {
       // Advances virtual time until `outcome` settles, and throws if that takes longer than the given time.
@@ -116,7 +125,29 @@ export class SeedRun {
       logger: silentLogger,
     });
     await this.#waitUntilIdle(checker);
-    return await this.#runChecks(await readAllTopics(checker));
+    return await this.#runChecks(await this.#topicsOf(await readAllTopics(checker)));
+  }
+
+  async #topicsOf(stored: ReadonlyMap<string, readonly PlainRecord[]>): Promise<Topics> {
+    const { clock } = this.#driver;
+    const typed = new TypedRecords(this.#registry.optionsFor(clock), this.#checkerHost);
+    // A check gets its records without waiting, so the schemas are fetched beforehand.
+    const limit = deadline(clock, SCHEMAS_TIMEOUT_MS, "Fetching the schemas");
+    for (const topic of this.#options.topics)
+      if (typeof topic !== "string" && "value" in topic) await typed.prepare(topic, stored.get(topic.name) ?? [], limit.signal);
+    limit.cancel();
+    const read = (topic: string | Topic<unknown, unknown>): ReceivedRecord<unknown, unknown>[] => {
+      const name = nameOf(topic);
+      const records = stored.get(name);
+      if (records === undefined) throw new Error(`There is no topic ${name}; existing topics: ${[...stored.keys()].join(", ")}`);
+      if (typeof topic === "string") return records.map((record) => toReceivedRecord(record));
+      if (!typed.isPrepared(topic, records))
+        throw new Error(`The schemas of ${name} were not fetched: list this typed topic, and not only its name, in the option topics`);
+      return typed.decode(topic, records);
+    };
+    // A check may ask for a topic once for each record of another.
+    const known = new Map<unknown, ReceivedRecord<unknown, unknown>[]>();
+    return ((topic: string | Topic<unknown, unknown>) => known.get(topic) ?? known.set(topic, read(topic)).get(topic)) as Topics;
   }
 
   /** The host of the client that creates the topics and reads the results. */
@@ -133,7 +164,7 @@ export class SeedRun {
     const { topics } = this.#options;
     if (topics.length === 0) return;
     await using ottla = new Ottla({ host: this.#checkerHost, ...this.#cluster.grpcAccess, logger: silentLogger });
-    await ottla.admin().createTopics(topics);
+    await ottla.admin().createTopics(topics.map(newTopic));
   }
 
   #scene(): Scene {
@@ -158,6 +189,7 @@ export class SeedRun {
       program,
       dies,
       cluster: this.#cluster,
+      registry: this.#registry,
       machine,
       note: (text) => this.#logEvent(text),
       onFailed: () => void this.#driver.clock.after(RESTART_MS, () => process.start()),
@@ -235,16 +267,12 @@ async function progressOf(checker: Ottla): Promise<{ ends: string; behind: strin
   return { ends: ends.map(({ offset }) => offset).join(), behind };
 }
 
-async function readAllTopics(checker: Ottla): Promise<Topics> {
+async function readAllTopics(checker: Ottla): Promise<Map<string, PlainRecord[]>> {
   const names = await checker.admin().listTopics();
-  const records = new Map<string, ReceivedRecord[]>(names.map((name) => [name, []]));
+  const records = new Map<string, PlainRecord[]>(names.map((name) => [name, []]));
   await using consumer = checker.consumer({ assign: names, until: "end" });
   for await (const { headers, ...record } of consumer)
-    records.get(record.topic)?.push(toReceivedRecord({ ...record, headers: headers.map(({ key, value }) => [key, value]) }));
+    records.get(record.topic)?.push({ ...record, headers: headers.map(({ key, value }) => [key, value]) });
   for (const each of records.values()) each.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
-  return <V>(name: string) => {
-    const found = records.get(name);
-    if (found === undefined) throw new Error(`There is no topic ${name}; existing topics: ${names.join(", ")}`);
-    return found as ReceivedRecord<V>[];
-  };
+  return records;
 }

@@ -3,13 +3,17 @@ import { type Host, messageOf, silentLogger } from "@ottla/host";
 import type { Cluster, ProgramMachine } from "@ottla/simulator";
 import { Gate, heldDialledConnection, heldSession, ProcessClock, MessageFlow } from "@ottla/testbed";
 import { currentProcess } from "./running-process.ts";
+import type { SimulatedRegistry } from "./simulated-registry.ts";
 
 /**
  * The code of a simulated process, which gets a client of the cluster. The process ends when the code returns, and is restarted when it
  * throws or rejects.
  * @param connection pass these options to `run` of `@ottla/streams`, or to another client, so that it uses the simulated machine
  */
-export type Program = (ottla: Ottla, connection: Pick<OttlaOptions, "bootstrap" | "protocol" | "host" | "logger">) => unknown;
+export type Program = (
+  ottla: Ottla,
+  connection: Pick<OttlaOptions, "bootstrap" | "protocol" | "host" | "logger" | "schemaRegistry">,
+) => unknown;
 
 export interface SimulatedProcessOptions {
   readonly name: string;
@@ -17,6 +21,7 @@ export interface SimulatedProcessOptions {
   /** Whether random faults hit this process. */
   readonly dies: boolean;
   readonly cluster: Cluster;
+  readonly registry: SimulatedRegistry;
   readonly machine: ProgramMachine;
   /** Adds an event to the report of the run. */
   note(text: string): void;
@@ -53,14 +58,14 @@ export class SimulatedProcess {
 
   start(): void {
     if (this.#isDone || this.#gate !== null) return;
-    const { name, program, cluster, note, onFailed } = this.#options;
+    const { name, program, cluster, registry, note, onFailed } = this.#options;
     const gate = new Gate();
     const host = this.#hostOf(gate);
     this.#gate = gate;
     // Network faults that are in effect must apply to the new process too.
     cluster.links.apply();
     const thisProcess = { name, clock: host.clock, random: host.random };
-    const connection = { host, ...cluster.access, logger: silentLogger };
+    const connection = { host, ...cluster.access, logger: silentLogger, schemaRegistry: registry.optionsFor(host.clock) };
     const ottla = new Ottla({ ...connection, clientId: clientIdOf(name) });
     currentProcess
       .run(thisProcess, async () => {

@@ -1,5 +1,5 @@
 // Decoding and encoding for a test, with the cluster's registry and all permissions.
-import type { OutgoingRecord } from "@ottla/client";
+import type { OutgoingRecord, SchemaRegistryOptions } from "@ottla/client";
 import { type CapturedSchema, encodingOf, type EncodingOptions, RecordEncoder, schemaIdHeaders } from "@ottla/records";
 import type { SchemaId, SchemaRegistry, SubjectVersion } from "@ottla/schemas";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
@@ -9,10 +9,14 @@ const INCOMPATIBLE = 409;
 const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
+export function registryAccess({ schemaRegistry: url, logins }: BrokerCluster): SchemaRegistryOptions {
+  return { url, ...(logins && { username: ADMINISTRATOR, password: logins.passwords[ADMINISTRATOR] ?? "" }) };
+}
+
 /** Loads the schema libraries. */
-export async function openRegistry({ schemaRegistry: url, logins }: BrokerCluster): Promise<SchemaRegistry> {
+export async function openRegistry(cluster: BrokerCluster): Promise<SchemaRegistry> {
   const { SchemaRegistry } = await import("@ottla/schemas");
-  return new SchemaRegistry({ url, ...(logins && { username: ADMINISTRATOR, password: logins.passwords[ADMINISTRATOR] ?? "" }) });
+  return new SchemaRegistry(registryAccess(cluster));
 }
 
 /** @returns the records themselves if the options ask for no encoding

@@ -1,0 +1,56 @@
+import { type Runtime, silentLogger } from "@ottla/runtime";
+import type { ReceivedRecord } from "../consumer/api.ts";
+import { decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
+import type { RawRecord } from "../consumer/partition.ts";
+import type { OutgoingRecord } from "../producer/api.ts";
+import { completeRecord, copyOfRecord, serializeRecord } from "../producer/outgoing.ts";
+import { parseSchemaRegistry } from "./registry-options.ts";
+import type { CodecStep, SchemaRegistryOptions } from "./topic-codec.ts";
+import { TopicCodecs } from "./topic-codecs.ts";
+import type { Topic } from "./topic.ts";
+
+type AnyTopic = Topic<unknown, unknown>;
+
+/**
+ * Encodes and decodes the records of typed topics as producers and consumers do, without a connection to brokers. For @ottla/test.
+ * @internal
+ */
+export class RecordConverter {
+  readonly #host: Pick<Runtime, "clock" | "random">;
+  readonly #codecs: TopicCodecs;
+
+  constructor(host: Pick<Runtime, "clock" | "random">, schemaRegistry: SchemaRegistryOptions) {
+    this.#host = host;
+    this.#codecs = new TopicCodecs(host, silentLogger, parseSchemaRegistry(schemaRegistry));
+  }
+
+  /** @returns the record as it would be sent to the topic by its name
+   * @throws ProduceError, OptionError; the error of a codec's step; the reason of the signal */
+  async encode(topic: AnyTopic, record: OutgoingRecord<unknown, unknown>, signal: AbortSignal): Promise<OutgoingRecord> {
+    const begun = copyOfRecord(serializeRecord(topic, record, this.#host.clock.wallMs(), this.#codecs.bindTopic(topic)));
+    const run = async (step: CodecStep<Uint8Array> | null): Promise<Uint8Array | null> =>
+      step && this.#codecs.run(step, topic.name, signal);
+    const { pending } = begun;
+    const { key, value, headers } =
+      pending === null ? begun : completeRecord(topic.name, begun, await run(pending.key), await run(pending.value));
+    return { ...record, key, value, headers: headers.map((header) => [header.key, header.value] as const) };
+  }
+
+  /** Fetches what the codecs need to decode the records, such as schemas.
+   * @throws the error of a codec's step; the reason of the signal */
+  async prepare(topic: AnyTopic, records: readonly RawRecord[], signal: AbortSignal): Promise<void> {
+    const bound = this.#codecs.bindTopic(topic);
+    for (const record of records)
+      for (const step of stepsBeforeDecoding(bound, record) ?? []) await this.#codecs.run(step, topic.name, signal);
+  }
+
+  /** Whether {@link decode} can be called without {@link prepare}. */
+  isPrepared(topic: AnyTopic, record: RawRecord): boolean {
+    return stepsBeforeDecoding(this.#codecs.bindTopic(topic), record) === null;
+  }
+
+  /** @throws RecordDecodeError */
+  decode(topic: AnyTopic, record: RawRecord): ReceivedRecord<unknown, unknown> {
+    return decodeRecord({ codecs: topic, boundCodecs: this.#codecs.bindTopic(topic) }, record);
+  }
+}
