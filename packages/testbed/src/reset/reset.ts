@@ -1,5 +1,6 @@
 import type { Admin, GroupListing, TopicDescription } from "@ottla/client";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
+import type { ShareWorkers } from "../brokers/share-workers.ts";
 import { pollUntil } from "../operations/waiting.ts";
 import { emptyTopics } from "./empty-topics.ts";
 import { deleteStoppedApplications } from "./stream-applications.ts";
@@ -46,11 +47,11 @@ async function untilConsumersFollow(cluster: BrokerCluster): Promise<void> {
  * Removes the records, open transactions and unused groups of a test. Topics stay and their offsets do not start again at 0, because a
  * running service keeps its position in them.
  */
-export async function removeData({ ottla, fetched }: BrokerCluster): Promise<void> {
+export async function removeData({ ottla, fetched, shareWorkers }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups(), abortTransactions(admin)]);
   const others = await deleteStoppedApplications(ottla, topics, groups);
-  await Promise.all([emptyTopics(admin, others), deleteUnusedGroups(admin, groups)]);
+  await Promise.all([emptyTopics(admin, others), deleteUnusedGroups(admin, groups, shareWorkers)]);
   fetched.forgetOffsets(await memberClientIds(admin, groups));
 }
 
@@ -80,9 +81,18 @@ async function abortTransactions(admin: Admin): Promise<void> {
   );
 }
 
-async function deleteUnusedGroups(admin: Admin, groups: readonly GroupListing[]): Promise<void> {
-  const unused = groups.filter(({ members }) => members === 0);
+async function deleteUnusedGroups(admin: Admin, groups: readonly GroupListing[], workers: ShareWorkers): Promise<void> {
+  const empty = groups.filter(({ members }) => members === 0);
+  // A worker whose group is deleted under it cannot acknowledge its next job, and then runs that job again.
+  const endMs = performance.now() + FOLLOW_MS;
+  await pollUntil(
+    IN_SYNC_MS,
+    async () => (empty.every(({ group }) => workers.stateOf(group) !== "away") || performance.now() > endMs ? true : undefined),
+    async () => "The workers of share groups have not reconnected",
+  );
+  const unused = empty.filter(({ group }) => workers.stateOf(group) !== "connected");
   if (unused.length === 0) return;
+  for (const { group } of unused) workers.forget(group);
   await Promise.all([
     admin.deleteGroups(unused.map(({ group }) => group)),
     ...unused.filter(({ type }) => type === "share").map(({ group }) => removeWorkerConfigs(admin, group)),
