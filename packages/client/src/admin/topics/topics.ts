@@ -10,6 +10,8 @@ import { requireSuccess } from "../results.ts";
 import type { CreatedTopic, CreateOptions, NewTopic, TopicDescription } from "./api.ts";
 import { withTopics } from "./resolve.ts";
 
+const CREATE_DENIED: ReadonlySet<string> = new Set(["TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED"]);
+
 export async function createTopics(
   cluster: Cluster,
   topics: readonly NewTopic[],
@@ -26,9 +28,9 @@ export async function createTopics(
   const present = answer.topics.filter(({ errorCode }) => errorCode === 0 || errorName(errorCode) === "TOPIC_ALREADY_EXISTS");
   if (!validateOnly)
     await waitForTopics(cluster, present, remaining(), (topic, { topicId }) => topic.errorCode === 0 && !isAnother(topic, topicId));
-  const existed = ifNotExists ? answer.topics.filter(({ errorCode }) => errorName(errorCode) === "TOPIC_ALREADY_EXISTS") : [];
+  const existed = ifNotExists ? await alreadyExisting(cluster, answer.topics, remaining()) : [];
   const existedSet = new Set(existed);
-  const others = answer.topics.filter((topic) => !existedSet.has(topic));
+  const others = answer.topics.filter((topic) => !existedSet.has(topic)).map((topic) => withNeededPermission(cluster, topic));
   const created = requireSuccess("create", others, ({ name }) => `topic "${name}"`).map(
     ({ name, topicId, partitions, replicationFactor }) => ({
       name,
@@ -45,6 +47,22 @@ export async function createTopics(
   // Merge the two lists in the order of the response.
   const byName = new Map([...created, ...existing].map((topic) => [topic.name, topic]));
   return answer.topics.flatMap(({ name }) => byName.get(name) ?? []);
+}
+
+/** The outcomes of the topics that exist already. Brokers check the permission Create first, so without it only the metadata tells. */
+async function alreadyExisting(cluster: Cluster, outcomes: readonly pb.TopicOutcome[], limits: CallLimits): Promise<pb.TopicOutcome[]> {
+  const names = outcomes.filter(({ errorCode }) => CREATE_DENIED.has(errorName(errorCode))).map(({ name }) => name);
+  const value = { names, topicIds: [], allTopics: false, allowAutoCreation: false };
+  const described = names.length === 0 ? [] : (await cluster.call("metadata", { case: "metadata", value }, limits)).topics;
+  const visible = new Set(described.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name));
+  return outcomes.filter(({ name, errorCode }) => errorName(errorCode) === "TOPIC_ALREADY_EXISTS" || visible.has(name));
+}
+
+/** Kafka says only "Authorization failed". */
+function withNeededPermission<T extends pb.TopicOutcome>(cluster: Cluster, outcome: T): T {
+  if (cluster.knownProtocol !== "kafka" || !CREATE_DENIED.has(errorName(outcome.errorCode)) || /\bcreate\b/i.test(outcome.errorMessage))
+    return outcome;
+  return { ...outcome, errorMessage: `${outcome.errorMessage} The user needs the permission Create on the topic or on the cluster`.trim() };
 }
 
 /** Before version 7 of CreateTopics, only the metadata has the id. Empty if no broker has shown the topic yet. */
