@@ -86,3 +86,12 @@ test("what is said of the whole cluster tells a user which topics are left out",
     expect([code, errors]).toEqual([0, expect.stringContaining("Topics that this user may not see are left out: User:dora")]);
   }
 });
+
+test("a user who may only read a topic gets its partitions and offsets, and is told what the rest needs", async () => {
+  const { code, output, errors } = await as("dora", "topic", "describe", "orders");
+  expect([code, output]).toEqual([0, expect.stringMatching(/^orders [^]*\nAt most 0 records\n$/)]);
+  expect(errors).toContain("DescribeConfigs on the topic");
+  expect(errors).toContain("Describe on the cluster");
+  const [described] = JSON.parse((await as("dora", "topic", "describe", "orders", "--json")).output);
+  expect(described).toMatchObject({ configs: null, partitions: [{ start: 0, end: 0, size: null }] });
+});

@@ -1,4 +1,5 @@
 import { type Admin, type LogDirDescription, type LogDirPartition, type Ottla, type PartitionDescription, troubleOf } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
 import type { CommandContext } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
@@ -8,6 +9,8 @@ import { table } from "../output/table.ts";
 import { describedTopics, listedOffsets } from "../described-topics.ts";
 
 const LOG_DIRS_TIMEOUT_MS = 3_000;
+
+type Settings = Awaited<ReturnType<Admin["describeConfigs"]>>[number]["configs"];
 
 /** The log of a partition on its leader; the numbers are null if the leader does not respond. */
 interface LeaderLog {
@@ -36,33 +39,47 @@ export async function describeTopics(
   const admin = ottla.admin();
   const [topics, configs, directories] = await Promise.all([
     describedTopics(ottla, names, signal),
-    admin.describeConfigs(
-      names.map((topic) => ({ topic })),
-      { signal },
-    ),
+    settingsOf(admin, names, signal),
     logDirs(admin, signal),
   ]);
+  for (const [at, name] of names.entries())
+    if (configs[at] === null)
+      terminal.error(`The settings of ${name} are left out: they need the permission DescribeConfigs on the topic\n`);
+  if (directories === null) terminal.error("Sizes are left out: they need the permission Describe on the cluster\n");
   // Kafka's log directories have no offsets.
-  const offsets = (await ottla.protocol()) === "kafka" ? await listedOffsets(admin, topics, signal) : null;
+  const offsets = directories === null || (await ottla.protocol()) === "kafka" ? await listedOffsets(admin, topics, signal) : null;
   const described = topics.map((topic, at) => ({
     ...topic,
     partitions: topic.partitions.map((partition) => ({
       ...partition,
-      ...leaderLog(directories, topic.name, partition),
+      ...leaderLog(directories ?? [], topic.name, partition),
       ...offsets?.(topic.name, partition.partition),
     })),
-    configs: (configs[at]?.configs ?? [])
-      .filter(({ source }) => source === "topic")
-      .map(({ name, value, withoutEffect }) => ({ name, value, withoutEffect })),
+    configs:
+      configs[at]?.filter(({ source }) => source === "topic").map(({ name, value, withoutEffect }) => ({ name, value, withoutEffect })) ??
+      null,
   }));
   if (json) return showJson(terminal, described);
   for (const [at, topic] of described.entries()) {
-    const isCompacted = configs[at]?.configs.some(({ name, value }) => name === "cleanup.policy" && value?.includes("compact")) === true;
+    // Without its settings, a topic may be compacted.
+    const isCompacted = configs[at]?.some(({ name, value }) => name === "cleanup.policy" && value?.includes("compact")) ?? true;
     await terminal.write(`${topic.name}  (id ${topic.id})\n`);
-    for (const { name, value, withoutEffect } of topic.configs)
+    for (const { name, value, withoutEffect } of topic.configs ?? [])
       await terminal.write(`  ${name}=${value}${withoutEffect ? "  (stored, without effect here)" : ""}\n`);
     await terminal.write(partitionTable(topic.partitions));
     await terminal.write(`${recordTotal(topic.partitions, { isCompacted })}\n`);
+  }
+}
+
+/** The settings of each topic; null where the user may not see them. */
+async function settingsOf(admin: Admin, names: readonly string[], signal: AbortSignal): Promise<(Settings | null)[]> {
+  try {
+    const resources = names.map((topic) => ({ topic }));
+    return (await admin.describeConfigs(resources, { signal })).map(({ configs }) => configs);
+  } catch (error) {
+    if (!(error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED")) throw error;
+    // A call fails as a whole.
+    return names.length === 1 ? [null] : (await Promise.all(names.map((name) => settingsOf(admin, [name], signal)))).flat();
   }
 }
 
@@ -120,8 +137,9 @@ export function recordTotal(
 
 /**
  * The log directories of all brokers that answer in time. Others are left out, because a topic is often described while a broker is down.
+ * @returns null if the user may not see them
  */
-async function logDirs(admin: Admin, signal: AbortSignal): Promise<LogDirDescription[]> {
+async function logDirs(admin: Admin, signal: AbortSignal): Promise<LogDirDescription[] | null> {
   const { nodes } = await admin.describeCluster({ signal });
   const answers = nodes
     .filter(({ broker, fenced }) => broker && !fenced)
@@ -130,11 +148,13 @@ async function logDirs(admin: Admin, signal: AbortSignal): Promise<LogDirDescrip
         return await admin.describeLogDirs({ nodes: [nodeId], signal, timeoutMs: LOG_DIRS_TIMEOUT_MS });
       } catch (error) {
         signal.throwIfAborted();
+        if (error instanceof ProtocolError && error.error === "CLUSTER_AUTHORIZATION_FAILED") return null;
         // The error of a failed request has the property `retriable`. Whatever its value, that broker is left out. Other errors are
         // unexpected.
         if (!(error instanceof Error && "retriable" in error)) throw error;
         return [];
       }
     });
-  return (await Promise.all(answers)).flat();
+  const all = await Promise.all(answers);
+  return all.every((answer) => answer !== null) ? all.flat() : null;
 }

@@ -105,7 +105,11 @@ function listCommand(context: CommandContext): Command {
       if (names.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
       const topics = names.length === 0 ? [] : await describedTopics(ottla, names.sort(), context.signal);
       await printItems(context.terminal, cluster.json, topics, {
-        emptyMessage: "No topics yet; create one with: ottla topic create NAME",
+        // Kafka cannot be asked whether it hides topics.
+        emptyMessage:
+          (await ottla.protocol()) === "kafka"
+            ? "No topics yet, or this user lacks the permission Describe on them; create one with: ottla topic create NAME"
+            : "No topics yet; create one with: ottla topic create NAME",
         columns: [{ title: "TOPIC" }, { title: "PARTITIONS", align: "right" }, { title: "REPLICAS", align: "right" }],
         row: ({ name, partitions }) => [name, partitions.length, partitions[0]?.replicas.length ?? null],
       });
