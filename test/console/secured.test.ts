@@ -72,3 +72,15 @@ test.skipIf(browserPath === null)("the browser's own dialog does not cover the f
   expect(await response.request().headerValue("sec-fetch-mode")).toBeNull();
   expect([response.status(), await response.headerValue("www-authenticate")]).toEqual([401, null]);
 });
+
+test.skipIf(browserPath === null)("a user who may see no topics is told the permission, and not that there are none", async () => {
+  await using shown = await ShownNode.start(secured);
+  await using ottla = new Ottla({ bootstrap: shown.node.bootstrap, user: "admin", password: "secret" });
+  await ottla.admin().createTopic({ name: "salaries" });
+  await using browsing = await Browsing.start();
+  const page = await browsing.open(`${shown.url}/#/topics`);
+  await logIn(page, "ann", "pencil");
+  expect(await page.locator(".empty").textContent()).toMatch(
+    /^There are no topics that this user may see\..*allow ann describe 'topic:\*'/s,
+  );
+});

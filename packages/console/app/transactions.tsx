@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "./api.ts";
 import { durationText } from "./format.ts";
 import { CommandLine, Dialog, Loading, ErrorMessage, Table } from "./components.tsx";
+import { EmptyList } from "./empty-list.tsx";
 import { useTarget } from "./target.ts";
 import { usePolled } from "./use-polled.ts";
 import { npxCommand } from "./shell.ts";
@@ -36,7 +37,11 @@ export function TransactionsView(): JSX.Element {
       <h1>Open transactions</h1>
       <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
-      {value?.length === 0 ? <p class="empty">No transaction is open, so no read_committed consumer is blocked.</p> : null}
+      {value?.length === 0 ? (
+        <EmptyList of="transactionalId">
+          <p>No transaction is open, so no read_committed consumer is blocked.</p>
+        </EmptyList>
+      ) : null}
       {value !== undefined && value.length > 0 ? (
         <Table label="Open transactions" columns={columns}>
           {value.map((transaction) => (

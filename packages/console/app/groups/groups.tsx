@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
 import { ErrorMessage, Filter, Loading } from "../components.tsx";
+import { EmptyList } from "../empty-list.tsx";
 import { FirstSteps } from "../first-steps.tsx";
 import { count, plural, timeText } from "../format.ts";
 import { linkTo } from "../route.ts";
@@ -107,10 +108,10 @@ export function GroupsView(): JSX.Element {
       <ErrorMessage text={error ?? lags.error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
-        <div class="empty">
+        <EmptyList of="group">
           <p>There is no group yet. The members of a group divide the partitions among themselves, and resume at its committed offsets:</p>
           <FirstSteps task="read" />
-        </div>
+        </EmptyList>
       ) : null}
       {wanted.length > PAGE_SIZE && lags.value === undefined && lags.error === null ? (
         <p class="quiet" role="status">

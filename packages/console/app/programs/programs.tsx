@@ -3,6 +3,7 @@ import { useContext, useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
 import { count, timeText } from "../format.ts";
 import { CommandLine, ConnectionContext, Loading, ErrorMessage, Table } from "../components.tsx";
+import { EmptyList } from "../empty-list.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
 
@@ -70,12 +71,12 @@ export function ProgramsView(): JSX.Element {
       <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
-        <div class="empty">
+        <EmptyList of="group">
           <p>No program of @ottla/streams has run here yet. This one counts the records of each key:</p>
           <CommandLine
             text={`await run(stream("orders", json()).group().count().to("counts"), { bootstrap: "${address}", id: "counting" })`}
           />
-        </div>
+        </EmptyList>
       ) : null}
       {value !== undefined && value.length > 0 ? (
         <Table label="Programs" columns={columns}>

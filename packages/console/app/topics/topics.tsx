@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
 import { ErrorMessage, Filter, Loading } from "../components.tsx";
+import { EmptyList } from "../empty-list.tsx";
 import { FirstSteps } from "../first-steps.tsx";
 import { bytes, count, plural } from "../format.ts";
 import { linkTo } from "../route.ts";
@@ -40,10 +41,10 @@ export function TopicsView(): JSX.Element {
       <ErrorMessage text={error} />
       <Loading when={topics === undefined && error === null} />
       {topics?.length === 0 ? (
-        <div class="empty">
+        <EmptyList of="topic">
           <p>There is no topic yet. Create one, and write to it:</p>
           <FirstSteps task="write" />
-        </div>
+        </EmptyList>
       ) : null}
       {topics === undefined || topics.length === 0 ? null : (
         <>
