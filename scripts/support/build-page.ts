@@ -17,8 +17,8 @@ export async function buildPage(): Promise<void> {
     target,
     jsx: "automatic",
     jsxImportSource: "preact",
-    // The only module of that package that the page uses. The others need Node.
-    alias: { "@ottla/protocol": join(directory, "../protocol/src/shell.ts") },
+    // The rest of that package needs Node.
+    alias: { "@ottla/protocol": join(directory, "../protocol/src/browser.ts") },
     legalComments: "inline",
     write: false,
     logLevel: "warning",

@@ -36,6 +36,24 @@ describe.skipIf(browserPath === null)("how records look (skipped without Chromiu
 
   const button = (name: string): Promise<void> => page.getByRole("button", { name, exact: true }).click();
 
+  test("Java's numbers are guessed and shown, and the choice of another type is remembered", async () => {
+    const base64 = (hex: string): object => ({ base64: Buffer.from(hex, "hex").toString("base64") });
+    await post("api/admin/createTopic", [{ name: "counts", partitions: 1 }]);
+    await post("api/topics/counts/records?format=json", [
+      { key: base64("00000007"), value: base64("0000000000000041") },
+      { key: base64("00000008"), value: base64("00000000000000ff") },
+    ]);
+    const cells = (name: string): Promise<string[]> => page.locator(`.records .row .${name}`).allTextContents();
+    await page.goto(`${shown.url}/#/topics/counts/records`);
+    await expect.poll(() => cells("value")).toEqual(["255", "65"]);
+    expect(await cells("key")).toEqual(["Key 8", "Key 7"]);
+    await page.locator(".records .row").first().click();
+    await page.getByText("Value as Long").waitFor();
+    await page.getByLabel("Values as").selectOption("stored");
+    await page.reload();
+    await expect.poll(() => cells("value")).toEqual(["(bytes) AAAAAAAAAP8=", "\0\0\0\0\0\0\0A"]);
+  });
+
   test("of a wide, deep or long value and of many headers, only a part is rendered until the user asks", async () => {
     const items = Array.from({ length: 30_000 }, (_, n) => n);
     const value = `{"items":${JSON.stringify(items)},"deep":${"[".repeat(400)}${"]".repeat(400)},"text":"${"x".repeat(700_000)}"}`;

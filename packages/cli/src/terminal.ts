@@ -5,6 +5,8 @@ import { escapeControlCharacters } from "@ottla/protocol";
 export interface Terminal {
   /** Whether standard error is a terminal. */
   readonly interactive: boolean;
+  /** Whether standard output is a terminal, so that a person reads it. */
+  readonly showsOutput?: boolean;
   /** Writes to standard output. Under backpressure it resolves only once the stream has drained.
    * @param text a string is a report, whose control characters are escaped. Bytes are records: a file or pipe gets them unchanged
    * @throws OutputClosedError when the reader has closed it */
@@ -46,6 +48,7 @@ export function processTerminal({ stdout, stderr }: { stdout: OutputStream; stde
   });
   return {
     interactive: stderr.isTTY === true,
+    showsOutput: stdout.isTTY === true,
     async write(text) {
       if (closed) throw closed;
       const isRaw = typeof text !== "string" && stdout.isTTY !== true;

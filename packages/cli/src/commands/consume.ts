@@ -1,4 +1,5 @@
 import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget, TopicPartition } from "@ottla/client";
+import { binaryTypes } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -16,9 +17,11 @@ import {
   RecordDecoder,
   type RecordFormat,
   recordFormat,
+  type RecordPart,
   findStartOffsets,
   unescape,
 } from "@ottla/records";
+import type { TypeChoice } from "../records/binary-fields.ts";
 import { joinGroup } from "../records/group-member.ts";
 import { monitorBatches } from "../records/read-monitor.ts";
 import { RecordPrinter } from "../records/record-printer.ts";
@@ -30,6 +33,8 @@ const commitIntervalMs = 500;
 
 interface Options extends ClusterFlags, RegistryFlags {
   decode: boolean;
+  keyType?: TypeChoice;
+  valueType?: TypeChoice;
   partition: string[];
   from?: string;
   to: string;
@@ -68,6 +73,7 @@ Examples:
   ottla consume orders --format '%k: %v\\n'            a line for each record
   ottla consume orders --json > orders.jsonl          everything; ottla produce --format json reads it back
   ottla consume payments --decode                     Avro, Protobuf and JSON Schema as JSON
+  ottla consume counts --value-type long              numbers that Java's LongSerializer has written
   ottla consume people --format csv > people.csv      a column for each field of the first record
   ottla consume people --format spreadsheet > p.csv   the same, safe to open in a spreadsheet`;
 
@@ -85,6 +91,8 @@ export function consumeCommand(context: CommandContext): Command {
       "value",
     )
     .option("--decode", "print keys and values that name a schema of the registry as JSON; in a pattern %S is the value's schema", false)
+    .addOption(typeOption("key"))
+    .addOption(typeOption("value"))
     .option("--columns <names>", "the columns of CSV: id,name,… (default: those of the first record)")
     .option("--delimiter <text>", "text between the columns of CSV, such as ';' for spreadsheets of many countries (default: a comma)")
     .option("-n, --count <records>", "stop after this number of records")
@@ -109,7 +117,8 @@ export function consumeCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       if (options.partition.length > 0 && topics.length > 1)
         throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
-      const format = await formatOf(cluster.json ? "json" : options.format, options, context);
+      const formatName = cluster.json ? "json" : options.format;
+      const format = await formatOf(formatName, options, context);
       const decoder = options.decode ? await RecordDecoder.open(await openRegistry(options, cluster)) : null;
       const request: Request = {
         topics,
@@ -120,10 +129,23 @@ export function consumeCommand(context: CommandContext): Command {
         group: options.group,
         isolation: options.isolation === "read_uncommitted" ? "read_uncommitted" : "read_committed",
         rack: options.rack ?? "",
-        printer: new RecordPrinter(format, decoder, context),
+        printer: new RecordPrinter(format, decoder, typesOf(formatName, options, context), context),
       };
       await withClient(cluster, (ottla) => consume(ottla, request, context));
     });
+}
+
+function typeOption(part: RecordPart): Option {
+  return new Option(
+    `--${part}-type <type>`,
+    `print ${part}s that are Java's Long, Integer or Double, or a UUID in 16 bytes, as text (default: auto, which guesses, on a terminal; bytes, as stored, in a file, a pipe or JSON)`,
+  ).choices([...binaryTypes, "auto", "bytes"]);
+}
+
+/** A guess never changes what a file or a program gets, which may be a copy of the topic. */
+function typesOf(format: string, { keyType, valueType }: Options, { terminal }: CommandContext): Record<RecordPart, TypeChoice> {
+  const byDefault = (isPrinted: boolean): TypeChoice => (!isPrinted ? "bytes" : terminal.showsOutput === true ? "auto" : "hint");
+  return { key: keyType ?? byDefault(format.includes("%k")), value: valueType ?? byDefault(format === "value" || format.includes("%v")) };
 }
 
 async function formatOf(format: string, options: Options, { terminal }: CommandContext): Promise<RecordFormat> {

@@ -1,7 +1,8 @@
 import type { ConsumerRecord } from "@ottla/client";
-import { type DecodedRecord, type RecordDecoder, type RecordFormat, seemsEncoded } from "@ottla/records";
+import { type DecodedRecord, type RecordDecoder, type RecordFormat, type RecordPart, seemsEncoded } from "@ottla/records";
 import type { CommandContext } from "../invocation.ts";
 import { formatCount } from "../output/size.ts";
+import { BinaryFields, type TypeChoice } from "./binary-fields.ts";
 
 /** Output is written once it has this size, because a small record may decode to megabytes. */
 const PIECE_BYTES = 1 << 20;
@@ -11,14 +12,24 @@ const MAX_WARNINGS = 10;
 export class RecordPrinter {
   readonly #format: RecordFormat;
   readonly #decoder: RecordDecoder | null;
+  readonly #keys: BinaryFields;
+  readonly #values: BinaryFields;
   readonly #context: CommandContext;
   #mayHint = true;
   #failures = 0;
 
-  constructor(format: RecordFormat, decoder: RecordDecoder | null, context: CommandContext) {
+  constructor(
+    format: RecordFormat,
+    decoder: RecordDecoder | null,
+    types: Readonly<Record<RecordPart, TypeChoice>>,
+    context: CommandContext,
+  ) {
     this.#format = format;
     this.#decoder = decoder;
     this.#context = context;
+    const tell = (text: string): void => context.terminal.error(text);
+    this.#keys = new BinaryFields("key", types.key, tell);
+    this.#values = new BinaryFields("value", types.value, tell);
   }
 
   /** @throws SchemaRegistryError */
@@ -27,13 +38,17 @@ export class RecordPrinter {
     const [first] = records;
     if (first === undefined) return;
     if (this.#decoder === null) {
-      this.#hint(first);
-      return terminal.write(Buffer.concat(records.flatMap(this.#format)));
+      this.#observe(records);
+      this.#hint(this.#converted(first));
+      return terminal.write(Buffer.concat(records.flatMap((record) => this.#format(this.#converted(record)))));
     }
     const pieces: Uint8Array[] = [];
     let bytes = 0;
     for (const record of records) {
-      const decoded = await this.#decoder.read(record, signal);
+      const read = await this.#decoder.read(record, signal);
+      // Nothing is guessed for what a schema has decoded, which is text. Otherwise the whole batch is the sample.
+      if (record === first) this.#observe(read.decoded === undefined ? records : [read]);
+      const decoded = this.#converted(read);
       this.#warnOfFailure(decoded);
       for (const piece of this.#format(decoded)) {
         pieces.push(piece);
@@ -51,7 +66,16 @@ export class RecordPrinter {
       this.#context.terminal.error(`${formatCount(this.#failures)} keys and values could not be decoded; --json says why for each\n`);
   }
 
-  #hint(record: ConsumerRecord): void {
+  #observe(records: readonly DecodedRecord[]): void {
+    this.#keys.observe(records);
+    this.#values.observe(records);
+  }
+
+  #converted(record: DecodedRecord): DecodedRecord {
+    return this.#values.convert(this.#keys.convert(record));
+  }
+
+  #hint(record: DecodedRecord): void {
     if (!this.#mayHint || !seemsEncoded(record)) return;
     this.#mayHint = false;
     this.#context.terminal.error(`Hint: values of ${record.topic} seem to be encoded by a schema; --decode prints them as JSON\n`);

@@ -6,7 +6,8 @@ import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
 import { withConnectionFlags } from "../snippets.ts";
 import { useTarget } from "../target.ts";
-import { displayText } from "./hex.ts";
+import { type ShownTypes, typedText, typeTitles } from "./binary-fields.ts";
+import { bytesOf, displayText, hexDump } from "./hex.ts";
 import { LongText } from "./long-text.tsx";
 import { type DeadLetter, type OutgoingRecord, parseDeadLetter } from "./outgoing-record.ts";
 import { DELIVER_AT_HEADER } from "./record-fields.ts";
@@ -19,7 +20,15 @@ const FIRST_HEADERS = 20;
 const MORE_HEADERS = 200;
 
 /** One record in full. `sendBack` is called when the user wants to return a dead letter to its original topic. */
-export function RecordDetail({ record, sendBack }: { record: DisplayRecord; sendBack(draft: OutgoingRecord): void }): JSX.Element {
+export function RecordDetail({
+  record,
+  types,
+  sendBack,
+}: {
+  record: DisplayRecord;
+  types: ShownTypes;
+  sendBack(draft: OutgoingRecord): void;
+}): JSX.Element {
   const deadLetter = parseDeadLetter(record);
   const { topic, partition, offset, timestamp, key, keySchema, valueSchema, keyError, valueError } = record;
   // For a dead letter, shows the headers of the original record.
@@ -40,8 +49,20 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
         <dd>{timestamp < 0 ? "none" : timeText(timestamp, { exact: true })}</dd>
         <dt>Key</dt>
         <dd>
-          <LongText text={displayText(key)} />
+          <LongText text={typedText(record, "key", types.key) === null ? displayText(key) : hexDump(bytesOf(key))} />
         </dd>
+        {(["key", "value"] as const).map((part) => {
+          const type = types[part];
+          const text = typedText(record, part, type);
+          return type === null || text === null ? null : (
+            <Fragment key={part}>
+              <dt>
+                {part === "key" ? "Key" : "Value"} as {typeTitles[type]}
+              </dt>
+              <dd>{text}</dd>
+            </Fragment>
+          );
+        })}
         <SchemaFact part="Key" schema={keySchema} error={keyError} />
         <SchemaFact part="Value" schema={valueSchema} error={valueError} />
         {headers.slice(0, headerCount).map(([name, content], at) => (
@@ -66,7 +87,7 @@ export function RecordDetail({ record, sendBack }: { record: DisplayRecord; send
           Show more ({plural(headers.length - headerCount, "header")} left)
         </button>
       ) : null}
-      <RecordValue record={record}>
+      <RecordValue key={types.value} record={record} isBinary={typedText(record, "value", types.value) !== null}>
         <>
           <CopyButton text={record.line} label="Copy record as JSON" />
           <CopyButton text={withConnectionFlags(command, connection)} label="Copy command" />

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { timeText } from "../format.ts";
+import { withTypes } from "./binary-fields.ts";
 import { ColumnPicker } from "./column-picker.tsx";
 import type { OutgoingRecord } from "./outgoing-record.ts";
 import { type Column, columnOf, RecordCells } from "./record-cells.tsx";
@@ -9,6 +10,7 @@ import { titleOf } from "./record-fields.ts";
 import type { DisplayRecord, SchemaLabel } from "./record-store.ts";
 import { SchemaLink } from "./schema-label.tsx";
 import { placeOf } from "./stored-records.ts";
+import { TypeSelect, useTypeChoice } from "./type-choice.tsx";
 import { useColumns } from "./use-columns.ts";
 import { useVisibleRows } from "./use-visible-rows.ts";
 
@@ -39,7 +41,10 @@ function Rows({ records, isFrozen, open, setOpen, sendBack }: Omit<RecordListPro
   const [focused, setFocused] = useState<string | null>(null);
   const [isPicking, setPicking] = useState(false);
   const { rows, gapAfter, measure } = useVisibleRows(list, places, [places.indexOf(open ?? ""), places.indexOf(focused ?? "")]);
-  const choice = useColumns(records);
+  const [keyChoice, valueChoice] = [useTypeChoice(records, "key"), useTypeChoice(records, "value")];
+  const types = { key: keyChoice.type, value: valueChoice.type };
+  const typed = useMemo(() => records.map((record) => withTypes(record, types)), [records, types.key, types.value]);
+  const choice = useColumns(typed);
   // Columns only grow, or they would jitter as records arrive.
   const widths = useRef(new Map<string, number>()).current;
   const grown = (column: Column): Column => {
@@ -78,6 +83,8 @@ function Rows({ records, isFrozen, open, setOpen, sendBack }: Omit<RecordListPro
     <div class="record-list" style={{ "--columns": template }}>
       <div class="about">
         <p class="quiet">{isFrozen ? "New records are not shown while a record is expanded." : <Schemas records={records} />}</p>
+        <TypeSelect choice={keyChoice} />
+        <TypeSelect choice={valueChoice} />
         <button type="button" class="small" onClick={() => setPicking(true)}>
           Columns…
         </button>
@@ -118,9 +125,9 @@ function Rows({ records, isFrozen, open, setOpen, sendBack }: Omit<RecordListPro
               >
                 <time>{record.timestamp < 0 ? "" : timeText(record.timestamp)}</time>
                 <span class="place">{place}</span>
-                <RecordCells record={record} columns={columns} />
+                <RecordCells record={typed[index] as DisplayRecord} columns={columns} />
               </button>
-              {open === place ? <RecordDetail record={record} sendBack={sendBack} /> : null}
+              {open === place ? <RecordDetail record={record} types={types} sendBack={sendBack} /> : null}
             </li>
           );
         })}

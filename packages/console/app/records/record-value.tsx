@@ -14,9 +14,18 @@ const FIRST_LENGTH = 20_000;
 /** The ways to show each kind of value. The first is the default. */
 const viewsOf = { json: ["Tree", "Text", "Hex"], text: ["Text", "Hex"], bytes: ["Hex"], none: [] } as const;
 
-/** The value of a record as a tree, as text and as bytes. */
-export function RecordValue({ record, children }: { record: DisplayRecord; children: JSX.Element }): JSX.Element {
-  const views = viewsOf[record.valueKind];
+/** The value of a record as a tree, as text and as bytes.
+ * @param isBinary whether it is a binary number or UUID, whose bytes may happen to be valid text */
+export function RecordValue({
+  record,
+  isBinary,
+  children,
+}: {
+  record: DisplayRecord;
+  isBinary: boolean;
+  children: JSX.Element;
+}): JSX.Element {
+  const views = viewsOf[isBinary ? "bytes" : record.valueKind];
   const [chosen, setChosen] = useState(views[0]);
   const value = record.value ?? "";
   return (

@@ -1,0 +1,4 @@
+// The part of this package that needs nothing of Node.js. The console's page is bundled with it in place of the index.
+
+export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
+export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
