@@ -26,7 +26,7 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
 
 /** A record for a typed topic. If the topic is declared with `tombstones: false`, its value must not be null. */
 export type OutgoingRecordFor<V, K, Tombstones extends boolean> = OutgoingRecord<V, K> &
-  (Tombstones extends false ? { readonly value: NonNullable<unknown> } : unknown);
+  (Tombstones extends false ? { readonly value: NoInfer<NonNullable<V>> } : unknown);
 
 /** The position of an acknowledged record in the log. */
 export interface RecordMetadata {
