@@ -1,7 +1,7 @@
 import { json, topic } from "@ottla/client";
 import { delay, type Logger, silentLogger } from "@ottla/host";
 import { partitionOfKey } from "@ottla/protocol";
-import { type Program, run, type RunOptions, stream, tumbling } from "@ottla/streams";
+import { type Program, run, type RunOptions, stream, table, tumbling } from "@ottla/streams";
 import { expect, test } from "vitest";
 import { BOOTSTRAP, cluster } from "../cluster/three-nodes.test.kit.ts";
 
@@ -24,6 +24,11 @@ async function scene(partitions: number) {
   return {
     startMs,
     wait,
+    /** Creates a topic with these records. */
+    async fill(name: string, records: readonly { key: string; value: string; timestamp?: number }[]): Promise<void> {
+      await clock.run(ottla.admin().createTopic({ name, partitions }, { ifNotExists: true }));
+      await clock.run(producer.sendAll(name, records));
+    },
     [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose](),
     async start(program: Program, options: Partial<RunOptions> = {}) {
       const app = await clock.run(
@@ -180,4 +185,65 @@ test("with idleAfter, a partition that follows the others' time does not run ahe
   for (let elapsed = 0; elapsed <= 10; elapsed++) await s.send(second, elapsed / 60, { waitMs: 1_000 });
   await s.send(first, 10 / 60);
   expect(running.app.status.dropped).toEqual({});
+});
+
+/** Orders whose value is the number of their customer, joined with the customers' numbers. */
+const withCustomers = () =>
+  stream(
+    table("in", numbers).join(
+      table("customers", numbers),
+      (customer) => `customer-${customer}`,
+      (_, group) => group,
+    ),
+  );
+const customers = [0, 1, 2].map((number) => ({ key: `customer-${number}`, value: "1" }));
+
+test.each([1, 2])("a window after a foreign-key join counts all records of a backlog in %i partitions", async (partitions) => {
+  await using s = await scene(partitions);
+  await s.fill("customers", customers);
+  await s.fill(
+    "in",
+    Array.from({ length: 41 }, (_, at) => ({ key: `order-${at}`, value: String(at % 3), timestamp: s.startMs + (at * MINUTE) / 10 })),
+  );
+  await using running = await s.start(withCustomers().groupBy(String).window(onClose).count().to("out"));
+  await s.wait(3_000);
+  expect(await s.values("out")).toEqual([10, 10, 10, 10]);
+  expect(running.app.status.dropped).toEqual({});
+});
+
+test("the other table of a foreign-key join advances time only with changes that update a result", async () => {
+  await using s = await scene(2);
+  await s.fill("customers", customers);
+  await using running = await s.start(withCustomers().groupBy(String).window(onClose).count().to("out"));
+  await s.send(first, 0.1);
+  await s.send(second, 0.2);
+  expect(await s.values("out")).toEqual([]);
+  await s.fill("customers", [{ key: "customer-1", value: "2" }]);
+  await s.wait(3_000);
+  expect(await s.values("out")).toEqual([2]);
+  expect(running.app.status.dropped).toEqual({});
+});
+
+test("a window waits for records that return to their sub-topology to be joined with the same table again", async () => {
+  await using s = await scene(2);
+  const keys = [first, second];
+  await s.fill(
+    "factors",
+    keys.map((key) => ({ key, value: "1" })),
+  );
+  await s.fill(
+    "in",
+    Array.from({ length: 41 }, (_, at) => ({ key: at < 20 ? first : second, value: "1", timestamp: s.startMs + (at * MINUTE) / 10 })),
+  );
+  const factors = table("factors", numbers);
+  const joined = stream("in", numbers)
+    .join(factors, (value) => value)
+    .join(
+      factors,
+      (_, { key }) => key,
+      (value) => value,
+    );
+  await using _ = await s.start(joined.group().window(onClose).count().to("out"));
+  await s.wait(3_000);
+  expect(await s.values("out")).toEqual([10, 10, 10, 10]);
 });

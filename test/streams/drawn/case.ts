@@ -3,8 +3,15 @@
 /** The topics that a case may read: the main input, and a second one for each step that merges or joins. */
 export const MAIN_TOPIC = "in";
 export const TABLE_TOPIC = "factors";
+export const GLOBAL_TOPIC = "global-factors";
+/** A table that is read by time. */
+export const RATES_TOPIC = "rates";
 export const KEYS = ["k0", "k1", "k2", "k3", "k4"] as const;
 export const HOUR_MS = 3_600_000;
+/** The time of the first record, long before the simulated clock starts. */
+export const FIRST_MS = Date.UTC(2025, 0, 1);
+/** When the rates change. No record has one of these times. */
+export const RATE_TIMES_MS = [-1_000, 5, 12, 30, 55].map((hours) => FIRST_MS + hours * HOUR_MS + 777_777);
 
 export interface InputRecord {
   readonly topic: string;
@@ -44,10 +51,13 @@ export interface AlarmStep {
 
 export type Operation =
   | { readonly kind: "filter" | "map" | "flatMap" | "mapAsync" | "lookup" | "count" | "regroup" | "remember" }
+  | { readonly kind: "branch" | "global lookup" | "lookup by time" | "foreign-key join" }
   | { readonly kind: "merge"; readonly topic: string }
   | WindowStep
   | JoinStep
   | AlarmStep;
+
+export const STATELESS_KINDS: readonly Operation["kind"][] = ["filter", "map", "flatMap", "mapAsync", "merge", "branch", "global lookup"];
 
 export type DrawnStep = Operation & {
   /** A `keyBy` with this many keys comes first; null for none. */
@@ -73,6 +83,9 @@ export interface Case {
   readonly backlog: number;
   readonly processes: number;
   readonly restarts: readonly Restart[];
+  readonly guarantee: "exactly-once" | "at-least-once";
+  /** Whether the program runs with `idleAfter`. */
+  readonly idles: boolean;
 }
 
 /** What a run has written, by topic: the records of a stream as sorted lines, and the final entries of a table likewise. */
@@ -89,6 +102,7 @@ export const mapped = (value: number): number => add(value, 11);
 export const copies = (value: number): number[] => Array.from({ length: value % 3 }, (_, at) => value + at);
 export const paired = (left: number | null, right: number | null): number => add(left ?? 0, 3 * (right ?? 0));
 export const factorOf = (key: string): number => 1 + Number(key.slice(1));
+export const rateOf = (key: string, atMs: number): number => factorOf(key) + 10 * RATE_TIMES_MS.findLastIndex((ms) => ms <= atMs);
 export const newKey = (keys: number, key: string, value: number): string => `k${(value + factorOf(key)) % keys}`;
 export const parityOf = (count: number): string => `k${count % 2}`;
 

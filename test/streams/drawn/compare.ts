@@ -12,7 +12,7 @@ export interface Written {
 
 /** Returns a function that describes how the records that a run has written differ from the rule; it returns nothing if they agree. */
 export function checkerOf(
-  drawn: Pick<Case, "steps" | "input" | "partitions" | "hasStragglers">,
+  drawn: Pick<Case, "steps" | "input" | "partitions" | "hasStragglers" | "idles">,
 ): (written: readonly Written[]) => string[] {
   if (drawn.hasStragglers) return (written) => missingSum(drawn, written);
   const expected = expectedResults(drawn);

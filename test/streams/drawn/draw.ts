@@ -1,15 +1,57 @@
 import { SeededRandom } from "@ottla/host";
 import { partitionOfKey } from "@ottla/protocol";
-import { type Case, type DrawnStep, HOUR_MS, type InputRecord, KEYS, MAIN_TOPIC, type Operation, type WindowStep } from "./case.ts";
+import {
+  type Case,
+  type DrawnStep,
+  FIRST_MS,
+  HOUR_MS,
+  type InputRecord,
+  KEYS,
+  MAIN_TOPIC,
+  type Operation,
+  STATELESS_KINDS,
+  type WindowStep,
+} from "./case.ts";
 
-/** Long before the simulated clock starts. */
-const FIRST_MS = Date.UTC(2025, 0, 1);
 /** Longer than the results of any chain of steps can be held. */
 const JUMP_MS = 400 * HOUR_MS;
 const MAX_STEPS = 4;
 
 /** Draws a program, its input, and how it is run. */
 export function drawCase(seed: number): Case {
+  const basic = drawBasicCase(seed);
+  const random = new SeededRandom(seed + 2 ** 31);
+  // The steps that are added here do not keep the sum of the values.
+  if (basic.hasStragglers) return basic;
+  const steps = [...basic.steps];
+  for (let left = random.below(3); left > 0; left--) {
+    const at = random.below(steps.length + 1);
+    const kinds = ["branch", "global lookup", "lookup by time", "lookup"] as const;
+    const kind = steps.slice(0, at).every(keepsRecordsDistinct) && random.below(2) === 0 ? "foreign-key join" : pick(random, kinds);
+    steps.splice(at, 0, { kind, keys: random.below(3) === 0 ? drawKeyCount(random) : null });
+  }
+  const drawn = { ...basic, steps: steps.map((step, at) => withOneResult(step, steps.slice(0, at))), idles: random.below(10) === 0 };
+  if (random.below(6) > 0) return drawn;
+  // A crash would repeat records, and no reference can say which.
+  return { ...drawn, guarantee: "at-least-once", restarts: drawn.restarts.map((restart) => ({ ...restart, how: "close" })) };
+}
+
+/** A foreign-key join merges the updates of a row while its answer is under way, so each record must become a row of its own. */
+function keepsRecordsDistinct(step: DrawnStep): boolean {
+  return step.kind === "window" ? step.onClose : !["count", "regroup", "join", "alarms"].includes(step.kind);
+}
+
+/** After a stateful step, records with the same source time may come in any order. */
+function hasOneOrder(before: readonly DrawnStep[]): boolean {
+  return before.every(({ kind }) => STATELESS_KINDS.includes(kind));
+}
+
+function withOneResult(step: DrawnStep, before: readonly DrawnStep[]): DrawnStep {
+  return step.kind === "alarms" && !hasOneOrder(before) ? { ...step, behavior: "batching" } : step;
+}
+
+/** The case that {@link drawCase} extends. It does not change, so that a seed that has once found a fault can be kept. */
+export function drawBasicCase(seed: number): Case {
   const random = new SeededRandom(seed);
   const hasStragglers = random.below(8) === 0;
   const partitions = hasStragglers ? 2 + random.below(2) : pick(random, [1, 2, 3, 3]);
@@ -24,7 +66,7 @@ export function drawCase(seed: number): Case {
     downMs: random.below(1_500),
   }));
   const backlog = hasStragglers ? 0 : pick(random, [0, 0, input.length, random.below(input.length)]);
-  return { seed, steps, partitions, input, hasStragglers, backlog, processes, restarts };
+  return { seed, steps, partitions, input, hasStragglers, backlog, processes, restarts, guarantee: "exactly-once", idles: false };
 }
 
 /** @param keepsSum whether every value must end up in exactly one result or late record */
@@ -60,9 +102,8 @@ function drawOperation(random: SeededRandom, before: readonly DrawnStep[], place
         graceMs: drawGrace(random),
       };
     case "alarms": {
-      // After a stateful step, records with the same source time may come in any order.
-      const hasOneOrder = before.every((step) => ["filter", "map", "flatMap", "mapAsync", "merge"].includes(step.kind));
-      return { kind, behavior: hasOneOrder && !keepsSum && random.below(3) > 0 ? "ordered" : "batching", delayMs: drawHours(random, 8) };
+      const isOrdered = hasOneOrder(before) && !keepsSum && random.below(3) > 0;
+      return { kind, behavior: isOrdered ? "ordered" : "batching", delayMs: drawHours(random, 8) };
     }
     default:
       return { kind };

@@ -1,6 +1,7 @@
 import { json } from "@ottla/client";
 import {
   calendar,
+  globalTable,
   hopping,
   type ProgramPart,
   sessions,
@@ -16,6 +17,7 @@ import {
   alarmFunctions,
   copies,
   type DrawnStep,
+  GLOBAL_TOPIC,
   isKept,
   lateTopic,
   MAIN_TOPIC,
@@ -24,6 +26,7 @@ import {
   OUTPUT_TOPIC,
   paired,
   parityOf,
+  RATES_TOPIC,
   TABLE_TOPIC,
   tableTopic,
   type WindowStep,
@@ -36,6 +39,8 @@ export class DrawnProgram {
   /** The streams that read the input topics. */
   readonly sources = new Map<string, Stream<number>>();
   readonly factors = table(TABLE_TOPIC, numbers);
+  readonly globalFactors = globalTable(GLOBAL_TOPIC, numbers);
+  readonly rates = table(RATES_TOPIC, numbers, { read: "by-time" });
   /** The topics that the program writes. */
   readonly outputs = [OUTPUT_TOPIC];
   readonly parts: ProgramPart[] = [];
@@ -67,6 +72,20 @@ export class DrawnProgram {
         return input.merge(this.#read(step.topic));
       case "lookup":
         return input.join(this.factors, paired);
+      case "global lookup":
+        return input.join(this.globalFactors, (_, { key }) => key, paired);
+      case "lookup by time":
+        return input.join(this.rates, paired);
+      case "branch": {
+        const { kept, rest } = input.branch({ kept: isKept });
+        return kept.map(mapped).merge(rest);
+      }
+      case "foreign-key join": {
+        const rows = input.groupBy((value, { key, timestamp }) => `${key} ${value} ${timestamp}`).reduce(add, { name });
+        const keyOfRow = (row: string | null): string | null => row?.split(" ")[0] ?? null;
+        const results = rows.join(this.factors, (_, row) => keyOfRow(row), paired, { name: `${name}-joined` });
+        return stream(results).keyBy((_, { key }) => keyOfRow(key));
+      }
       case "remember":
         return input.process<number, number>({ name, each: (value, moment) => moment.emit((moment.state = value)) });
       case "alarms":

@@ -15,7 +15,9 @@ import {
   OUTPUT_TOPIC,
   paired,
   parityOf,
+  rateOf,
   type Results,
+  STATELESS_KINDS,
   tableTopic,
   type WindowStep,
 } from "./case.ts";
@@ -41,8 +43,16 @@ interface Flow {
   readonly holders: readonly { readonly step: TimedStep; readonly nowMs: readonly number[] }[];
 }
 
+/**
+ * How far `idleAfter` has advanced time when the results are compared. Any value from a second to a minute gives the same results, because
+ * drawn times are within milliseconds of a whole minute.
+ */
+const IDLE_ADVANCE_MS = 30_000;
+
+type ReferenceCase = Pick<Case, "steps" | "input" | "partitions" | "idles">;
+
 /** Computes what the program of a case must have written once it has read all its input. */
-export function expectedResults(drawn: Pick<Case, "steps" | "input" | "partitions">): Results {
+export function expectedResults(drawn: ReferenceCase): Results {
   return new Reference(drawn).results();
 }
 
@@ -51,18 +61,20 @@ export const recordLine = ({ key, value, timestamp }: Pick<Item, "key" | "value"
 export const windowName = (key: string, start: number, end: number): string => `${key} from ${start} to ${end}`;
 
 class Reference {
-  readonly #case: Pick<Case, "steps" | "input" | "partitions">;
+  readonly #case: ReferenceCase;
   readonly #partitions: readonly number[];
   /** The indexes of the steps whose input is repartitioned. */
   readonly #repartitions: readonly number[];
   readonly #lastTimed: number;
   /** The latest time of the partitions whose records meet in a step that depends on time. Quiet partitions follow it. */
   readonly #othersMs: number;
+  readonly #idleMs: number;
   readonly #written: Record<string, string[]> = {};
 
-  constructor(drawn: Pick<Case, "steps" | "input" | "partitions">) {
+  constructor(drawn: ReferenceCase) {
     const { steps, input, partitions } = drawn;
     this.#case = drawn;
+    this.#idleMs = drawn.idles ? IDLE_ADVANCE_MS : 0;
     this.#partitions = Array.from({ length: partitions }, (_, partition) => partition);
     this.#repartitions = repartitionsOf(steps);
     this.#lastTimed = steps.findLastIndex(isTimed);
@@ -94,7 +106,11 @@ class Reference {
   #repartitioned({ items, writersMs, holders }: Flow): Flow {
     const heldMs = holders.flatMap(({ step, nowMs }) => nowMs.map((ms) => Math.min(ms, earliestHeldMs(step, ms))));
     const moved = items.map((item) => ({ ...item, partition: partitionOfKey(Buffer.from(item.key), this.#case.partitions) }));
-    return this.#entering(moved, { isDirect: false, isReordered: true, writersMs: Math.min(this.#othersMs, writersMs, ...heldMs) });
+    return this.#entering(moved, {
+      isDirect: false,
+      isReordered: true,
+      writersMs: Math.min(this.#othersMs + this.#idleMs, writersMs, ...heldMs),
+    });
   }
 
   #entering(items: readonly Item[], origin: Pick<Flow, "isDirect" | "isReordered" | "writersMs">): Flow {
@@ -119,7 +135,13 @@ class Reference {
         return withValues(({ value }) => [mapped(value)]);
       case "flatMap":
         return withValues(({ value }) => copies(value));
+      case "branch":
+        return withValues(({ value }) => [isKept(value) ? mapped(value) : value]);
+      case "lookup by time":
+        return withValues(({ key, value, timestamp }) => [paired(value, rateOf(key, timestamp))]);
       case "lookup":
+      case "global lookup":
+      case "foreign-key join":
         return withValues(({ key, value }) => [paired(value, factorOf(key))]);
       case "mapAsync":
         return { ...flow, hasAsyncCalls: true };
@@ -190,7 +212,7 @@ class Reference {
     });
     const nowMs = limitsMs.map((limitMs, partition) => {
       const own = arrivals.filter((record) => record.partition === partition).map(({ arrivalMs }) => arrivalMs);
-      return flow.isDirect ? Math.min(limitMs, Math.max(followed?.[partition] ?? 0, ...own)) : limitMs;
+      return flow.isDirect ? Math.min(limitMs, Math.max(followed?.[partition] ?? 0, ...own) + this.#idleMs) : limitMs;
     });
     const items = byKey(arrivals).flatMap(([, records]) => run(records, nowMs[(records[0] as Item).partition] as number));
     const after = {
@@ -223,14 +245,14 @@ function holdsResults(step: TimedStep): boolean {
   return step.kind === "window" ? step.onClose : step.kind === "alarms" || step.method !== "join";
 }
 
-/** Records are repartitioned before the first stateful step after they got new keys. The results of windows get new keys too. */
+/** Records are repartitioned before the first stateful step after they got new keys. A foreign-key join gives them new keys before and after it, and a window after it. */
 function repartitionsOf(steps: readonly DrawnStep[]): number[] {
   let hasNewKeys = false;
   return steps.flatMap(({ kind, keys }, at) => {
-    hasNewKeys ||= keys !== null;
-    if (["filter", "map", "flatMap", "mapAsync", "merge"].includes(kind)) return [];
+    hasNewKeys ||= keys !== null || kind === "foreign-key join";
+    if (STATELESS_KINDS.includes(kind)) return [];
     const found = hasNewKeys ? [at] : [];
-    hasNewKeys = kind === "window";
+    hasNewKeys = kind === "window" || kind === "foreign-key join";
     return found;
   });
 }

@@ -1,5 +1,5 @@
 import { testProgram } from "@ottla/streams";
-import { type Case, factorOf, KEYS } from "./case.ts";
+import { type Case, factorOf, KEYS, RATE_TIMES_MS, rateOf } from "./case.ts";
 import { checkerOf, type Written } from "./compare.ts";
 import { DrawnProgram } from "./program.ts";
 
@@ -8,8 +8,12 @@ import { DrawnProgram } from "./program.ts";
 export async function runLocally(drawn: Case): Promise<string[]> {
   const program = new DrawnProgram(drawn.steps, () => Promise.resolve());
   const test = testProgram(program.parts);
-  for (const key of KEYS) await test.send(program.factors, factorOf(key), { key });
+  for (const key of KEYS) {
+    await test.send(program.factors, factorOf(key), { key });
+    if (drawn.steps.some(({ kind }) => kind === "global lookup")) test.set(program.globalFactors, key, factorOf(key));
+    for (const timestamp of RATE_TIMES_MS) await test.send(program.rates, rateOf(key, timestamp), { key, timestamp });
+  }
   for (const { topic, key, value, timestamp } of drawn.input) await test.send(program.sourceOf(topic), value, { key, timestamp });
   const written = program.outputs.flatMap((topic) => test.received(topic).map((record) => ({ ...record, topic }) as Written));
-  return checkerOf({ ...drawn, partitions: 1, input: drawn.input.map((record) => ({ ...record, partition: 0 })) })(written);
+  return checkerOf({ ...drawn, partitions: 1, idles: false, input: drawn.input.map((record) => ({ ...record, partition: 0 })) })(written);
 }

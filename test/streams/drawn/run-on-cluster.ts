@@ -2,7 +2,18 @@ import { json, Ottla, type Producer, topic as topicOf } from "@ottla/client";
 import { delay, memoryHost, type MemoryHost, messageOf, silentLogger } from "@ottla/host";
 import { Node, type NodeInspector } from "@ottla/node";
 import { type App, run } from "@ottla/streams";
-import { type Case, factorOf, type InputRecord, KEYS, type Restart, TABLE_TOPIC } from "./case.ts";
+import {
+  type Case,
+  factorOf,
+  GLOBAL_TOPIC,
+  type InputRecord,
+  KEYS,
+  RATE_TIMES_MS,
+  rateOf,
+  RATES_TOPIC,
+  type Restart,
+  TABLE_TOPIC,
+} from "./case.ts";
 import { checkerOf, type Written } from "./compare.ts";
 import { DrawnProgram } from "./program.ts";
 
@@ -20,6 +31,8 @@ const STATE_DIRECTORY = "/state";
 const COMPLETE_WITHIN_MS = 40_000;
 /** They must then stay right for this long. */
 const STABLE_MS = 2_000;
+/** Longer than it takes to write the input, so that no record is late because of it. */
+const IDLE_AFTER_MS = 10_000;
 
 /** Runs a case on simulated machines: one node, and a machine for each process.
  * @param protocol what the processes speak
@@ -46,15 +59,18 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
   await ottla
     .admin()
     .createTopics([
-      ...[...sources.keys(), TABLE_TOPIC].map((name) => ({ name, partitions: drawn.partitions, configs })),
+      ...[...sources.keys(), TABLE_TOPIC, GLOBAL_TOPIC, RATES_TOPIC].map((name) => ({ name, partitions: drawn.partitions, configs })),
       ...outputs.map((name) => ({ name, partitions: 1, configs })),
     ]);
   const producer = ottla.producer({ lingerMs: 0 });
   // The table is newer than all other records, and must not advance their time.
-  await producer.sendAll(
-    TABLE_TOPIC,
-    KEYS.map((key) => ({ key, value: String(factorOf(key)) })),
-  );
+  const factors = KEYS.map((key) => ({ key, value: String(factorOf(key)) }));
+  const rates = RATE_TIMES_MS.flatMap((timestamp) => KEYS.map((key) => ({ key, value: String(rateOf(key, timestamp)), timestamp })));
+  await Promise.all([
+    producer.sendAll(TABLE_TOPIC, factors),
+    producer.sendAll(GLOBAL_TOPIC, factors),
+    producer.sendAll(RATES_TOPIC, rates),
+  ]);
   const batches = batchesOf(drawn.input);
   let sent = 0;
   while (sent < drawn.backlog) sent += await sendBatch(producer, batches.shift() ?? []);
@@ -79,6 +95,7 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
   });
   const check = checkerOf(drawn);
   const limitMs = clock.monotonicMs() + COMPLETE_WITHIN_MS;
+  if (drawn.idles) await delay(clock, 1.5 * IDLE_AFTER_MS);
   while (check(written).length > 0 && clock.monotonicMs() < limitMs) await delay(clock, 500);
   await delay(clock, STABLE_MS);
   return [...errors, ...check(written)];
@@ -134,7 +151,9 @@ class Process {
     const options = { id: "drawn", stateDirectory: STATE_DIRECTORY, commitInterval: [1, 100, 300][random.below(3)] ?? 1 };
     const cluster =
       this.#protocol === "kafka" ? { bootstrap: KAFKA_BOOTSTRAP, sessionTimeoutMs: SESSION_TIMEOUT_MS } : { bootstrap: BOOTSTRAP };
-    const app = await run(parts, { ...options, ...cluster, host, logger: silentLogger }).catch(report);
+    const { guarantee, idles } = this.#case;
+    const modes = { guarantee, ...(idles && { idleAfter: IDLE_AFTER_MS }) };
+    const app = await run(parts, { ...options, ...cluster, ...modes, host, logger: silentLogger }).catch(report);
     if (app === undefined || host.crashed) return;
     this.#app = app;
     app.finished.catch(report);

@@ -1,12 +1,12 @@
 import { STREAM_TIME_MEANING } from "../state/step-time.ts";
 import type { Plan, Stage } from "./plan.ts";
+import { beforeTimedSteps } from "./timing.ts";
 
 type LinkedStage = Pick<Stage, "steps" | "sourceSteps" | "stores">;
 
 /**
- * Finds the "held" internal topics: the stream time of their readers waits for that of their writers. Two kinds of topics are not held:
- * those in a cycle of stages, as in a foreign-key join, because the stages would deadlock; and those with no downstream step that uses
- * stream time.
+ * Finds the "held" internal topics: the stream time of their readers waits for that of their writers. A topic is held if a step
+ * downstream of it uses stream time.
  * @returns the stage that writes each of them
  */
 export function heldTopics<S extends LinkedStage>(
@@ -14,10 +14,11 @@ export function heldTopics<S extends LinkedStage>(
 ): ReadonlyMap<string, S> {
   const { stages, topicNames } = plan;
   const links = stages.flatMap((writer) =>
-    writer.steps.flatMap(({ writes }) => {
+    writer.steps.flatMap((sink) => {
+      const { writes } = sink;
       const topic = writes?.isInternal === true ? topicNames.get(writes) : undefined;
       const reader = topic === undefined ? undefined : stages.find(({ sourceSteps }) => sourceSteps.has(topic));
-      return topic === undefined || reader === undefined ? [] : [{ topic, writer, reader }];
+      return topic === undefined || reader === undefined ? [] : [{ topic, sink, writer, reader }];
     }),
   );
   const downstreamOf = (first: S): ReadonlySet<S> => {
@@ -29,5 +30,17 @@ export function heldTopics<S extends LinkedStage>(
   const usesStreamTime = (stage: S): boolean =>
     stage.stores.some(({ meaning }) => meaning === STREAM_TIME_MEANING) ||
     acyclic.some(({ writer, reader }) => writer === stage && usesStreamTime(reader));
-  return new Map(acyclic.filter(({ reader }) => usesStreamTime(reader)).map(({ topic, writer }) => [topic, writer]));
+  // In a cycle every stage is downstream of every other, so there the steps decide.
+  const timed = beforeTimedSteps(stages.flatMap(({ steps }) => steps));
+  const held = links.filter((link) => timed.has(link.sink) || (acyclic.includes(link) && usesStreamTime(link.reader)));
+  return new Map(held.map(({ topic, writer }) => [topic, writer]));
+}
+
+/** Whether records that a stage writes to held topics can return to it, as in a foreign-key join.
+ * @param held the result of {@link heldTopics} */
+export function isInCycle<S extends LinkedStage>(stage: S, held: ReadonlyMap<string, S>): boolean {
+  const writersOf = ({ sourceSteps }: S): S[] => [...sourceSteps.keys()].flatMap((topic) => held.get(topic) ?? []);
+  const upstream = new Set(writersOf(stage));
+  for (const other of upstream) for (const writer of writersOf(other)) upstream.add(writer);
+  return upstream.has(stage);
 }

@@ -1,7 +1,7 @@
 import { OptionError } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
 import type { GlobalTable } from "./global-table.ts";
-import { heldTopics } from "./held-topics.ts";
+import { heldTopics, isInCycle } from "./held-topics.ts";
 import { findLoops, type Loops } from "./loops.ts";
 import type { Step, TopicUse } from "./step.ts";
 import { checkStoreNames } from "./store-names.ts";
@@ -77,7 +77,7 @@ export function planOf(program: Program): Plan {
     return name !== undefined && held.has(name) ? name : undefined;
   });
   return {
-    stages: stages.map((stage) => ({ ...stage, timing: timingOf(stage.steps) })),
+    stages: stages.map((stage) => ({ ...stage, timing: timingOf(stage.steps, isInCycle(stage, held)) })),
     topicNames,
     globalTables: new Set(steps.flatMap(({ looksIn }) => looksIn ?? [])),
     loopTopics: loops.topics,

@@ -111,6 +111,11 @@ export interface StepOptions {
   readonly inputs?: readonly Step[];
   /** The inputs whose records the step turns into output, as opposed to tables in which it only looks up values. All by default. */
   readonly recordInputs?: readonly Step[];
+  /**
+   * The record inputs whose partitions advance the time of later steps even if their records give no output. The others only hold that
+   * time back while they have unread records. All by default.
+   */
+  readonly leadingInputs?: readonly Step[];
   /** `unused` by default. */
   readonly time?: TimeUse;
   /** The topic that a source reads; missing for other steps. */
@@ -150,6 +155,7 @@ export class Step {
   readonly kind: string;
   readonly inputs: readonly Step[];
   readonly recordInputs: readonly Step[];
+  readonly leadingInputs: readonly Step[];
   readonly time: TimeUse;
   readonly reads: TopicUse | null;
   readonly isReadFirst: boolean;
@@ -171,6 +177,7 @@ export class Step {
     this.kind = kind;
     this.inputs = inputs;
     this.recordInputs = options.recordInputs ?? inputs;
+    this.leadingInputs = options.leadingInputs ?? this.recordInputs;
     this.time = options.time ?? "unused";
     this.reads = reads ?? null;
     this.timeOf = timeOf ?? null;

@@ -23,18 +23,37 @@ export interface StepTiming {
   readonly hasOvertaking: boolean;
 }
 
-export interface StageTiming {
+/** What determines how far the output to some held topics is complete. */
+export interface OutputTiming {
+  /** The source steps whose records reach the output. */
+  readonly outputSources: readonly Step[];
+  /** The held topics that those steps read. */
+  readonly outputTopics: readonly string[];
+  /** The steps that hold results for timed steps behind the output. */
+  readonly outputHolders: readonly Step[];
+}
+
+/** As an {@link OutputTiming}, it describes all held topics of the stage together. */
+export interface StageTiming extends OutputTiming {
   readonly steps: ReadonlyMap<Step, StepTiming>;
   /** The steps that read external topics, and on whose source time a step depends. */
   readonly sources: readonly Step[];
   /** The held topics through which the stage sends records to timed steps. */
   readonly timedOutputs: readonly string[];
-  /** The source steps that determine how far the stage's output to held topics is complete. */
-  readonly outputSources: readonly Step[];
-  /** The held topics that those steps read. */
-  readonly outputTopics: readonly string[];
-  /** The steps that hold results for {@link timedOutputs}. */
-  readonly outputHolders: readonly Step[];
+  /**
+   * A stage whose records return to it would wait for itself if it had one watermark. It has one for each held topic that it writes, which
+   * works because the steps themselves form no cycle. Empty for other stages.
+   */
+  readonly outputsByTopic: ReadonlyMap<string, OutputTiming>;
+}
+
+/** The timed steps, and the steps whose records reach one, also through internal topics.
+ * @param edges which inputs of a step count */
+export function beforeTimedSteps(allSteps: readonly Step[], edges: "recordInputs" | "leadingInputs" = "recordInputs"): ReadonlySet<Step> {
+  const found = new Set(allSteps.filter(isTimed));
+  for (const step of found)
+    for (const input of step.reads !== null && step.topicPeer !== null ? [step.topicPeer] : step[edges]) found.add(input);
+  return found;
 }
 
 /** @param allSteps the steps of the program
@@ -43,17 +62,26 @@ export interface StageTiming {
 export function stageTimings(
   allSteps: readonly Step[],
   heldName: (topic: TopicUse | null) => string | undefined,
-): (steps: readonly Step[]) => StageTiming {
+): (steps: readonly Step[], isInCycle: boolean) => StageTiming {
   const readsHeldTopic = (step: Step): boolean => heldName(step.reads) !== undefined;
-  const beforeTimedSteps = new Set(allSteps.filter(isTimed));
-  for (const step of beforeTimedSteps)
-    for (const input of readsHeldTopic(step) && step.topicPeer !== null ? [step.topicPeer] : step.recordInputs) beforeTimedSteps.add(input);
+  const [beforeTimed, leading] = [beforeTimedSteps(allSteps), beforeTimedSteps(allSteps, "leadingInputs")];
+  const outputTimingOf = (sinks: readonly Step[]): OutputTiming => {
+    const outputSources = sourcesOf(sinks);
+    return {
+      outputSources,
+      outputTopics: outputSources.flatMap(({ reads }) => heldName(reads) ?? []),
+      outputHolders: upstreamOf(sinks.filter((sink) => beforeTimed.has(sink))).filter(holdsResults),
+    };
+  };
 
-  return (steps) => {
+  return (steps, isInCycle) => {
     const heldSinks = steps.filter(({ writes }) => heldName(writes) !== undefined);
-    const timedSinks = heldSinks.filter((sink) => beforeTimedSteps.has(sink));
-    const outputHolders = upstreamOf(timedSinks).filter(holdsResults);
+    const timedSinks = heldSinks.filter((sink) => beforeTimed.has(sink));
+    const output = outputTimingOf(timedSinks.length > 0 ? timedSinks : heldSinks);
+    const { outputHolders } = output;
     const consumers = [...steps.filter(isTimed), ...timedSinks];
+    // Held results can meet these when they return. A task follows other tasks only while all of them are quiet.
+    const returningPeers = isInCycle ? steps.filter((step) => step.reads?.isInternal === false && leading.has(step)) : [];
 
     const timingOf = (step: Step): StepTiming => {
       const before = upstreamOf(step.recordInputs);
@@ -66,22 +94,20 @@ export function stageTimings(
         upstream: before.filter(isTimed),
         usesSourceTime: isTimed(step) && (mustFollow || hasOvertaking || sources.some(readsHeldTopic) || before.some(holdsResults)),
         isAwaited: waiting.length > 0,
-        follows: mustFollow ? sourcesOf(waiting) : [],
+        follows: mustFollow ? [...sourcesOf(waiting), ...(outputHolders.includes(step) ? returningPeers : [])] : [],
         hasOvertaking,
       };
     };
 
     const timings = new Map(steps.map((step) => [step, timingOf(step)]));
-    const outputSources = sourcesOf(timedSinks.length > 0 ? timedSinks : heldSinks);
     const used = [...timings.values()].flatMap(({ usesSourceTime, sources, follows }) => (usesSourceTime ? [...sources, ...follows] : []));
-    used.push(...sourcesOf(timedSinks));
+    used.push(...sourcesOf(timedSinks).filter((source) => leading.has(source)));
     return {
       steps: timings,
       sources: steps.filter((step) => step.reads?.isInternal === false && used.includes(step)),
       timedOutputs: timedSinks.flatMap(({ writes }) => heldName(writes) ?? []),
-      outputSources,
-      outputTopics: outputSources.flatMap(({ reads }) => heldName(reads) ?? []),
-      outputHolders,
+      ...output,
+      outputsByTopic: new Map(isInCycle ? heldSinks.map((sink) => [heldName(sink.writes) as string, outputTimingOf([sink])]) : []),
     };
   };
 }

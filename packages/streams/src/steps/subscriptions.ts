@@ -60,6 +60,8 @@ export function answerSubscriptions<W, N>({ name, other, subscriptions, answers,
   const answer = new Step({
     kind: "answer",
     inputs: [subscribed, other.step],
+    // A table that was loaded today must not make yesterday's rows late.
+    leadingInputs: [subscribed],
     stores: [store],
     open: (context) => new AnswerWorker(context, other, context.store(store)),
   });

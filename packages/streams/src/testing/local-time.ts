@@ -39,7 +39,7 @@ export class LocalTime {
     const before = JSON.stringify([...this.#notes]);
     for (const running of this.#tasks.filter(({ task }) => writers.stages.has(task.stage))) {
       const name = writers.nameOf(running.task);
-      this.#notes.set(name, noteOf(running, this.#notes.get(name)?.timeMs ?? 0));
+      this.#notes.set(name, noteOf(running, [this.#notes.get(name)]));
     }
     const known = { notes: this.#notes, endOffsets: this.#endOffsets, stopped: new Set<string>() };
     let hasChanged = before !== JSON.stringify([...this.#notes]);

@@ -1,7 +1,7 @@
 import { type Consumer, type GroupMember, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
 import type { TopicLayout } from "../run/layout.ts";
 import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../run/own-topics.ts";
-import type { TaskNote } from "./task-notes.ts";
+import type { Progress, TaskNote } from "./task-notes.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the
 // task's name. An announcement shows that a process publishes notes, which processes of older versions do not.
@@ -9,14 +9,19 @@ import type { TaskNote } from "./task-notes.ts";
 /** The key of an announcement is this prefix and the name of the process. No task's name begins with the prefix. */
 const PROCESS_PREFIX = "@";
 
-/** A record of the topic: the progress of a task, or the announcement of a process. */
-interface WrittenNote {
+interface WrittenProgress {
   /** The task's watermark: it will write no records with an earlier source time. 0 in an announcement. */
   readonly time: number;
   /** The end offsets of the task's input partitions if it has read them all; otherwise null. */
   readonly ends: TaskNote["ends"];
-  /** The same two fields for the task's external topics alone. */
-  readonly source?: { readonly time: number; readonly ends: TaskNote["ends"] };
+}
+
+/** A record of the topic: the progress of a task, or the announcement of a process. */
+interface WrittenNote extends WrittenProgress {
+  /** The progress in the task's external topics alone. */
+  readonly source?: WrittenProgress;
+  /** The progress of each topic that the task writes, if its records can return to its stage. */
+  readonly topics?: Readonly<Record<string, WrittenProgress>>;
   /**
    * Only in an announcement: the member id of the process in the consumer group. The name in the key is not enough: a process of an older
    * version could later run under the same name, and would seem to have announced itself.
@@ -166,12 +171,23 @@ export class NoteLog implements AsyncDisposable {
   }
 }
 
-function toWritten({ timeMs, ends, source }: TaskNote): WrittenNote {
-  return { time: timeMs, ends, ...(source && { source: { time: source.timeMs, ends: source.ends } }) };
+function toWritten(note: TaskNote): WrittenNote {
+  return converted(note, ({ timeMs, ends }: Progress) => ({ time: timeMs, ends }));
 }
 
-function fromWritten({ time, ends, source }: WrittenNote): TaskNote {
-  return { timeMs: time, ends, ...(source && { source: { timeMs: source.time, ends: source.ends } }) };
+function fromWritten(note: WrittenNote): TaskNote {
+  return converted(note, ({ time, ends }: WrittenProgress) => ({ timeMs: time, ends }));
+}
+
+type NoteOf<P> = P & { readonly source?: P; readonly topics?: Readonly<Record<string, P>> };
+
+function converted<From, To>(note: NoteOf<From>, convert: (progress: From) => To): NoteOf<To> {
+  const { source, topics } = note;
+  return {
+    ...convert(note),
+    ...(source !== undefined && { source: convert(source) }),
+    ...(topics && { topics: Object.fromEntries(Object.entries(topics).map(([name, progress]) => [name, convert(progress)])) }),
+  };
 }
 
 function isSameNote(one: TaskNote, other: TaskNote | undefined): boolean {

@@ -126,9 +126,11 @@ export class SharedTime implements AsyncDisposable {
     await Promise.all(inputs.filter(({ isEmpty }) => isEmpty).map((input) => this.#options.skipOffsetGaps(input)));
     const writingTasks = tasks.filter(({ task }) => this.#writers.stages.has(task.stage));
     // The note last read may be older than this process's latest. Repeating it would make the two alternate for as long as the task waits.
-    const lastNoteMs = (running: RunningTask): number =>
-      Math.max(log.notes.get(this.#writers.nameOf(running.task))?.timeMs ?? 0, this.#ownNotes.get(running)?.timeMs ?? 0);
-    this.#ownNotes = new Map(writingTasks.map((task) => [task, noteOf(task, lastNoteMs(task))]));
+    const lastNotes = (running: RunningTask): (TaskNote | undefined)[] => [
+      log.notes.get(this.#writers.nameOf(running.task)),
+      this.#ownNotes.get(running),
+    ];
+    this.#ownNotes = new Map(writingTasks.map((task) => [task, noteOf(task, lastNotes(task))]));
     log.publish(new Map(Array.from(this.#ownNotes, ([{ task }, note]) => [this.#writers.nameOf(task), note])));
     this.advance(tasks);
     const nowMs = this.#options.clock.monotonicMs();
@@ -252,7 +254,7 @@ export class SharedTime implements AsyncDisposable {
     const tasks = [...this.#writers.stages].flatMap((stage) => this.#writers.tasksOf(stage));
     const names = tasks.flatMap((task) => {
       const note = this.#stopped.has(task) ? undefined : notes.get(task);
-      return Object.keys(note?.ends ?? note?.source?.ends ?? {});
+      return [note, note?.source, ...Object.values(note?.topics ?? {})].flatMap((progress) => Object.keys(progress?.ends ?? {}));
     });
     const partitions = [...new Set(names)].map((name) => {
       const at = name.lastIndexOf("-");

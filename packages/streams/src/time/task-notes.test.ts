@@ -127,7 +127,7 @@ async function taskOf(program: Program, topic: string, records: readonly number[
   input.add({ records: [waitingBatch(batch)], highWatermark: records.length });
   running.processRecords(worked, Infinity);
   await task.runDueWork();
-  return { task, note: () => noteOf(running, 0) };
+  return { task, note: () => noteOf(running, []) };
 }
 
 test("a task that has read everything is done only after it has emitted the windows that close with the last record", async () => {

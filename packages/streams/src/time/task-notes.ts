@@ -1,5 +1,6 @@
 import type { Stage } from "../program/plan.ts";
 import type { Step } from "../program/step.ts";
+import type { OutputTiming } from "../program/timing.ts";
 import { partitionName } from "../run/input.ts";
 import type { RunningTask, TaskInput } from "../run/running-task.ts";
 import type { HeldTopicWriters } from "./writers.ts";
@@ -19,6 +20,8 @@ export interface TaskNote extends Progress {
    * The progress in external topics alone, whatever results the task holds. Missing if it reads none, and in the notes of earlier versions.
    */
   readonly source?: Progress;
+  /** The progress of each held topic that the task writes, if its stage has `outputsByTopic`. Earlier versions do not publish it. */
+  readonly topics?: Readonly<Record<string, Progress>>;
 }
 
 /** What this process knows about the tasks that downstream tasks may have to wait for. */
@@ -46,14 +49,18 @@ type Writers = Pick<HeldTopicWriters, "writerOf" | "tasksOf" | "peersOfTopic">;
  */
 export function progressOfTopic(topic: string, writers: Writers, known: KnownTasks): TopicProgress {
   const stage = writers.writerOf(topic) as Stage;
-  const upstream = stage.timing.outputTopics.map((input) => progressOfTopic(input, writers, known));
-  const { outputHolders, sources } = stage.timing;
+  const { outputsByTopic, sources } = stage.timing;
+  const { outputTopics, outputHolders } = outputsByTopic.get(topic) ?? stage.timing;
+  const upstream = outputTopics.map((input) => progressOfTopic(input, writers, known));
+  const hasCaughtUp = ({ timeMs }: TaskNote): boolean =>
+    upstream.length === 0 || (upstream.every(({ isDone }) => isDone) && upstream.some(({ untilMs }) => timeMs >= untilMs));
   // A task that can hold results is always waited for, and keeps up by following the others' time. That of an earlier version does not
   // follow.
   const isWaitedFor = (note: TaskNote): boolean => outputHolders.length > 0 && (sources.length === 0 || note.source !== undefined);
-  const isDone = (note: TaskNote): boolean =>
-    !isWaitedFor(note) && isAtEnd(note, known) && upstream.every(({ isDone, untilMs }) => isDone && note.timeMs >= untilMs);
-  const notes = notesOf(stage, writers, known).map((note) => note ?? NOT_STARTED);
+  const isDone = (note: TaskNote): boolean => !isWaitedFor(note) && isAtEnd(note, known) && hasCaughtUp(note);
+  const notes = notesOf(stage, writers, known).map((note) =>
+    outputsByTopic.has(topic) ? { ...note, ...(note?.topics?.[topic] ?? NOT_STARTED) } : (note ?? NOT_STARTED),
+  );
   const working = notes.filter((note) => !isDone(note));
   if (working.length > 0) return { isDone: false, untilMs: Math.min(...working.map(({ timeMs }) => timeMs)) };
   return { isDone: true, untilMs: Math.max(othersTime(writers.peersOfTopic(topic), writers, known), ...notes.map(({ timeMs }) => timeMs)) };
@@ -90,14 +97,31 @@ function notesOf(stage: Stage, writers: Pick<Writers, "tasksOf">, { notes, stopp
 }
 
 /** Creates the note of a task for the other processes, between two transactions.
- * @param previousMs the time of the task's last note, which may be that of another process; 0 without one */
-export function noteOf(running: RunningTask, previousMs: number): TaskNote {
+ * @param previous the task's last notes, which may be those of another process */
+export function noteOf(running: RunningTask, previous: readonly (TaskNote | undefined)[]): TaskNote {
   const { time, stage } = running.task;
-  const { sources, outputSources, outputTopics, outputHolders } = stage.timing;
-  const source = sources.length === 0 ? {} : { source: progressIn(running, sources) };
-  // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous time
-  // is repeated.
-  if (time.hasAdvanced) return { timeMs: previousMs, ends: null, ...source };
+  const { sources, outputsByTopic } = stage.timing;
+  const progressOf = (output: OutputTiming, ends: Progress["ends"], earlier: readonly (Progress | undefined)[]): Progress => {
+    const previousMs = Math.max(0, ...earlier.map((progress) => progress?.timeMs ?? 0));
+    // If stream time has advanced since the last transaction, windows may have closed whose results are not written yet, so the previous
+    // time is repeated.
+    return time.hasAdvanced ? { timeMs: previousMs, ends: null } : { timeMs: Math.max(previousMs, watermarkOf(running, output)), ends };
+  };
+  const topics = Array.from(outputsByTopic, ([topic, output]) => {
+    const inputs = running.inputs.filter(({ name }) => stage.sourceSteps.get(name)?.some((step) => output.outputSources.includes(step)));
+    const earlier = previous.map((note) => note?.topics?.[topic]);
+    return [topic, progressOf(output, endsOf(inputs), earlier)] as const;
+  });
+  return {
+    ...progressOf(stage.timing, time.waitsForOthers ? null : endsOf(running.inputs), previous),
+    ...(sources.length > 0 && { source: progressIn(running, sources) }),
+    ...(topics.length > 0 && { topics: Object.fromEntries(topics) }),
+  };
+}
+
+/** The earliest source time that a task may still write to an output. */
+function watermarkOf(running: RunningTask, { outputSources, outputTopics, outputHolders }: OutputTiming): number {
+  const { time } = running.task;
   const read = progressIn(
     running,
     outputSources.filter(({ reads }) => reads?.isInternal === false),
@@ -106,11 +130,7 @@ export function noteOf(running: RunningTask, previousMs: number): TaskNote {
   if (read.ends === null) limits.push(read.timeMs);
   // Inputs that are read to their end set no limit. If nothing else does, the task has reached the time of its latest record.
   if (limits.length === 0 && outputHolders.length === 0) limits.push(Math.max(0, ...outputSources.map((step) => time.sources.of(step))));
-  return {
-    timeMs: Math.max(previousMs, Math.min(time.heldOutputMs, ...limits)),
-    ends: time.waitsForOthers ? null : endsOf(running.inputs),
-    ...source,
-  };
+  return Math.min(time.heldOutputMs(outputHolders), ...limits);
 }
 
 /**

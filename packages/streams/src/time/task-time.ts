@@ -167,7 +167,10 @@ export class TaskTime {
    */
   markCompleteUntil(topic: string, ms: number, isDone = false): void {
     const readers = [...this.#steps.values()].filter(({ heldTopics }) => heldTopics.includes(topic));
-    const untilMs = isDone ? Math.max(ms, ...readers.map(({ time }) => time.latest)) : ms;
+    const { sourceSteps, timing } = this.#options.stage;
+    // The answers of a foreign-key join can have the time of the other table, which `ms` does not follow.
+    const carried = timing.outputsByTopic.size > 0 ? (sourceSteps.get(topic) ?? []).map((step) => this.sources.of(step)) : [];
+    const untilMs = isDone ? Math.max(ms, ...carried, ...readers.map(({ time }) => time.latest)) : ms;
     if (untilMs > this.completeUntilMs(topic)) this.#completeMs.set(topic, untilMs);
   }
 
@@ -178,11 +181,9 @@ export class TaskTime {
   }
 
   /**
-   * The earliest source time of a result that the task may still write to a held topic because a step holds it; Infinity if no step holds
-   * any.
+   * The earliest source time of a result that one of these steps may still emit because it holds it; Infinity without such steps.
    */
-  get heldOutputMs(): number {
-    const { outputHolders } = this.#options.stage.timing;
+  heldOutputMs(outputHolders: readonly Step[]): number {
     return Math.min(...[...this.#steps.values()].flatMap((timed) => (outputHolders.includes(timed.step) ? [outputMsOf(timed, 0)] : [])));
   }
 

@@ -35,7 +35,7 @@ test("no stage waits if no step uses stream time", () => {
   expect(held(orders.group().window(tumbling("1m")).count().to("out"))).toEqual([]);
 });
 
-test("stages that write to each other do not wait for each other", () => {
+test("the topics of a foreign-key join are held only if a later step uses stream time", () => {
   const customers = table("customers", json<{ country: string }>());
   const joined = table("open-orders", json<Order>()).join(
     customers,
@@ -46,7 +46,6 @@ test("stages that write to each other do not wait for each other", () => {
     .groupBy(({ country }) => country)
     .window(tumbling("1m"))
     .count({ name: "counts" });
-  const names = held(perCountry.to("out"));
-  expect(names).toContain("counts-input");
-  expect(names.filter((name) => name.includes("answers"))).toEqual([]);
+  expect(held(joined)).toEqual([]);
+  expect(held(perCountry).toSorted()).toEqual(["counts-input", "open-orders-by-customers-answers", "open-orders-by-customers-input"]);
 });
