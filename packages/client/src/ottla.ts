@@ -161,6 +161,12 @@ export class Ottla implements AsyncDisposable {
     return this.#cluster.topicCodecs.bind(codec, topic, part);
   }
 
+  /** Keeps this client from auto-creating the topic, so that sends to it fail once it is deleted.
+   * @internal */
+  neverAutoCreate(topic: string): void {
+    this.#cluster.metadata.neverCreated.add(topic);
+  }
+
   /** Runs a step of a codec, with backoff and logging while its errors are retriable.
    * @throws the first other error; the reason of the signal
    * @internal */

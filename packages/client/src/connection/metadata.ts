@@ -33,6 +33,8 @@ export interface MetadataOptions {
  * proves wrong.
  */
 export class Metadata {
+  /** The topics that no refresh may auto-create. */
+  readonly neverCreated = new Set<string>();
   readonly #options: MetadataOptions;
   readonly #topics: Topics;
   readonly #watched = new WatchedTopics();
@@ -100,7 +102,7 @@ export class Metadata {
   watch(name: string, shouldCreate: () => boolean = () => false): () => void {
     // The minimum interval applies to repeated refreshes, not to the first one of a topic.
     if (!this.#watched.has(name)) this.#notBeforeMs = Number.NEGATIVE_INFINITY;
-    const removeWatcher = this.#watched.add(name, shouldCreate);
+    const removeWatcher = this.#watched.add(name, () => !this.neverCreated.has(name) && shouldCreate());
     return () => {
       const wasLastWatcher = removeWatcher();
       if (wasLastWatcher) this.#topics.forget(name);
