@@ -17,7 +17,10 @@ function kafkaThat(allows: (topic: NewTopic) => boolean, existing: readonly stri
     listTopics: () => Promise.resolve(existing),
     describeTopics: ([name]: string[]) => Promise.resolve([{ name, id: "old", partitions: [{}, {}] }]),
   };
-  return { created, ottla: { admin: () => admin, protocol: () => Promise.resolve("kafka") } as unknown as Ottla };
+  return {
+    created,
+    ottla: { neverAutoCreate: () => {}, admin: () => admin, protocol: () => Promise.resolve("kafka") } as unknown as Ottla,
+  };
 }
 
 test("a cluster that accepts only three replicas gets three, and all settings", async () => {

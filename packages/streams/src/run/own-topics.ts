@@ -45,6 +45,8 @@ const secondChoices: Readonly<Record<string, string>> = { "segment.bytes": Strin
  */
 export async function createOwnTopics(ottla: Ottla, topics: readonly OwnTopic[]): Promise<readonly ExistingTopic[]> {
   if (topics.length === 0) return [];
+  // A broker would create a deleted topic again, empty and with the wrong settings.
+  for (const { name } of topics) ottla.neverAutoCreate(name);
   const admin = ottla.admin();
   try {
     return await admin.createTopics(topics, { ifNotExists: true });

@@ -27,6 +27,7 @@ test("old notes stay if the group cannot be described, and a program starts even
       },
       [Symbol.asyncDispose]: () => Promise.resolve(),
     }),
+    neverAutoCreate: () => {},
   } as unknown as Ottla;
   const plan = planOf(stream("numbers", json<number>()).to("doubled"));
   const check = (): Promise<void> =>

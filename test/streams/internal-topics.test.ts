@@ -1,0 +1,36 @@
+import { string } from "@ottla/client";
+import { stream } from "@ottla/streams";
+import { describe, expect, test } from "vitest";
+import { PROTOCOLS, simulated } from "./simulated.test.kit.ts";
+
+const counts = stream("in", string())
+  .groupBy((letter) => letter)
+  .count({ name: "counts" })
+  .to("out");
+
+describe.each(PROTOCOLS)("over %s, on a cluster that auto-creates topics", (protocol) => {
+  test.each(["p-counts-changelog", "p-counts-input"])("a program ends when %s is deleted, and does not create it again", (name) =>
+    simulated({ protocol }, async (s) => {
+      await using app = await s.start(counts);
+      await s.send({ value: "a" });
+      await s.wait(1_000);
+      await s.ottla.admin().deleteTopics([name]);
+      await s.send({ value: "a" });
+      await expect(Promise.race([app.finished, s.wait(150_000)])).rejects.toMatchObject({ name: "LostTopicError", topic: name });
+      expect(await s.ottla.admin().listTopics()).not.toContain(name);
+    }),
+  );
+});
+
+test("a deleted copy of the offsets comes back compacted, and the program continues", () =>
+  simulated({ protocol: "kafka" }, async (s) => {
+    await using _ = await s.start(counts);
+    await s.send({ value: "a" });
+    await s.wait(1_000);
+    await s.ottla.admin().deleteTopics(["p-task-offsets"]);
+    await s.send({ value: "a" });
+    await s.wait(45_000);
+    expect(await s.values()).toEqual(["1", "2"]);
+    const [described] = await s.ottla.admin().describeConfigs([{ topic: "p-task-offsets" }], { names: ["cleanup.policy"] });
+    expect(described?.configs[0]?.value).toBe("compact");
+  }));

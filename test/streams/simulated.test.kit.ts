@@ -1,0 +1,93 @@
+import { Ottla, type OutgoingRecord } from "@ottla/client";
+import { delay, type Logger, memoryHost, silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
+import { type Program, run, type RunOptions } from "@ottla/streams";
+
+export const PROTOCOLS = ["grpc", "kafka"] as const;
+
+interface SimulatedOptions {
+  readonly protocol?: (typeof PROTOCOLS)[number];
+  /** Turns ACLs on. Programs run as the user `app`, who has no permissions yet. */
+  readonly hasAcls?: boolean;
+}
+
+const ACL_SETTINGS = {
+  listeners: "SASL_PLAINTEXT://node:9092",
+  "grpc.security.protocol": "SASL_PLAINTEXT",
+  "sasl.initial.users": "admin=pencil, app=crayon",
+  "authorizer.class.name": "acl",
+  "super.users": "User:admin",
+};
+
+/** Runs a test in simulated time, with one node that has the topics `in` (two partitions) and `out`. Programs have the id `p`. */
+export async function simulated(options: SimulatedOptions, test: (scene: Scene) => Promise<void>): Promise<void> {
+  await using scene = new Scene(options);
+  await scene.run(test);
+}
+
+class Scene implements AsyncDisposable {
+  readonly ottla: Ottla;
+  /** The warnings and errors of the programs. */
+  readonly logged: string[] = [];
+  readonly #options: SimulatedOptions;
+  readonly #host = memoryHost({ seed: 1, hostName: "program" });
+  #node: Node | null = null;
+
+  constructor(options: SimulatedOptions) {
+    this.#options = options;
+    const login = options.hasAcls === true && { user: "admin", password: "pencil" };
+    this.ottla = new Ottla({ bootstrap: "node:9093", host: this.#host, logger: silentLogger, ...login });
+  }
+
+  async run(test: (scene: Scene) => Promise<void>): Promise<void> {
+    const { clock } = this.#host;
+    const host = memoryHost({ seed: 2, beside: this.#host, hostName: "node" });
+    const config = {
+      "node.id": 1,
+      "data.dir": "/data",
+      "controller.quorum.voters": "1@node:9095",
+      listeners: "node:9092",
+      "grpc.listeners": "node:9093",
+      "http.listeners": "",
+      "node.listeners": "node:9095",
+      "auto.create.topics.enable": "true",
+      ...(this.#options.hasAcls === true && ACL_SETTINGS),
+    };
+    this.#node = await clock.run(Node.start({ host, config, logger: silentLogger }));
+    const topics = [
+      { name: "in", partitions: 2 },
+      { name: "out", partitions: 1 },
+    ];
+    await clock.run(this.ottla.admin().createTopics(topics));
+    await clock.run(test(this));
+  }
+
+  start(program: Program, options: Partial<RunOptions> = {}): ReturnType<typeof run> {
+    const { protocol = "grpc", hasAcls = false } = this.#options;
+    const log = (_: object, text: string): void => void this.logged.push(text);
+    const logger: Logger = { ...silentLogger, warn: log, error: log };
+    const cluster = { bootstrap: protocol === "grpc" ? "node:9093" : "node:9092", ...(hasAcls && { user: "app", password: "crayon" }) };
+    return run(program, { ...cluster, host: this.#host, logger, id: "p", stateDirectory: "/state", ...options });
+  }
+
+  async send(...records: OutgoingRecord[]): Promise<void> {
+    await using producer = this.ottla.producer();
+    await producer.sendAll("in", records);
+  }
+
+  wait(ms: number): Promise<void> {
+    return delay(this.#host.clock, ms);
+  }
+
+  /** The values of a topic as text. */
+  async values(topic = "out"): Promise<string[]> {
+    const found: string[] = [];
+    await using consumer = this.ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end" });
+    for await (const { value } of consumer) found.push(String(value));
+    return found;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#host.clock.run(this.ottla.close().then(() => this.#node?.close()));
+  }
+}
