@@ -52,7 +52,8 @@ export function fitDeadLetter(
     ["MESSAGE_TOO_LARGE", { value: "", headers: [...added, [OMITTED_HEADER, "value,headers"]] }],
     ["MESSAGE_TOO_LARGE", { key: place, headers: [...added, [OMITTED_HEADER, "key,value,headers"]] }],
   ];
-  let fitted = letter;
+  // No producer can write such a timestamp, whatever the topic accepts.
+  let fitted = Number.isSafeInteger(letter.timestamp) && letter.timestamp >= -1 ? letter : { ...letter, timestamp: nowMs };
   for (const [error, change] of repairs) {
     const rejection = rejectionOf(fitted);
     if (!(rejection instanceof ProtocolError) || rejection.error !== error) continue;

@@ -7,6 +7,7 @@ import type { StreamRecord } from "../program/record.ts";
 import type { DropReason, Step, StepContext, Stores, TopicUse, StepProcessor } from "../program/step.ts";
 import type { GlobalValues } from "../state/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
+import { isImpossibleTime } from "../state/step-time.ts";
 import { type CommittedEntries, Store, type StoreDefinition, type Write } from "../state/store.ts";
 import { carriedSourceTime, withoutSourceTime, withSourceTime } from "../time/source-times.ts";
 import { TaskTime } from "../time/task-time.ts";
@@ -142,6 +143,12 @@ export class Task implements Stores {
 
   /** The time by which a record is ordered among the task's inputs: as the program defines it, and in an internal topic its source time. */
   timeOf(topic: string, record: ConsumerRecord): number {
+    const ms = this.#statedTimeOf(topic, record);
+    // Otherwise its partition would wait for as long as any other has records.
+    return isImpossibleTime(ms) ? 0 : ms;
+  }
+
+  #statedTimeOf(topic: string, record: ConsumerRecord): number {
     for (const { step } of this.#sources.get(topic) ?? []) {
       if (step.reads?.isInternal === true) return carriedSourceTime(record);
       const ms = step.timeOf === null ? -1 : this.#eventTimeOf(step, record);
@@ -272,7 +279,7 @@ export class Task implements Stores {
     const reachedMs = sources.of(step);
     const sourceMs = reads.isInternal ? carriedSourceTime(record) : Math.max(timestamp, reachedMs);
     // The time of a tombstone is not from the user's function, and may be on another scale.
-    const isLatest = sourceMs > reachedMs && (timeOf === null || decoded.value !== null);
+    const isLatest = sourceMs > reachedMs && !isImpossibleTime(sourceMs) && (timeOf === null || decoded.value !== null);
     // A time far in the future counts only if the program keeps the record, so that a filter can protect the windows after it from bad
     // timestamps.
     const isDoubtful = isLatest && this.#isFarAhead(sourceMs);

@@ -17,6 +17,11 @@ export function latestRecordTime(store: Pick<Store<number, string>, "get">): num
   return Math.max(store.get(NOW) ?? 0, store.get(LATEST) ?? 0);
 }
 
+/** Whether a time is beyond the whole numbers of JavaScript, as today is in nanoseconds. */
+export function isImpossibleTime(ms: number): boolean {
+  return ms > Number.MAX_SAFE_INTEGER;
+}
+
 export interface StepTimeRules {
   /** Returns the stream time at which all results of records up to `latestMs` have been emitted. */
   settledMs(latestMs: number): number;
@@ -74,9 +79,11 @@ export class StepTime {
     return Math.max(sourceMs, this.#now);
   }
 
-  /** Advances as if a record with this time had arrived. */
+  /** Advances as if a record with this time had arrived.
+   * @throws RangeError for an impossible time, which would make all further records late */
   observe(ms: number): void {
     if (ms <= this.#latest) return;
+    if (isImpossibleTime(ms)) throw new RangeError(`Cannot use the time ${ms}: it must be in milliseconds since 1970, not in nanoseconds`);
     this.#latest = ms;
     this.#now = this.#nowAt(this.#limitMs);
   }
