@@ -1,4 +1,4 @@
-import { type Admin, type CallOptions, OptionError, type Ottla } from "@ottla/client";
+import { type Admin, type CallOptions, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
@@ -99,6 +99,7 @@ export async function prepareTopics(
   const listed = new Set(await admin.listTopics());
   // The topics of global tables are only checked to exist.
   const missing = [...external, ...new Set(Array.from(globalTables, ({ topic }) => topic.name))].filter((name) => !listed.has(name));
+  for (const name of missing) await checkMayDescribe(admin, name);
   if (missing.length > 0) throw new MissingTopicError(missing, isOnKafka);
   const described = await admin.describeTopics([...external]);
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
@@ -143,6 +144,17 @@ export async function prepareTopics(
     changelogs,
     fullName: ({ topic, isInternal }) => (isInternal ? prefixed(topic) : topic),
   };
+}
+
+/** The list of topics leaves out those that the user may not describe, whether they exist or not.
+ * @throws ProtocolError that names the permission */
+async function checkMayDescribe(admin: Admin, topic: string): Promise<void> {
+  try {
+    await admin.describeTopics([topic]);
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError) || cause.error !== "TOPIC_AUTHORIZATION_FAILED") return;
+    throw new ProtocolError(cause.error, `Cannot read "${topic}": the program's user needs the Read permission on this topic`, { cause });
+  }
 }
 
 /** The partition count of a stage: the largest count among the external topics that it reads.

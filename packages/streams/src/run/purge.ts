@@ -1,9 +1,11 @@
-import type { Ottla, TopicPartitionOffset } from "@ottla/client";
+import { type ErrorName, type Ottla, ProtocolError, type TopicPartitionOffset } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
 
 const INTERVAL_MS = 30_000;
+/** The errors that every later deletion gets too. */
+const rejections: ReadonlySet<ErrorName> = new Set(["TOPIC_AUTHORIZATION_FAILED", "POLICY_VIOLATION", "UNSUPPORTED_VERSION"]);
 
 /**
  * Deletes processed records from the internal (repartition) topics of a streams program. Those topics have unlimited retention, so nothing
@@ -13,12 +15,15 @@ export class RepartitionPurger {
   readonly #ottla: Ottla;
   readonly #clock: Clock;
   readonly #layout: TopicLayout;
+  /** Cleared after its first call. */
+  #warn: ((text: string) => void) | null;
   /** The offsets before which records can be deleted, by partition. */
   readonly #processed = new Map<string, TopicPartitionOffset>();
   /** When the last deletion was requested; at first, when this object was created. */
   #lastMs: number;
 
-  constructor(ottla: Ottla, clock: Clock, layout: TopicLayout) {
+  constructor(ottla: Ottla, clock: Clock, layout: TopicLayout, warn: (text: string) => void) {
+    this.#warn = warn;
     this.#ottla = ottla;
     this.#clock = clock;
     this.#layout = layout;
@@ -39,6 +44,16 @@ export class RepartitionPurger {
     this.#ottla
       .admin()
       .deleteRecords(records)
-      .catch(() => {}); // the next deletion in the same partition covers these records too
+      .catch((error: unknown) => this.#onFailed(error, new Set(records.map(({ topic }) => topic))));
+  }
+
+  /** Other errors pass, and the next deletion in the same partition covers these records too. */
+  #onFailed(error: unknown, topics: ReadonlySet<string>): void {
+    if (!(error instanceof ProtocolError) || !rejections.has(error.error)) return;
+    const names = Array.from(topics, (topic) => `"${topic}"`).join(", ");
+    const why =
+      error.error === "TOPIC_AUTHORIZATION_FAILED" ? "the program's user needs the Delete permission on its own topics" : error.message;
+    this.#warn?.(`processed records cannot be deleted from ${names}, so they fill the brokers' disks: ${why}`);
+    this.#warn = null;
   }
 }

@@ -33,6 +33,7 @@ import type { Task } from "./task.ts";
 import { TaskOpener } from "./task-opener.ts";
 import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
 import type { TopicCodecs } from "./topic-codecs.ts";
+import { warnUser } from "./warnings.ts";
 
 /**
  * How often to check whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be fetched.
@@ -202,7 +203,7 @@ export class Session implements AsyncDisposable {
       time: this.#time,
       resumeReading: () => this.#paused.resume(),
     });
-    this.#purge = new RepartitionPurger(ottla, clock, layout);
+    this.#purge = new RepartitionPurger(ottla, clock, layout, (text) => warnUser(logger, id, {}, text));
 
     // A task that reads one of these repartition topics does not advance its stream time past that of the tasks that write the topic.
     const { heldTopics } = this.#time;
