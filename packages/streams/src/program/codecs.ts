@@ -69,6 +69,8 @@ export function windowedStoreCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
   };
 }
 
+const windowedTopicCodecs = new WeakSet<Codec<unknown>>();
+
 /** The codec of windowed keys in output topics: `{"key":"DE","start":"2026-12-20T10:00:00.000Z","end":"2026-12-20T10:01:00.000Z"}`. */
 export function windowedTopicCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
   const text = json<{ key: string | { base64: string }; start: string; end: string }>();
@@ -76,7 +78,7 @@ export function windowedTopicCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
   // A string key need not be encoded and decoded again: `toWellFormed` replaces lone surrogates, just as encoding it as UTF-8 would.
   const keyJson = (key: unknown): string =>
     JSON.stringify(hasStringKeys && typeof key === "string" ? key.toWellFormed() : textOrBase64(keys.encode(key as K)));
-  return {
+  const codec: Codec<Windowed<K>> = {
     name: `windowed ${keys.name}`,
     // Building the JSON by hand gives the same bytes as `text.encode`, in half the time. `writesText` converts the returned string to
     // bytes.
@@ -87,6 +89,14 @@ export function windowedTopicCodec<K>(keys: Codec<K>): Codec<Windowed<K>> {
       return { key: keys.decode(encoded), start: readDate(start), end: readDate(end) };
     },
   };
+  windowedTopicCodecs.add(codec);
+  return codec;
+}
+
+/** The codec with which a sink writes keys to a typed topic. A topic with text keys gets a windowed key as its JSON text.
+ * @param keys the codec that the stream or table has for keys in topics */
+export function sinkKeyCodec(keys: Codec<unknown>, ofTopic: Codec<unknown, never>): Codec<unknown> {
+  return ofTopic === string() && windowedTopicCodecs.has(keys) ? { ...keys, decode: (bytes) => ofTopic.decode(bytes) } : ofTopic;
 }
 
 /** Represents bytes in JSON: valid UTF-8 as a string, other bytes as base64. */

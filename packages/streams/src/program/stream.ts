@@ -4,12 +4,13 @@ import { mapAsync } from "../steps/map-async.ts";
 import { processStep, type OwnStepOptions } from "../steps/process-step.ts";
 import { streamJoin } from "../steps/stream-join.ts";
 import { globalTableJoin, streamTableJoin } from "../steps/stream-table-join.ts";
+import { sinkKeyCodec } from "./codecs.ts";
 import { type Duration, toMs } from "./duration.ts";
 import { GlobalTable } from "./global-table.ts";
 import { Grouped } from "./grouped.ts";
 import { hasVaryingBytes, internalKeyCodec } from "./key-codecs.ts";
 import { checkSameKeyCodec, checkedKey } from "./keys.ts";
-import { type Change, type StreamRecord, withValue } from "./record.ts";
+import { type Change, type StreamRecord, type Windowed, withValue } from "./record.ts";
 import { unchanged, Step, type StepContext, type StepProcessor, writeTo } from "./step.ts";
 import { checkedIterable, checkedSync } from "./synchronous.ts";
 import { Table } from "./table.ts";
@@ -229,13 +230,11 @@ export class Stream<V, K = string> {
     });
   }
 
-  /** Writes the records to a topic. */
-  to(to: string | TopicAccepting<V, K>): this {
+  /** Writes the records to a topic. If its keys are text, a windowed key is written as JSON. */
+  to(to: string | TopicAccepting<V, K> | TopicAccepting<V, K extends Windowed<unknown> ? string : K>): this {
     const { step, keys, values } = this.internals;
-    writeTo(step, {
-      ...(typeof to === "string" ? topicOf(to, externalCodec(values), { key: externalCodec(keys) }) : to),
-      isInternal: false,
-    });
+    const target = typeof to === "string" ? topicOf(to, externalCodec(values), { key: externalCodec(keys) }) : to;
+    writeTo(step, { ...target, key: sinkKeyCodec(keys, target.key), isInternal: false });
     return this;
   }
 

@@ -6,9 +6,10 @@ import { type FormerValues, withFormerValues } from "../steps/former-values.ts";
 import { repartitionTable } from "../steps/group-table.ts";
 import { storedTable } from "../steps/stored-table.ts";
 import { joinTables } from "../steps/table-join.ts";
+import { sinkKeyCodec } from "./codecs.ts";
 import { GroupedTable } from "./grouped-table.ts";
 import { hasVaryingBytes, internalKeyCodec } from "./key-codecs.ts";
-import type { Change, StreamRecord } from "./record.ts";
+import type { Change, StreamRecord, Windowed } from "./record.ts";
 import { unchanged, Step, type StepOptions, type Stores, type TopicUse, writeTo } from "./step.ts";
 import { checkedSync } from "./synchronous.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";
@@ -144,11 +145,14 @@ export class Table<V, K = string> {
     return new GroupedTable(repartitionTable(this.internals, key, internalKeyCodec(keys)), Table);
   }
 
-  /** Writes each change to a topic. A deleted key becomes a tombstone, so the topic may be compacted. */
-  to(to: string | TopicAccepting<V, K>): this {
+  /**
+   * Writes each change to a topic. A deleted key becomes a tombstone, so the topic may be compacted. If the topic's keys are text, a
+   * windowed key is written as JSON.
+   */
+  to(to: string | TopicAccepting<V, K> | TopicAccepting<V, K extends Windowed<unknown> ? string : K>): this {
     const { step, keys, topicKeys = keys, values } = this.internals;
     const target = typeof to === "string" ? topicOf(to, externalCodec(values), { key: externalCodec(topicKeys) }) : to;
-    writeTo(step, { ...target, isInternal: false }, (change) => (change as Change<V>).after);
+    writeTo(step, { ...target, key: sinkKeyCodec(topicKeys, target.key), isInternal: false }, (change) => (change as Change<V>).after);
     return this;
   }
 
