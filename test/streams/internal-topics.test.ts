@@ -34,3 +34,18 @@ test("a deleted copy of the offsets comes back compacted, and the program contin
     const [described] = await s.ottla.admin().describeConfigs([{ topic: "p-task-offsets" }], { names: ["cleanup.policy"] });
     expect(described?.configs[0]?.value).toBe("compact");
   }));
+
+test("a program warns that it continues from the copy of its offsets, because a reset may have gone with the group", () =>
+  simulated({ protocol: "kafka" }, async (s) => {
+    const runOnce = async (): Promise<void> => {
+      await using _ = await s.start(counts);
+      await s.send({ value: "a", partition: 0 });
+      await s.wait(1_000);
+    };
+    await runOnce();
+    expect(s.logged).toEqual([]);
+    await s.ottla.admin().deleteGroups(["p"]);
+    await runOnce();
+    expect(await s.values()).toEqual(["1", "2"]);
+    expect(s.logged).toEqual([expect.stringMatching(/offsets of .*in-0.* have expired.*reset them again/)]);
+  }));

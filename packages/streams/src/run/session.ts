@@ -33,7 +33,7 @@ import type { Task } from "./task.ts";
 import { TaskOpener } from "./task-opener.ts";
 import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
 import type { TopicCodecs } from "./topic-codecs.ts";
-import { warnUser } from "./warnings.ts";
+import { warnOfSavedOffsets, warnUser } from "./warnings.ts";
 
 /**
  * How often to check whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be fetched.
@@ -137,7 +137,12 @@ export class Session implements AsyncDisposable {
     // second time.
     this.#consumer.keepOffsets();
     const savedOffsets = layout.savesOffsets ? new SavedOffsets({ ottla, clock, id, layout }) : null;
-    if (savedOffsets !== null) this.#consumer.startUncommittedAt((partitions, limit) => savedOffsets.find(partitions, limit));
+    if (savedOffsets !== null)
+      this.#consumer.startUncommittedAt(async (partitions, limit) => {
+        const found = await savedOffsets.find(partitions, limit);
+        if (found.length > 0) warnOfSavedOffsets(found, id, logger);
+        return found;
+      });
     this.#savedOffsets = savedOffsets;
     if (options.telemetry !== null) this.#consumer.reportLag(options.telemetry);
     this.#tasks = new Tasks({

@@ -1,8 +1,9 @@
-import type { Ottla } from "@ottla/client";
+import type { Ottla, TopicPartition } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { programNamesOf } from "../program/versions.ts";
-import type { TopicLayout } from "./layout.ts";
+import { partitionName } from "./input.ts";
+import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
 import type { RunSettings } from "./options.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
@@ -49,6 +50,13 @@ export function warnOfTombstones({ changelogs }: TopicLayout, id: string, logger
         { topic },
         `delete.retention.ms of "${topic}" is only ${ms}: deleted keys can come back if a restore takes longer than that. Raise it to a day or more`,
       );
+}
+
+/** Warns that partitions continue at the copy of their offsets. Kafka's tools reset only the group, and leave no trace once that is gone. */
+export function warnOfSavedOffsets(partitions: readonly TopicPartition[], id: string, logger: Logger): void {
+  const what = `the group's offsets of ${partitions.map(partitionName).join(", ")} have expired or were deleted`;
+  const text = `${what}, so the program continues where it had stopped, according to "${savedOffsetsTopic(id)}". If you have reset them since then, stop the program and reset them again`;
+  warnUser(logger, id, {}, text);
 }
 
 export interface RemovedRecordsOptions {
