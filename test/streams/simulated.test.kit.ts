@@ -9,6 +9,8 @@ interface SimulatedOptions {
   readonly protocol?: (typeof PROTOCOLS)[number];
   /** Turns ACLs on. Programs run as the user `app`, who has no permissions yet. */
   readonly hasAcls?: boolean;
+  /** Whether the node auto-creates topics, as it does by default. */
+  readonly createsTopics?: boolean;
 }
 
 const ACL_SETTINGS = {
@@ -50,7 +52,7 @@ class Scene implements AsyncDisposable {
       "grpc.listeners": "node:9093",
       "http.listeners": "",
       "node.listeners": "node:9095",
-      "auto.create.topics.enable": "true",
+      "auto.create.topics.enable": String(this.#options.createsTopics ?? true),
       ...(this.#options.hasAcls === true && ACL_SETTINGS),
     };
     this.#node = await clock.run(Node.start({ host, config, logger: silentLogger }));

@@ -29,6 +29,7 @@ export {
 export { App, type AppStatus } from "./run/app.ts";
 export type { OnError, RunOptions } from "./run/options.ts";
 export { run } from "./run/run.ts";
+export type { StalledPartition } from "./run/stall-watch.ts";
 export { ElsewhereError, LostTopicError, ProcessError } from "./run/errors.ts";
 export { TableView, type When, WindowView } from "./queries/store-view.ts";
 export type { Moment, OwnStepOptions } from "./steps/process-step.ts";

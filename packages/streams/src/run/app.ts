@@ -22,6 +22,7 @@ import { RecordLimits } from "./record-limits.ts";
 import { isNameTaken, isRecoverable, isTopicError } from "./recoverable.ts";
 import { markProgramEnded } from "./same-id.ts";
 import { Session } from "./session.ts";
+import { type StalledPartition, StallWatch } from "./stall-watch.ts";
 import { StepCounts } from "./step-counts.ts";
 import { CodecWaitError, type TopicCodecs } from "./topic-codecs.ts";
 import { WorkStatistics } from "./work-statistics.ts";
@@ -71,6 +72,8 @@ export interface AppStatus {
    * are emitted when later records or the option `idleAfter` advance stream time.
    */
   readonly waiting: readonly WaitingResult[];
+  /** The input partitions that have records to process, and whose tasks have made no progress for 30 s, with the reason. */
+  readonly stalled: readonly StalledPartition[];
 }
 
 /** A running program, or the part of it that runs in this process. Made by `run`. */
@@ -84,6 +87,9 @@ export class App implements AsyncDisposable {
   readonly #counts = new StepCounts();
   readonly #limits: RecordLimits;
   readonly #statistics: WorkStatistics;
+  readonly #stalls: StallWatch;
+  /** The message of the error that has ended the latest session; null while a session runs, and before the first. */
+  #lastError: string | null = null;
   /** Settles {@link finished}. */
   #finish: (outcome: Promise<void>) => void = () => {};
   /** Resolves when the first session has joined the group. */
@@ -109,6 +115,14 @@ export class App implements AsyncDisposable {
     this.#session = this.#newSession();
     this.#queries = new Queries({ ...dependencies, clock: this.#clock, local: this.#localTasks() });
     this.#statistics = new WorkStatistics({ ...dependencies, clock: this.#clock, counts: this.#counts, tasks: () => this.#session.tasks });
+    this.#stalls = new StallWatch({
+      clock: this.#clock,
+      pending: () =>
+        this.#lastError === null || this.#session.restoring.length > 0
+          ? this.#session.pending
+          : { reason: `the program is recovering from: ${this.#lastError}` },
+      onStalled: (text) => warnUser(dependencies.logger, dependencies.settings.id, {}, text),
+    });
   }
 
   /** Where this process answers queries, as `host:port`; null without the option `listen`. */
@@ -131,7 +145,8 @@ export class App implements AsyncDisposable {
       partition,
       lag,
     }));
-    return { state: this.#state, partitions, restoring, standbys, dropped: this.#dropped.counts, waiting: this.#session.waiting };
+    const [{ waiting }, { stalled }] = [this.#session, this.#stalls];
+    return { state: this.#state, partitions, restoring, standbys, dropped: this.#dropped.counts, waiting, stalled };
   }
 
   /**
@@ -195,6 +210,7 @@ export class App implements AsyncDisposable {
     } catch (error) {
       this.#state = "failed";
       this.#dependencies.codecs.close();
+      this.#stalls[Symbol.dispose]();
       void this.#statistics[Symbol.asyncDispose]();
       void this.#limits[Symbol.asyncDispose]();
       logger.error({ program: settings.id, error: messageOf(error) }, `the program has ended: ${messageOf(error)}`);
@@ -210,11 +226,14 @@ export class App implements AsyncDisposable {
     while (!this.#closing.signal.aborted) {
       try {
         await this.#session.join();
+        this.#lastError = null;
         this.#state = "running";
         this.#resolveJoined();
         // `failed` and `damaged` never resolve. They reject when a global table cannot be read, or the local state turns out to be damaged.
         return await Promise.race([this.#session.run(), this.#dependencies.globals.failed, this.#dependencies.state.damaged]);
       } catch (error) {
+        if (!this.#closing.signal.aborted) this.#stalls.check(); // a session can fail between two checks
+        this.#lastError = messageOf(error);
         await this.#session.close().catch(() => {}); // keep the original error, which says more than one from closing
         if (this.#closing.signal.aborted) return;
         // A session that has committed made progress, so the backoff and the count of consecutive timeouts start over.
@@ -296,6 +315,7 @@ export class App implements AsyncDisposable {
     const { ottla, host, ownsHost, state, settings } = this.#dependencies;
     this.#closing.abort(new Error("the program was closed"));
     this.#dependencies.codecs.close();
+    this.#stalls[Symbol.dispose]();
     await this.#queries[Symbol.asyncDispose]();
     await this.#limits[Symbol.asyncDispose]();
     await this.#session.close();

@@ -124,6 +124,7 @@ export class Committer {
       ),
     );
     for (const { task } of tasks) task.onCommitted(); // tells the task that its state changes are stored
+    for (const task of tasks) task.committedCount = task.recordCount;
     for (const { input, offset } of offsets) input.committed = offset;
     this.hasCommitted = true;
     this.#workMs = Math.min(MAX_WORK_MS, WORK_PER_COMMIT * (clock.monotonicMs() - workedUntilMs));

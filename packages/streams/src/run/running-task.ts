@@ -18,6 +18,8 @@ export class RunningTask {
   readonly inputs: readonly TaskInput[];
   /** How many records the task has processed. */
   recordCount = 0;
+  /** How many of them are committed. */
+  committedCount = 0;
   /** Whether the task is paused, because it is too far ahead of the slowest task of the program. */
   isAhead = false;
   readonly #heads: readonly Head[];

@@ -20,6 +20,7 @@ import { BacklogWait } from "./old-records.ts";
 import type { RunSettings } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { PausedInputs } from "./paused-inputs.ts";
+import { type PendingInput, pendingInputs } from "./pending-inputs.ts";
 import { RepartitionPurger } from "./purge.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import type { RunningTask } from "./running-task.ts";
@@ -244,6 +245,10 @@ export class Session implements AsyncDisposable {
 
   get waiting(): readonly WaitingResult[] {
     return this.#waiting.of(this.#tasks.all);
+  }
+
+  get pending(): readonly PendingInput[] {
+    return pendingInputs(this.#tasks, this.restoring);
   }
 
   get standbys(): Standbys["all"] {

@@ -43,6 +43,11 @@ export class Tasks {
     return this.#running;
   }
 
+  /** The assigned partitions, including those whose tasks are not open yet. */
+  get inputs(): readonly Input[] {
+    return [...this.#inputs.values()];
+  }
+
   /** Whether any of the partitions of a task are assigned to this process. */
   has({ stage, partition }: TaskId): boolean {
     return [...this.#inputs.values()].some(

@@ -1,0 +1,64 @@
+import type { TopicPartition } from "@ottla/client";
+import { type Input, partitionName } from "./input.ts";
+import type { RunningTask } from "./running-task.ts";
+import type { StoreRestorer } from "./store-restorer.ts";
+import type { Tasks } from "./tasks.ts";
+
+/** An input partition with records that are not processed and committed. */
+export interface PendingInput extends TopicPartition {
+  /** Changes whenever its task makes progress; null if the task has made none in this session. */
+  readonly progress: string | null;
+  /** What the task waits for, if it makes no progress. */
+  readonly reason: string;
+}
+
+/** The inputs of a session that have records to process. */
+export function pendingInputs(tasks: Pick<Tasks, "all" | "inputs">, restoring: readonly StoreRestorer[]): PendingInput[] {
+  const running = new Map(tasks.all.flatMap((task) => task.inputs.map(({ input }) => [input, task] as const)));
+  const ofAllTasks = committedOffsets([...running.keys()]);
+  return tasks.inputs.flatMap((input): PendingInput | [] => {
+    const { topic, partition } = input;
+    const task = running.get(input);
+    if (task === undefined) return input.position < 0 || hasUnread(input) ? { topic, partition, ...ofUnopenedTask(restoring) } : [];
+    const isUncommitted = task.recordCount > task.committedCount && input.position !== input.committed;
+    if (!isUncommitted && !hasUnread(input)) return [];
+    const reason = waitOf(task);
+    if (reason !== null) return { topic, partition, progress: committedOffsets(task.inputs.map((each) => each.input)), reason };
+    // Records are processed in the order of their times, so a task may wait for its turn while others make progress.
+    const uncommitted =
+      "the transaction does not end; it waits for a call of mapAsync, a topic that accepts no records, or its coordinator";
+    return { topic, partition, progress: ofAllTasks, reason: uncommitted };
+  });
+}
+
+function hasUnread(input: Input): boolean {
+  return !input.isEmpty || input.isPreparing || input.position < input.endOffset;
+}
+
+function committedOffsets(inputs: readonly Input[]): string | null {
+  return inputs.some(({ committed }) => committed >= 0) ? inputs.map(({ committed }) => committed).join() : null;
+}
+
+/** Only a few tasks are restored at a time, so the others count each restore as progress. */
+function ofUnopenedTask(restoring: readonly StoreRestorer[]): Pick<PendingInput, "progress" | "reason"> {
+  if (restoring.length === 0)
+    return {
+      progress: null,
+      reason: "the task cannot start; it waits for a global table, or for the open transaction of its previous owner",
+    };
+  const stores = Array.from(new Set(restoring.map(({ part }) => `"${part.store}"`))).join(", ");
+  return {
+    progress: `restored ${restoring.map(({ offset }) => offset).join()}`,
+    reason: `the restore of ${stores} gets no records; a changelog has no leader, or an open transaction`,
+  };
+}
+
+/** Why a task cannot process its next record; null if it can. */
+function waitOf({ laggingInputs: [lagging], isAhead }: RunningTask): string | null {
+  if (isAhead) return "the task is far ahead of another one, and waits for it; check the lag and the logs of the other processes";
+  if (lagging === undefined) return null;
+  const name = partitionName(lagging);
+  if (lagging.isPreparing) return `the next record of ${name} waits for its schema from the registry`;
+  if (lagging.isBeingFilled) return `the task waits until a table is copied to ${name}`;
+  return `the records of ${name} do not arrive; it has no leader, or an open transaction`;
+}
