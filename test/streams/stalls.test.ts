@@ -1,6 +1,8 @@
+import * as opentelemetry from "@opentelemetry/api";
 import { type Codec, string } from "@ottla/client";
 import { stream } from "@ottla/streams";
 import { expect, test } from "vitest";
+import { Sdk } from "../cluster/opentelemetry.test.kit.ts";
 import { simulated } from "./simulated.test.kit.ts";
 
 /** Text whose value "unknown" cannot be decoded until `release` is called, like a record whose schema the registry does not return. */
@@ -37,11 +39,14 @@ test("a partition that waits with a full buffer does not stop the others, and sa
 
 test("a program whose output cannot be written is stalled, however often it starts over", () =>
   simulated({ createsTopics: false }, async (s) => {
-    await using app = await s.start(stream("in", string()).to("missing"));
+    await using sdk = new Sdk();
+    await using app = await s.start(stream("in", string()).to("missing"), { opentelemetry });
     await s.send({ value: "a", partition: 1 });
     await s.wait(40_000);
     expect(app.status.stalled).toMatchObject([{ topic: "in", partition: 1 }]);
     expect(s.logged.filter((text) => text.startsWith("no progress in in-1"))).toHaveLength(1);
+    const [point] = await sdk.metric("ottla.consumer.stalled");
+    expect(point?.value).toBeGreaterThanOrEqual(30);
     await s.ottla.admin().createTopic({ name: "missing", partitions: 1 });
     await s.wait(20_000);
     expect([await s.values("missing"), app.status.stalled]).toEqual([["a"], []]);

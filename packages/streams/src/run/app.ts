@@ -116,6 +116,8 @@ export class App implements AsyncDisposable {
     this.#queries = new Queries({ ...dependencies, clock: this.#clock, local: this.#localTasks() });
     this.#statistics = new WorkStatistics({ ...dependencies, clock: this.#clock, counts: this.#counts, tasks: () => this.#session.tasks });
     this.#stalls = new StallWatch({
+      id: dependencies.settings.id,
+      telemetry: dependencies.telemetry,
       clock: this.#clock,
       pending: () =>
         this.#lastError === null || this.#session.restoring.length > 0

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "@ottla/client";
+import type { Telemetry, TopicPartition } from "@ottla/client";
 import type { Clock, Timer } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import type { PendingInput } from "./pending-inputs.ts";
@@ -20,6 +20,9 @@ interface Watched extends PendingInput {
 
 export interface StallWatchOptions {
   readonly clock: Clock;
+  /** The id of the program. */
+  readonly id: string;
+  readonly telemetry: Telemetry | null;
   /** @returns why the program is between two sessions, or else the inputs with unprocessed records */
   pending(): readonly PendingInput[] | { readonly reason: string };
   /** Called once for each stall, with the partitions that have stalled for one reason. */
@@ -31,10 +34,15 @@ export class StallWatch implements Disposable {
   readonly #options: StallWatchOptions;
   #watched = new Map<string, Watched>();
   #timer: Timer;
+  readonly #endMetrics: (() => void) | undefined;
 
   constructor(options: StallWatchOptions) {
     this.#options = options;
     this.#timer = this.#schedule();
+    this.#endMetrics = options.telemetry?.stalled.add({
+      group: options.id,
+      measure: () => Promise.resolve(this.stalled.map((stall) => ({ ...stall, value: stall.stalledMs / 1_000 }))),
+    });
   }
 
   get stalled(): StalledPartition[] {
@@ -67,6 +75,7 @@ export class StallWatch implements Disposable {
   [Symbol.dispose](): void {
     this.#timer.cancel();
     this.#watched.clear();
+    this.#endMetrics?.();
   }
 
   #schedule(): Timer {
