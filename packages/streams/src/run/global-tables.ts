@@ -4,8 +4,10 @@ import { GlobalValues } from "../state/global-values.ts";
 import { ProcessError } from "./errors.ts";
 import { isLostHistory } from "./lost-history.ts";
 import type { TopicCodecs } from "./topic-codecs.ts";
+import type { RunSettings } from "./options.ts";
 
 type AnyTable = GlobalTable<unknown, unknown>;
+type InputLimits = RunSettings["inputLimits"];
 
 /** Keeps the values of global tables up to date, by reading their topics. Each process holds a global table completely, in memory. */
 export class GlobalTables {
@@ -15,8 +17,10 @@ export class GlobalTables {
   #fail: (error: unknown) => void = () => {};
 
   readonly #codecs: TopicCodecs;
+  readonly #limits: InputLimits;
 
-  private constructor(tables: Iterable<AnyTable>, codecs: TopicCodecs) {
+  private constructor(tables: Iterable<AnyTable>, codecs: TopicCodecs, limits: InputLimits) {
+    this.#limits = limits;
     this.#codecs = codecs;
     this.values = new GlobalValues(tables, ({ topic }) => codecs.of(topic));
     this.failed = new Promise((_, reject) => (this.#fail = reject));
@@ -24,8 +28,8 @@ export class GlobalTables {
   }
 
   /** Resolves once all existing records of the topics have been read. Later records are read in the background. */
-  static async open(ottla: Ottla, tables: Iterable<AnyTable>, codecs: TopicCodecs): Promise<GlobalTables> {
-    const all = new GlobalTables(tables, codecs);
+  static async open(ottla: Ottla, tables: Iterable<AnyTable>, codecs: TopicCodecs, limits: InputLimits): Promise<GlobalTables> {
+    const all = new GlobalTables(tables, codecs, limits);
     for (const table of tables) all.#follow(ottla, table, await all.#load(ottla, table)).catch(all.#fail);
     return all;
   }
@@ -34,7 +38,13 @@ export class GlobalTables {
    * @returns the offsets at which to continue */
   async #load(ottla: Ottla, table: AnyTable): Promise<TopicPartitionOffset[]> {
     const loading = new GlobalValues([], ({ topic }) => this.#codecs.of(topic));
-    await using consumer = ottla.consumer({ assign: [table.topic.name], offsetReset: "earliest", until: "end", failsOnLostRecords: true });
+    await using consumer = ottla.consumer({
+      assign: [table.topic.name],
+      offsetReset: "earliest",
+      until: "end",
+      failsOnLostRecords: true,
+      ...this.#limits,
+    });
     await applyAll(loading, table, consumer, this.#codecs);
     const nextOffsets = await Promise.all(
       (await consumer.assignment()).map(async (partition) => ({ ...partition, offset: Math.max(0, await consumer.position(partition)) })),
@@ -52,7 +62,7 @@ export class GlobalTables {
           this.values.loaded = Promise.allSettled([this.values.loaded, loading]).then(() => {});
           assign = await loading;
         }
-        await using consumer = ottla.consumer({ assign, offsetReset: "earliest", failsOnLostRecords: true });
+        await using consumer = ottla.consumer({ assign, offsetReset: "earliest", failsOnLostRecords: true, ...this.#limits });
         return await applyAll(this.values, table, consumer, this.#codecs);
       } catch (error) {
         if (!isLostHistory(error)) throw error;

@@ -45,6 +45,8 @@ export interface RunOptions extends Pick<
    * than its `group.min.session.timeout.ms`, 6 000 ms by default. Over gRPC the brokers decide.
    */
   readonly sessionTimeoutMs?: number;
+  /** The size limit of an input's batch after decompression. The program stops at a larger one. 64 MiB by default. */
+  readonly maxDecompressedBytes?: number;
   /**
    * How long a transaction processes records before it is committed and its results become visible. 100 ms by default. If commits are slow
    * and records are waiting, a transaction runs for up to 2 s, so that commits do not take most of the time.
@@ -85,6 +87,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   standbys: true,
   instanceId: true,
   sessionTimeoutMs: true,
+  maxDecompressedBytes: true,
   commitInterval: true,
   idleAfter: true,
   listen: true,
@@ -104,6 +107,8 @@ export interface RunSettings {
   readonly instanceId: string | null;
   /** null: the consumer's default. */
   readonly sessionTimeoutMs: number | null;
+  /** Options for the consumers of topics that other clients write. */
+  readonly inputLimits: Pick<RunOptions, "maxDecompressedBytes">;
   readonly commitMs: number;
   /** Infinity without the option `idleAfter`. */
   readonly idleMs: number;
@@ -120,6 +125,7 @@ export function runSettings({
   onError = "stop",
   instanceId,
   sessionTimeoutMs,
+  maxDecompressedBytes,
   commitInterval = 100,
   idleAfter,
   listen,
@@ -155,6 +161,7 @@ export function runSettings({
     onError,
     instanceId: instanceId ?? null,
     sessionTimeoutMs: sessionTimeoutMs ?? null,
+    inputLimits: maxDecompressedBytes === undefined ? {} : { maxDecompressedBytes },
     commitMs,
     idleMs: idleAfter === undefined ? Infinity : toMs("idleAfter", idleAfter, MIN_DURATION_MS),
     listen: listen === undefined ? null : parseListen(listen),

@@ -61,7 +61,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     // Loading a global table waits for a schema registry that is down.
     if (options.signal?.aborted === true) endWaits();
     options.signal?.addEventListener("abort", endWaits);
-    const globals = await GlobalTables.open(ottla, plan.globalTables, codecs).finally(() =>
+    const globals = await GlobalTables.open(ottla, plan.globalTables, codecs, settings.inputLimits).finally(() =>
       options.signal?.removeEventListener("abort", endWaits),
     );
     const app = new App({

@@ -123,6 +123,7 @@ export class Session implements AsyncDisposable {
         topics: [...layout.inputs.keys()],
         autoCommit: false,
         failsOnLostRecords: true,
+        ...settings.inputLimits,
         assignor: "range",
         instanceId: name,
         // With the option `instanceId`, the partitions stay reserved for this process after it closes or disconnects.
