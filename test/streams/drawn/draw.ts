@@ -38,7 +38,9 @@ export function drawCase(seed: number): Case {
 
 /** A foreign-key join merges the updates of a row while its answer is under way, so each record must become a row of its own. */
 function keepsRecordsDistinct(step: DrawnStep): boolean {
-  return step.kind === "window" ? step.onClose : !["count", "regroup", "join", "alarms"].includes(step.kind);
+  // Windows that overlap can have equal sums.
+  if (step.kind === "window") return step.onClose && step.shape !== "sliding" && step.sizeMs === step.everyMs;
+  return !["count", "regroup", "join", "alarms"].includes(step.kind);
 }
 
 /** After a stateful step, records with the same source time may come in any order. */
