@@ -92,6 +92,23 @@ test.each([1, 2])("pauses before a retry hold up no other partition (concurrency
   expect([done.length, mostRunning]).toEqual([240, concurrency]);
 });
 
+test("partitions that wait for a retry are not fetched again and again", async () => {
+  await fill(offsets(5), 100);
+  const retry = { attempts: 2, backoffMs: () => 60_000 };
+  void client
+    .consumer({ assign: ["t"], offsetReset: "earliest", ...SMALL })
+    .run({ retry, eachRecord: () => Promise.reject(new Error("no")) })
+    .catch(() => {});
+  const grpc = new Ottla({ bootstrap: "node-1:9093", host: cluster.program });
+  const admin = grpc.admin();
+  const sent = async () => (await run(admin.describeTraffic())).map(({ recordsOut }) => recordsOut);
+  await pass(10_000);
+  const before = await sent();
+  await pass(10_000);
+  expect(await sent()).toEqual(before);
+  await run(grpc.close());
+});
+
 describe("redeliver", () => {
   type Handler = (records: readonly ReceivedRecord[]) => void;
   test.each<[string, (consumer: Consumer<ReceivedRecord>, handle: Handler) => Promise<void>]>([
@@ -136,6 +153,34 @@ describe("redeliver", () => {
     expect([done, errors]).toEqual([offsets(20), []]);
   });
 
+  test.each([1, 2])("keeps the first of several records (concurrency %i)", async (concurrency) => {
+    await fill([0], 4);
+    const consumer = client.consumer({ assign: [at(0)], until: "end" });
+    const firsts: number[] = [];
+    const eachBatch = ({ records }: { records: readonly ReceivedRecord[] }): void => {
+      if (firsts.push(records[0]!.offset) === 1) for (const record of [records[1]!, records[3]!]) consumer.redeliver(record);
+    };
+    await run(consumer.run({ concurrency, eachBatch }));
+    expect(firsts).toEqual([0, 1]);
+  });
+
+  test("without a pause lets the other partitions go on, and is reported if it lasts", async () => {
+    await fill([0, 1], 2);
+    const consumer = client.consumer({ assign: [at(0), at(1)], offsetReset: "earliest" });
+    const done: number[] = [];
+    void consumer.run({
+      async eachBatch({ partition, records }) {
+        await delay(cluster.clock, 100);
+        if (partition === 0) consumer.redeliver(records[0]!);
+        else done.push(...records.map(({ offset }) => offset));
+      },
+    });
+    await pass(5_000);
+    await fill([1], 1);
+    await pass(40_000);
+    expect([done, consumer.stalls()]).toMatchObject([[0, 1, 2], [{ partition: 0, cause: "processing" }]]);
+  });
+
   test("rejects a record outside the batch, and a committed part without it is reported", async () => {
     await fill([0], 3);
     const consumer = client.consumer({ group: "g", topics: ["t"], autoCommit: false, count: 3 });
@@ -159,6 +204,14 @@ describe("a stall", () => {
     void consumer.run({ eachRecord: () => delay(cluster.clock, 15_000) });
     await pass(130_000);
     expect([causes(consumer), errors]).toEqual([[], []]);
+  });
+
+  test("is not reported for partitions that wait for room in the buffer", async () => {
+    await fill(offsets(PARTITIONS), 40);
+    const consumer = client.consumer({ assign: ["t"], offsetReset: "earliest", ...SMALL, prefetchBytes: 1 });
+    void consumer.run({ eachRecord: () => delay(cluster.clock, 10_000) });
+    await pass(200_000);
+    expect(errors).toEqual([]);
   });
 
   test("behind an open transaction is reported until that ends", async () => {

@@ -117,7 +117,8 @@ export type RunOptions<R> = {
   readonly signal?: AbortSignal;
   /** The maximum number of concurrent callbacks. 1 by default. Offsets are committed up to the first record that is not finished. */
   readonly concurrency?: number;
-  /** Retries a callback that has failed. Records of other partitions, or with `order: "key"` of other keys, go on meanwhile. */
+  /** Retries a callback that has failed. Records of other partitions, or with `order: "key"` of other keys, go on meanwhile, while up to 64
+   * records wait. */
   readonly retry?: RetryOptions;
   /**
    * The time limit for one call of the callback; none by default. After it, the callback's signal aborts and the attempt fails with a

@@ -374,8 +374,13 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         batch === null ? "no batch of it is being processed" : `the batch has offsets ${batch.firstOffset} to ${batch.lastOffset}`;
       throw new OptionError("offset", `Cannot redeliver ${partition.label} from offset ${offset}: ${why}; use seek for other records`);
     }
-    batch.redeliverFrom = offset;
-    partition.position = offset;
+    batch.redeliverFrom = Math.min(offset, batch.redeliverFrom ?? offset);
+    partition.takeBack(batch.redeliverFrom);
+    if (partition.committed > offset)
+      this.#cluster.warnOnce(
+        { group: this.#settings.group, topic },
+        `redeliver was called for a record of topic "${topic}" that is already committed, so it is lost if the consumer stops before its next commit. Call redeliver before commit`,
+      );
   }
 
   /** The partitions that have made no progress for 30 s although they are not paused, with the reason. The consumer logs them too. */

@@ -49,6 +49,8 @@ export class DeliveryTracker {
   readonly #closing: AbortSignal;
   /** The next record, if it cannot be decoded and `#badRecords` has to handle it before the reader gets another one. */
   #bad: BadRecord | null = null;
+  /** Set after a batch has ended early. A callback that does so again and again without any I/O would block the event loop. */
+  #mustYield = false;
 
   constructor(source: PartitionSource, budget: RecordBudget, badRecords: BadRecords | null, closing: AbortSignal) {
     this.#badRecords = badRecords;
@@ -102,6 +104,10 @@ export class DeliveryTracker {
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();
+    if (redeliverFrom === null) return;
+    // The other partitions go first.
+    this.#mustYield = true;
+    this.release();
   }
 
   /** Undoes the last delivery, because the reader failed: the record or batch will be delivered again. */
@@ -162,6 +168,10 @@ export class DeliveryTracker {
       const isHandled = await this.handleBadRecord(signal);
       this.markProcessed();
       return isHandled && !this.#isEnded(signal);
+    }
+    if (this.#mustYield) {
+      this.#mustYield = false;
+      await this.#source.partitions.waitForWake(1);
     }
     this.#cursor = await this.#source.next(signal);
     return this.#cursor !== null;

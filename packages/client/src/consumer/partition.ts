@@ -93,6 +93,7 @@ export class Partition {
   begunBatch: FetchedBatch | null = null;
   /** The offsets of the batch that the application is processing, and the first of them that it wants again. */
   openBatch: OpenBatch | null = null;
+  lastTakenBack: number | null = null;
   /** Decoded records that were not delivered before the reader stopped or the partition was paused. */
   undelivered: Cursor | null = null;
   /** The records between `undelivered` and `batches`. */
@@ -250,6 +251,13 @@ export class Partition {
     const freed = this.seek(offset);
     this.processed = Math.max(processed, offset);
     return freed;
+  }
+
+  /** Called when the application has not processed the batch in progress from `offset` on. */
+  takeBack(offset: number): void {
+    this.position = offset;
+    this.processed = Math.min(this.processed, offset);
+    this.lastTakenBack = offset;
   }
 
   /** Discards the batches that are not decoded yet, which are then fetched again.

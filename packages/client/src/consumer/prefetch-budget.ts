@@ -31,7 +31,11 @@ export class PrefetchBudget {
     for (const partition of partitions) {
       if (!isBlocked(partition, nowMs)) continue;
       blocked.add(partition);
-      if (this.#blockedBytes + partition.bufferedBytes > this.#limitBytes) this.bufferedBytes -= partition.discardBuffer();
+      if (this.#blockedBytes + partition.bufferedBytes > this.#limitBytes) {
+        this.bufferedBytes -= partition.discardBuffer();
+        // That is no progress of the reader, so the partition stays blocked.
+        if (partition.fetchState.waiting !== null) partition.fetchState.waiting.batch = partition.batches[0];
+      }
       this.#blockedBytes += partition.bufferedBytes;
     }
     return blocked;

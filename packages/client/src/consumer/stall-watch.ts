@@ -13,7 +13,6 @@ type Cause = Pick<ConsumerStall, "cause" | "reason">;
 /** Where a partition was at a check, and since when. */
 interface Seen {
   readonly processed: number;
-  readonly generation: number;
   /** Only set for a partition that has nothing to read, whose progress is a successful fetch. */
   readonly fetches: number | null;
   readonly sinceMs: number;
@@ -62,14 +61,16 @@ export class StallWatch {
     const before = this.#seen;
     this.#seen = new Map();
     const news = new Map<Cause["cause"], { readonly partition: Partition; readonly reason: string; count: number }>();
-    for (const partition of this.#source.partitions.all) {
-      const cause = causeOf(partition);
+    const { all } = this.#source.partitions;
+    const isReaderBusy = all.some(({ processing, ready }) => processing.isActive || ready);
+    for (const partition of all) {
+      const cause = causeOf(partition, isReaderBusy);
       if (cause === null) continue;
-      const { processed, generation, fetchState, highWatermark, fetchOffset } = partition;
+      const { processed, fetchState, highWatermark, fetchOffset } = partition;
       const fetches = cause.cause === "fetch" && highWatermark <= fetchOffset ? fetchState.successes : null;
       const last = before.get(partition);
-      const isSame = last?.processed === processed && last.generation === generation && last.fetches === fetches;
-      const seen = isSame ? last : { processed, generation, fetches, sinceMs: nowMs, cause: null };
+      const isSame = last?.processed === processed && last.fetches === fetches;
+      const seen = isSame ? last : { processed, fetches, sinceMs: nowMs, cause: null };
       this.#seen.set(partition, seen);
       // A long poll may be longer than that.
       if (nowMs - seen.sinceMs < STALLED_AFTER_MS + (fetches === null ? 0 : this.#settings.maxWaitMs)) continue;
@@ -95,11 +96,11 @@ export class StallWatch {
 }
 
 /** What a partition waits for; null if that is the application's choice, or its turn. */
-function causeOf(partition: Partition): Cause | null {
+function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
   const { processed, fetchOffset, fetchState, highWatermark } = partition;
-  if (partition.processing.isActive)
+  if (partition.processing.isActive || (partition.lastTakenBack === processed && !partition.paused))
     return { cause: "processing", reason: `the record at offset ${processed} is still being processed or retried` };
-  if (partition.paused || partition.failure !== null || partition.ready || partition.finished) return null;
+  if (partition.paused || partition.failure !== null || partition.ready || partition.heldBack || partition.finished) return null;
   if (partition.unstableSinceMs !== null)
     return { cause: "transaction", reason: "an open transaction has yet to commit the offset at which it starts" };
   if (partition.suspended) return { cause: "rebalance", reason: "a rebalance has not ended; onAssigned or onRevoked may still be running" };
@@ -111,5 +112,7 @@ function causeOf(partition: Partition): Cause | null {
       cause: "transaction",
       reason: `a transaction is open from offset ${highWatermark} on; ottla transaction list --open shows it`,
     };
+  // It waits for room in the buffer, which the reader is making.
+  if (fetchState.lastError === null && fetchState.node === null && isReaderBusy) return null;
   return { cause: "fetch", reason: `offset ${fetchOffset} cannot be fetched: ${fetchState.lastError ?? "the broker sends no records"}` };
 }

@@ -24,6 +24,8 @@ export class TransactionOffsets<T extends Offset> implements StoredOffsets {
   isUnconfirmed = false;
   readonly #options: TransactionOffsetsOptions<T>;
   readonly #offsets = new Map<Partition, T>();
+  /** The consumer's committed offsets when those were added. */
+  readonly #committedBefore = new Map<Partition, number>();
   #lost: readonly T[] = [];
 
   constructor(options: TransactionOffsetsOptions<T>) {
@@ -32,7 +34,10 @@ export class TransactionOffsets<T extends Offset> implements StoredOffsets {
   }
 
   add(offsets: readonly T[]): void {
-    for (const each of offsets) this.#offsets.set(each.partition, each);
+    for (const each of offsets) {
+      this.#offsets.set(each.partition, each);
+      this.#committedBefore.set(each.partition, each.partition.committed);
+    }
   }
 
   async readBack(limits: CallLimits): Promise<"committed" | "pending" | "lost"> {
@@ -42,7 +47,9 @@ export class TransactionOffsets<T extends Offset> implements StoredOffsets {
     if ([...fetched].some(([partition, { pending }]) => pending && !isReleased(partition))) return "pending";
     this.#lost = [...this.#offsets.values()].filter(({ partition, offset, metadata = "" }) => {
       const found = fetched.get(partition);
-      if (found === undefined) return false;
+      // A later commit of this consumer must not be undone.
+      const isSuperseded = partition.committed > offset && partition.committed !== this.#committedBefore.get(partition);
+      if (found === undefined || isSuperseded) return false;
       return isReleased(partition) ? !found.pending && found.offset < offset : found.offset !== offset || found.metadata !== metadata;
     });
     return this.#lost.length === 0 ? "committed" : "lost";

@@ -105,7 +105,9 @@ export class HeartbeatRequests {
     const allFields = { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: this.#tasks };
     const changedFields = { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: this.#tasks }) };
     const fields = isFull || this.#matchedChanged ? allFields : changedFields;
-    [this.#heldChanged, this.#tasksChanged, this.#matchedChanged] = [false, false, false];
+    this.#heldChanged = false;
+    this.#tasksChanged = false;
+    this.#matchedChanged = false;
     return this.#request(memberId, { memberEpoch, waitMs, ...fields });
   }
 

@@ -89,6 +89,9 @@ export class TaskRetrier {
     const { retry } = this.#settings;
     const { logger, host } = this.#cluster;
     const { stalledSends } = this.#cluster.topicCodecs;
+    // After its pause a task may have to wait for a slot.
+    const pauseFor = async (wait: (ended: AbortSignal) => Promise<void>): Promise<boolean> =>
+      (await pause(this.#backOff(task, signal, wait))) && !signal.aborted && !task.partition.revokedSignal.aborted;
     for (let attempt = 1; ;) {
       const { mark } = stalledSends;
       if (this.#settings.each === "batch") openBatchOf(task);
@@ -100,7 +103,7 @@ export class TaskRetrier {
         if (signal.aborted && isCausedByClose(error)) return false;
         if (!isUnrecoverable(error) && stalledSends.anySince(mark)) {
           logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
-          if (await this.#backOff(task, signal, (ended) => stalledSends.waitUntilNone(ended))) continue;
+          if (await pauseFor((ended) => stalledSends.waitUntilNone(ended))) continue;
           return false;
         }
         if (attempt >= retry.attempts || isUnrecoverable(error)) return await this.#failed(task, error, attempt);
@@ -110,7 +113,7 @@ export class TaskRetrier {
         // The jitter keeps records that failed together from being tried again together. A time that the application has chosen is kept
         // exactly.
         const delayMs = typeof retry.backoffMs === "number" ? withJitter(host.random, backoffMs) : backoffMs;
-        if (!(await pause(this.#backOff(task, signal, (ended) => delay(host.clock, delayMs, ended))))) return false;
+        if (!(await pauseFor((ended) => delay(host.clock, delayMs, ended)))) return false;
         attempt++;
       }
     }

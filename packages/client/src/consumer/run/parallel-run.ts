@@ -11,6 +11,8 @@ import { tasksOf, type Task } from "./task.ts";
  * be large, so that a slow record does not hold up the records with other keys.
  */
 const MIN_KEY_LOOKAHEAD = 100;
+/** So many tasks may pause without taking a slot. Each keeps decoded records in memory, and in an outage uses up its attempts. */
+const MAX_PAUSING = 64;
 
 /** Tasks that run one after the other: those of one partition, or of one key. */
 interface Lane {
@@ -189,6 +191,7 @@ export class ParallelRun {
   }
 
   readonly #pause: Pause = async (wait) => {
+    if (this.#running - this.#busy >= MAX_PAUSING) return await wait;
     this.#freeSlot();
     const goesOn = await wait;
     if (goesOn && this.#busy >= this.#options.settings.concurrency) await new Promise<void>((resolve) => this.#resuming.push(resolve));

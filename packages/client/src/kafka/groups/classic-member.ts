@@ -285,7 +285,10 @@ export class ClassicMember implements Member {
       if (!isCoordinatorUp) {
         this.failure = failure;
         joining.abort();
-      } else if (this.#isJoinPending) [this.failure, this.waitedForOthersMs] = [null, this.#options.cluster.host.clock.monotonicMs()];
+      } else if (this.#isJoinPending) {
+        this.failure = null;
+        this.waitedForOthersMs = this.#options.cluster.host.clock.monotonicMs();
+      }
     }
   }
 
