@@ -314,8 +314,8 @@ export const sabotages = {
   "time-of-the-fastest": [
     {
       file: "packages/streams/src/program/held-topics.ts",
-      intact: "return new Map(acyclic",
-      broken: "return new Map(acyclic.slice(0, 0)",
+      intact: "return new Map(held.map",
+      broken: "return new Map(held.slice(0, 0).map",
     },
   ],
   /** On Kafka, a new owner starts at the last committed offset, although a transaction of the former owner has a later one pending. */
