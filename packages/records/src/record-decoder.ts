@@ -18,7 +18,8 @@ export class RecordDecoder {
   readonly #registry: SchemaRegistry;
   readonly #records: SchemaRecords;
   readonly #parts: readonly RecordPart[];
-  readonly #facts = new Map<SchemaId, IdFacts>();
+  /** By id and subject, because an id means another schema in each context of a registry. */
+  readonly #facts = new Map<string, IdFacts>();
   readonly #isRegistryOptional: boolean;
   /** Why an optional registry has failed. It is not asked again, because each id would cost another timeout. */
   #outage: string | null = null;
@@ -76,17 +77,18 @@ export class RecordDecoder {
     const bytes = record[part];
     const id = bytes === null ? null : this.#idOf(bytes, headers, part);
     if (bytes === null || id === null) return null;
-    const facts = this.#facts.get(id);
+    const subject = `${record.topic}-${part}`;
+    const facts = this.#facts.get(keyOf(id, subject));
     if (facts !== undefined && "denial" in facts) return null;
     if (facts === undefined && this.#outage !== null) return null;
     const fetched = this.#records.prepare(bytes, headers, part, { topic: record.topic, signal });
-    return fetched === null ? null : this.#learn(id, fetched, signal);
+    return fetched === null ? null : this.#learn(id, subject, fetched, signal);
   }
 
-  async #learn(id: SchemaId, fetched: Promise<void>, signal: AbortSignal): Promise<void> {
+  async #learn(id: SchemaId, subject: string, fetched: Promise<void>, signal: AbortSignal): Promise<void> {
     let facts: IdFacts;
     try {
-      const learned = fetched.then(() => this.#versionsOf(id, signal));
+      const learned = fetched.then(() => this.#versionsOf(id, subject, signal));
       facts = { versions: await (this.#isRegistryOptional ? this.#withTimeout(learned) : learned) };
     } catch (error) {
       if (!(error instanceof this.#schemas.SchemaRegistryError)) throw error;
@@ -97,8 +99,8 @@ export class RecordDecoder {
       facts = { denial: `Cannot read schema ${id}. ${error.message}` };
       this.#registryProblem ??= facts.denial;
     }
-    if (this.#facts.size >= MAX_IDS) this.#facts.delete(this.#facts.keys().next().value as SchemaId);
-    this.#facts.set(id, facts);
+    if (this.#facts.size >= MAX_IDS) this.#facts.delete(this.#facts.keys().next().value as string);
+    this.#facts.set(keyOf(id, subject), facts);
   }
 
   async #withTimeout<T>(response: Promise<T>): Promise<T> {
@@ -110,10 +112,16 @@ export class RecordDecoder {
     return await Promise.race([response, timeout]).finally(() => clearTimeout(timer));
   }
 
-  async #versionsOf(id: SchemaId, signal: AbortSignal): Promise<{ subject: string; version: number }[]> {
+  async #versionsOf(id: SchemaId, topicSubject: string, signal: AbortSignal): Promise<{ subject: string; version: number }[]> {
     if (typeof id !== "number") return [];
+    const ask = (query: string): Promise<unknown> =>
+      this.#registry.call("GET", `/schemas/ids/${id}/versions${query}`, undefined, { signal });
     try {
-      const versions = await this.#registry.call<unknown>("GET", `/schemas/ids/${id}/versions`, undefined, { signal });
+      const versions = await ask(`?subject=${encodeURIComponent(topicSubject)}`).catch((error: unknown) => {
+        // As for the schema itself: some registries take the subject as a filter.
+        if (this.#schemas.isNotRegistered(error)) return ask("");
+        throw error;
+      });
       return Array.isArray(versions)
         ? versions.map(({ subject, version }) => ({ subject: String(subject), version: Number(version) }))
         : [];
@@ -128,14 +136,17 @@ export class RecordDecoder {
     const bytes = record[part];
     const id = bytes === null || !this.#parts.includes(part) ? null : this.#idOf(bytes, headers, part);
     if (bytes === null || id === null) return null;
+    const topicSubject = `${record.topic}-${part}`;
     const facts =
-      this.#facts.get(id) ?? (this.#outage === null ? { versions: [] } : { denial: `Cannot read schema ${id}. ${this.#outage}` });
+      this.#facts.get(keyOf(id, topicSubject)) ??
+      (this.#outage === null ? { versions: [] } : { denial: `Cannot read schema ${id}. ${this.#outage}` });
     if ("denial" in facts) return { error: facts.denial };
     try {
       const found = this.#records.decode(bytes, headers, part, record.topic);
       if (found === null) return null;
       const { id, type, name } = found.schema;
-      const version = facts.versions.find(({ subject }) => subject === `${record.topic}-${part}`) ?? facts.versions[0];
+      const version =
+        facts.versions.find(({ subject }) => subject === topicSubject || subject.endsWith(`:${topicSubject}`)) ?? facts.versions[0];
       return { schema: { id, type, name, ...version }, json: compactJson(Buffer.from(found.json.trim())), encode: found.encode };
     } catch (error) {
       if (error instanceof this.#schemas.ValueError || error instanceof this.#schemas.SchemaError) return { error: error.message };
@@ -148,6 +159,10 @@ export class RecordDecoder {
     // Ids begin at 1. What looks like 0 is a number in 8 bytes, as Java's LongSerializer writes keys.
     return id === 0 ? null : id;
   }
+}
+
+function keyOf(id: SchemaId, subject: string): string {
+  return `${id} ${subject}`;
 }
 
 /** Only those with schema ids: a record can have very many. */

@@ -69,7 +69,7 @@ export class RecordEncoder {
     if (!isWanted && label === null) return null;
     const subject = `${this.#topic}-${part}`;
     const which = named ?? (label === null ? { subject } : { id: label.id });
-    const encoder = await this.#load(which, label?.name ?? message, isInHeader ? part : undefined);
+    const encoder = await this.#load(which, subject, label?.name ?? message, isInHeader ? part : undefined);
     if (label !== null) {
       // In another registry the same id stands for another schema.
       if (encoder !== null && (label.name === null || encoder.schema.name === label.name)) return encoder;
@@ -85,16 +85,18 @@ export class RecordEncoder {
     );
   }
 
+  /** @param subject the topic's. Its readers look an id up in this subject's context */
   async #load(
     which: SchemaChoice | { id: SchemaId },
+    subject: string,
     message: string | undefined,
     headerOf: RecordPart | undefined,
   ): Promise<ChosenEncoder | null> {
-    const key = JSON.stringify([which, message, headerOf]);
+    const key = JSON.stringify([which, subject, message, headerOf]);
     let encoder = this.#encoders.get(key);
     if (encoder !== undefined) return encoder;
     try {
-      encoder = await this.#records.encoder(which, { message, headerOf, signal: this.#signal });
+      encoder = await this.#records.encoder({ subject, ...which }, { message, headerOf, signal: this.#signal });
     } catch (error) {
       if (error instanceof this.#schemas.SchemaError) throw new UsageError(`Cannot use ${described(which)}: ${error.message}`);
       if (!this.#schemas.isNotRegistered(error)) throw error;

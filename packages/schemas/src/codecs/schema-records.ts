@@ -84,16 +84,19 @@ export class SchemaRecords {
     };
   }
 
-  /** @param options `message` names a Protobuf message, by default the first of the file; `headerOf` puts the id into the header for
+  /** @param which beside an id, `subject` selects the registry's context
+   * @param options `message` names a Protobuf message, by default the first of the file; `headerOf` puts the id into the header for
    * keys or values
    * @throws SchemaRegistryError, SchemaError */
   async encoder(
-    which: { readonly subject: string; readonly version?: number | "latest" | undefined } | { readonly id: SchemaId },
+    which:
+      | { readonly subject: string; readonly version?: number | "latest" | undefined }
+      | { readonly id: SchemaId; readonly subject?: string },
     options: RegistryCallOptions & { readonly message?: string | undefined; readonly headerOf?: "key" | "value" | undefined } = {},
   ): Promise<ChosenEncoder> {
     const found =
       "id" in which
-        ? { ...(await this.#registry.schema(which.id, options)), id: which.id, guid: null }
+        ? { ...(await this.#registry.schema(which.id, { signal: options.signal, subject: which.subject })), id: which.id, guid: null }
         : await this.#registry.version(which.subject, which.version ?? "latest", options);
     const parsed = parseSchema(await this.#registry.withReferences(found, options), { lenient: true });
     const indexes = parsed.type === "PROTOBUF" ? findMessage(parsed, options.message) : [];
