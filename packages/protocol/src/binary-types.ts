@@ -30,7 +30,13 @@ export function binaryText(type: BinaryType, bytes: Uint8Array): string | null {
 /** The type that all the keys, or all the values, of a sample plausibly have. Null for text, and if in doubt. */
 export function guessBinaryType(sample: readonly Uint8Array[]): BinaryType | null {
   const fitting = binaryTypes.find((type) => sample.every((bytes) => bytes.length === lengths[type] && isPlausible(type, viewOf(bytes))));
-  return fitting === undefined || sample.every(isText) ? null : fitting;
+  if (fitting === undefined || sample.every(isText)) return null;
+  // Zero has the same bytes in every type. And a long from 2^24 on cannot be told from a schema id with three bytes of Avro after it.
+  return sample.some((bytes) => bytes.some((byte) => byte !== 0) && !(fitting === "long" && beginsWithSchemaId(bytes))) ? fitting : null;
+}
+
+function beginsWithSchemaId(bytes: Uint8Array): boolean {
+  return bytes[0] === 0 && viewOf(bytes).getUint32(1) !== 0;
 }
 
 function isPlausible(type: BinaryType, view: DataView): boolean {

@@ -17,7 +17,9 @@ beforeAll(async () => {
 
 afterAll(() => node[Symbol.asyncDispose]());
 
-async function consume(to: "terminal" | "pipe", ...args: string[]): Promise<{ output: string; errors: string }> {
+const consume = consumeTopic.bind(null, "counts");
+
+async function consumeTopic(topic: string, to: "terminal" | "pipe", ...args: string[]): Promise<{ output: string; errors: string }> {
   const printed = { output: "", errors: "" };
   const terminal = {
     interactive: false,
@@ -26,7 +28,7 @@ async function consume(to: "terminal" | "pipe", ...args: string[]): Promise<{ ou
     error: (text: string) => void (printed.errors += text),
   };
   const env = { OTTLA_BOOTSTRAP: node.bootstrap.join() };
-  expect(await run(["consume", "counts", ...args], { terminal, env, signal: new AbortController().signal })).toBe(0);
+  expect(await run(["consume", topic, ...args], { terminal, env, signal: new AbortController().signal })).toBe(0);
   return printed;
 }
 
@@ -47,4 +49,14 @@ test("a type that is named applies in a pipe, and what has another length is pri
   const { output, errors } = await consume("pipe", "--format", "%k=%v\\n", "--key-type", "uuid", "--value-type", "long");
   expect(output).toBe("\0\0\0\x07=65\n\0\0\0\x08=\n");
   expect(errors).toMatch(/^Warning: the key at offset 0 of counts\/0 has 4 bytes, so it is no uuid.*\n$/);
+});
+
+test("eight bytes that begin with a schema id are no number, and get the hint to decode them", async () => {
+  const value = Buffer.from("0000000001020204", "hex");
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  await ottla.producer().send("rows", { key: value, value });
+  expect(await consumeTopic("rows", "terminal")).toEqual({
+    output: `${value.toString()}\n`,
+    errors: expect.stringMatching(/^Hint: .*--decode.*\n$/),
+  });
 });

@@ -1,10 +1,8 @@
 import { binaryText, type BinaryType, guessBinaryType } from "@ottla/protocol";
-import type { DecodedRecord, RecordPart } from "@ottla/records";
+import { type DecodedRecord, type RecordPart, schemaIdHeaders } from "@ottla/records";
 
 /** What to do with keys or values: print them as a type or as they are stored, guess their type, or only mention a guess. */
 export type TypeChoice = BinaryType | "bytes" | "auto" | "hint";
-
-const SAMPLE_RECORDS = 100;
 
 /** Replaces the keys or the values of records by the text of a binary type, such as Java's Long. */
 export class BinaryFields {
@@ -21,15 +19,16 @@ export class BinaryFields {
     this.#tell = tell;
   }
 
-  /** Guesses the type from the first records of a topic that have this part.
+  /** Guesses the type from the first batch of a topic in which this part is neither missing nor zero.
    * @param records of one topic */
   observe(records: readonly DecodedRecord[]): void {
     const part = this.#part;
     const topic = records[0]?.topic;
     if (topic === undefined || (this.#choice !== "auto" && this.#choice !== "hint") || this.#guesses.has(topic)) return;
-    const sample = records.flatMap((record) => record[part] ?? []).slice(0, SAMPLE_RECORDS);
-    if (sample.length === 0) return;
-    const type = guessBinaryType(sample);
+    const sample = records.flatMap((record) => record[part] ?? []);
+    if (sample.every((bytes) => bytes.every((byte) => byte === 0))) return;
+    const guess = guessBinaryType(sample);
+    const type = guess !== null && records.some((record) => hasSchemaHeader(record, part)) ? null : guess;
     this.#guesses.set(topic, type);
     if (type === null) return;
     const advice =
@@ -61,4 +60,9 @@ export class BinaryFields {
     if (this.#choice === "auto") return this.#guesses.get(topic) ?? null;
     return this.#choice === "bytes" || this.#choice === "hint" ? null : this.#choice;
   }
+}
+
+function hasSchemaHeader({ headers }: DecodedRecord, part: RecordPart): boolean {
+  for (const { key } of headers) if (key === schemaIdHeaders[part]) return true;
+  return false;
 }
