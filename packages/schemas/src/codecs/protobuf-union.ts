@@ -1,7 +1,7 @@
 import { type Codec, type CodecContext, OptionError, type SchemaCodec, type TopicCodec } from "@ottla/client";
 import { asBuffer } from "@ottla/runtime";
 import { ValueError } from "../formats/errors.ts";
-import { checkingReaders, type ReadableMessage } from "./protobuf-readers.ts";
+import { choosingReaders, type ReadableMessage } from "./protobuf-readers.ts";
 import { protobufParts } from "./protobuf.ts";
 import { registryCodec } from "./registry-codec.ts";
 
@@ -53,7 +53,7 @@ export function protobufUnion(codecs: Readonly<Record<string, Codec<unknown>>>):
     throw new ValueError(`$type is ${JSON.stringify($type)}; it must be one of ${[...byType.keys()].map((key) => `"${key}"`).join(", ")}`);
   };
   const reader = registryCodec<unknown, unknown>(
-    { ...first.format, ...checkingReaders(members.map(({ message }) => message)) },
+    { ...first.format, ...choosingReaders(members.map(({ message }) => message)) },
     first.options,
   );
   return {

@@ -57,7 +57,7 @@ export function protobuf<T>(text: string, options: ProtobufOptions = {}): Schema
     messageIndexes: message.indexes,
     write: messageWriter(type),
     read: message.read,
-    ...(options.checkMessage === false ? trustingReaders(message) : checkingReaders([message])),
+    ...(options.checkMessage === false ? trustingReaders(message) : checkingReaders(message, file)),
   };
   const codec = registryCodec(format, options);
   protobufParts.set(codec, { message, format, options });

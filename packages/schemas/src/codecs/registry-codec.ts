@@ -96,7 +96,7 @@ class RegistryConnection<T> {
     this.#registry = registry;
     this.#format = format;
     this.#settings = settings;
-    this.readers = new SchemaCache(registry, (writer) => this.#readerFor(writer));
+    this.readers = new SchemaCache(registry, (writer) => this.#readerFor(writer), format.fallback);
   }
 
   async register(subject: string, part: CodecContext["part"], signal: AbortSignal): Promise<Uint8Array> {

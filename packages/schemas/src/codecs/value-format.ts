@@ -1,4 +1,5 @@
 import type { MessageIndexes, SchemaSource, SchemaType } from "../formats/schema.ts";
+import type { SchemaFallback } from "../registry/schema-cache.ts";
 
 /** A program's schema as it is registered. */
 export interface OwnSchema {
@@ -42,6 +43,8 @@ export interface ValueFormat<T, Input> {
   /** Null if no schema has to be fetched. Called once for each writer.
    * @throws SchemaError if this schema cannot read the writer's records */
   readonly readerFor: ((writer: SchemaSource) => RecordReader<T>) | null;
+  /** Without it, a record cannot be read if the registry does not give its schema. */
+  readonly fallback?: SchemaFallback<RecordReader<T>> | undefined;
   /** Whether a key or value without a schema id is given to `read`. */
   readonly readsUnlabeled?: boolean;
   /** Used if `readerFor` is null, or the client has no registry. */

@@ -26,3 +26,9 @@ export class SchemaRegistryError extends Error {
 export function isNotRegistered(error: unknown): boolean {
   return error instanceof SchemaRegistryError && error.errorCode !== null && error.errorCode >= 40401 && error.errorCode <= 40403;
 }
+
+/** The same error with another message. */
+export function reworded({ status, errorCode, retriable, retryAfterMs, cause }: SchemaRegistryError, message: string): SchemaRegistryError {
+  const options = { errorCode: errorCode ?? undefined, retriable, retryAfterMs: retryAfterMs ?? undefined, cause };
+  return new SchemaRegistryError(message, status === null ? options : { ...options, status });
+}

@@ -1,6 +1,6 @@
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
-import { isNotRegistered } from "./errors.ts";
+import { isNotRegistered, reworded, SchemaRegistryError } from "./errors.ts";
 import type { SchemaId, SchemaRegistry } from "./schema-registry.ts";
 import { SharedRequests } from "./shared-requests.ts";
 
@@ -10,22 +10,39 @@ const MAX_SIZE = 8 << 20;
 const MAX_FAILURES = 10_000;
 /** An unknown id is asked for again after this long, because it may have been imported since. */
 const FAILURE_MS = 10_000;
+const FORBIDDEN = 403;
+
+/** For a reader that needs the writer's schema only for a check. */
+export interface SchemaFallback<T> {
+  /** What stands in for a schema that the registry does not have, or forbids. */
+  substitute(why: string): T;
+  /** A sentence that ends every other error. */
+  readonly advice: string;
+}
+
+interface Failure<T> {
+  readonly message: string;
+  readonly substitute: T | undefined;
+  readonly atMs: number;
+}
 
 /** The schemas that records name, each turned into a `T`. An id is fetched once for each subject, which decides its context. */
 export class SchemaCache<T> {
   readonly #registry: SchemaRegistry;
   readonly #make: (source: SchemaSource) => T;
+  readonly #fallback: SchemaFallback<T> | undefined;
   readonly #known = new Map<string, { readonly made: T; readonly size: number }>();
   /** Apart from the known ones, so that records with random bytes for an id do not push those out. */
-  readonly #failures = new Map<string, { readonly message: string; readonly atMs: number }>();
+  readonly #failures = new Map<string, Failure<T>>();
   readonly #requests = new SharedRequests<string, void>();
   #size = 0;
   /** Most records have the schema of the one before, and building a key for each would slow them down. */
   #last = { id: -1 as SchemaId, subject: "", key: "" };
 
   /** @param make may throw a SchemaError */
-  constructor(registry: SchemaRegistry, make: (source: SchemaSource) => T) {
+  constructor(registry: SchemaRegistry, make: (source: SchemaSource) => T, fallback?: SchemaFallback<T>) {
     this.#registry = registry;
+    this.#fallback = fallback;
     this.#make = make;
   }
 
@@ -39,8 +56,10 @@ export class SchemaCache<T> {
   get(id: SchemaId, subject: string): T {
     const key = this.#keyOf(id, subject);
     const known = this.#known.get(key);
-    if (known === undefined) throw new ValueError(this.#failures.get(key)?.message ?? `Schema ${id} has not been fetched`);
-    return known.made;
+    if (known !== undefined) return known.made;
+    const failure = this.#failures.get(key);
+    if (failure?.substitute !== undefined) return failure.substitute;
+    throw new ValueError(failure?.message ?? `Schema ${id} has not been fetched`);
   }
 
   /** Resolves also if the schema is unknown or invalid: that is a fault of the record, and `get` reports it.
@@ -62,10 +81,18 @@ export class SchemaCache<T> {
       const size = source.references.reduce((sum, { text }) => sum + text.length, source.text.length);
       this.#keep(key, this.#make(source), size);
     } catch (error) {
-      if (error instanceof SchemaError) this.#fail(key, `Cannot read a record of schema ${id}: ${error.message}`);
-      else if (isNotRegistered(error)) this.#fail(key, `The record names schema ${id}, which the registry does not have`);
-      else throw error;
+      if (error instanceof SchemaError) return this.#fail(key, this.#advised(`Cannot read a record of schema ${id}: ${error.message}`));
+      const unknown = `The record names schema ${id}, which the registry does not have`;
+      if (isNotRegistered(error)) return this.#fail(key, unknown, this.#fallback?.substitute(unknown));
+      if (this.#fallback === undefined || !(error instanceof SchemaRegistryError)) throw error;
+      if (error.status !== FORBIDDEN) throw reworded(error, this.#advised(error.message));
+      const forbidden = `Cannot read schema ${id}. ${error.message}`;
+      this.#fail(key, forbidden, this.#fallback.substitute(forbidden));
     }
+  }
+
+  #advised(message: string): string {
+    return this.#fallback === undefined ? message : `${message.replace(/\.$/, "")}. ${this.#fallback.advice}`;
   }
 
   #keep(key: string, made: T, size: number): void {
@@ -78,9 +105,9 @@ export class SchemaCache<T> {
     this.#size += size;
   }
 
-  #fail(key: string, message: string): void {
+  #fail(key: string, message: string, substitute?: T): void {
     this.#failures.delete(key);
     if (this.#failures.size >= MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value as string);
-    this.#failures.set(key, { message, atMs: performance.now() });
+    this.#failures.set(key, { message, substitute, atMs: performance.now() });
   }
 }
