@@ -185,3 +185,16 @@ test("variables give extensions and headers too", () => {
   expect(registryOf(connection, env)).toEqual({ url: "https://r", headers: { "x-b": "2" } });
   expect(() => resolved({}, { ...env, OTTLA_SASL_EXTENSIONS: "a" })).toThrow("OTTLA_SASL_EXTENSIONS must have the form");
 });
+
+test("a context takes extensions and headers from the variables, except for the headers of another registry", async () => {
+  const login = ["--token-file", file("cloud.token", "t")];
+  await ottla("context", "add", "cloud", "-b", "b:9092", ...login, "--registry", "https://r");
+  await ottla("context", "add", "bare", "-b", "b:9092", ...login);
+  const env = { OTTLA_SASL_EXTENSIONS: "a=1", OTTLA_SCHEMA_REGISTRY_HEADERS: "x-b=2" };
+  const expected = { url: "https://r", headers: { "x-b": "2" } };
+  const connection = resolved({ context: "cloud" }, env);
+  expect(connection.security.saslExtensions).toEqual({ a: "1" });
+  expect(registryOf(connection, env)).toEqual(expected);
+  expect(registryOptions({ registry: "https://r" }, { ...resolved({ context: "bare" }, env), context: { env } })).toEqual(expected);
+  expect(registryOf(resolved({ context: "cloud" }, { ...env, OTTLA_SCHEMA_REGISTRY: "https://other" }))).toEqual({ url: "https://r" });
+});

@@ -94,6 +94,8 @@ function contextConnection(name: string, saved: SavedContext, flags: ConnectionF
   const needsSecret = !hasOwnLogin && flags.passwordFile === undefined;
   const secrets = {
     ...secretsFor(flags, env),
+    // A context has no field for these, nor for the registry's headers.
+    OTTLA_SASL_EXTENSIONS: env.OTTLA_SASL_EXTENSIONS,
     ...(needsSecret && { OTTLA_PASSWORD: secretIn(saved.passwordEnv, env), OTTLA_TOKEN: secretIn(saved.tokenEnv, env) }),
     ...(flags.tlsCert === undefined && { OTTLA_TLS_KEY_PASSWORD: secretIn(saved.tlsKeyPasswordEnv, env) }),
   };
@@ -101,7 +103,7 @@ function contextConnection(name: string, saved: SavedContext, flags: ConnectionF
   const usesToken = needsSecret && saved.tokenEnv !== undefined && saved.commandConfig !== undefined;
   const connection = connectionOf({ ...base, ...(usesToken && { saslMechanism: "OAUTHBEARER" }), ...flags }, secrets, warn);
   const registryVariables = (): Environment =>
-    saved.registry === undefined ? (connection.registryVariables?.() ?? {}) : savedRegistry(saved, env);
+    saved.registry === undefined ? (connection.registryVariables?.() ?? registryHeaders(saved, env)) : savedRegistry(saved, env);
   return { ...connection, contextName: name, registryVariables: () => inContext(name, registryVariables) };
 }
 
@@ -114,7 +116,13 @@ function savedRegistry(saved: SavedContext, env: Environment): Environment {
     OTTLA_SCHEMA_REGISTRY_TOKEN: secretIn(saved.registryTokenEnv, env),
     OTTLA_SCHEMA_REGISTRY_TOKEN_FILE: saved.registryTokenFile,
     OTTLA_SCHEMA_REGISTRY_CA: saved.registryCa,
+    ...registryHeaders(saved, env),
   };
+}
+
+/** Headers may hold a secret, so those that were set for another registry are left out. */
+function registryHeaders(saved: SavedContext, { OTTLA_SCHEMA_REGISTRY, OTTLA_SCHEMA_REGISTRY_HEADERS }: Environment): Environment {
+  return OTTLA_SCHEMA_REGISTRY && OTTLA_SCHEMA_REGISTRY !== saved.registry ? {} : { OTTLA_SCHEMA_REGISTRY_HEADERS };
 }
 
 function secretIn(variable: string | undefined, env: Environment): string | undefined {
