@@ -61,7 +61,8 @@ describe("a cluster", () => {
 });
 
 describe("explore", () => {
-  const copies = topic("copies", avro<{ id: number }>(orderSchema), { tombstones: false });
+  // A hyphen is invalid in Avro, but Debezium writes such names.
+  const copies = topic("copies", avro<{ id: number }>({ ...orderSchema, namespace: "shop-db.public" }), { tombstones: false });
   const spawnPrograms = ({ spawn }: Scene): void => {
     const shop = async (ottla: Ottla): Promise<void> => {
       for (const id of [1, 2, 3]) await ottla.producer().send(orders, { key: "ann", value: { id } });

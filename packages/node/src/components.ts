@@ -259,6 +259,7 @@ export class NodeComponents {
       inspector.broker?.(broker);
       inspector.registry?.({
         handle: (request, response, client) => this.#api.handleRegistry(request, response, client),
+        makeLenient: () => void (this.#registry.isLenient = true),
         close: () => this.#registry.close(),
       });
       joined = Promise.all([joined, broker.ready]).then(() => this.#storeClusterId(broker));

@@ -10,5 +10,6 @@ export interface Call {
   readonly access: SubjectAccess;
   readonly store: StoreAccess;
   readonly thread: JobRunner;
+  readonly isLenient: boolean;
   readonly signal: AbortSignal;
 }

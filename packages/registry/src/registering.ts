@@ -120,7 +120,7 @@ function withKnownReferences({ access }: Call, catalog: SchemaCatalog, { type, t
 
 /** Checks a schema, and returns the forms in which a subject may have it. The first is the one to store. */
 async function storedForms(
-  { query, thread, signal }: Call,
+  { query, thread, isLenient, signal }: Call,
   catalog: SchemaCatalog,
   subject: string,
   content: SchemaContent,
@@ -133,7 +133,7 @@ async function storedForms(
   const written = { ...content, text };
   const forms: [SchemaContent, ...SchemaContent[]] =
     normalized === null ? [written] : [{ ...content, text: normalized, references }, written];
-  if (fault === null || settings.mode === "IMPORT" || forms.some((form) => catalog.find(form).length > 0)) return forms;
+  if (fault === null || isLenient || settings.mode === "IMPORT" || forms.some((form) => catalog.find(form).length > 0)) return forms;
   // The producers of an imported subject, such as Debezium's connectors, cannot correct their names, and must be able to add a column.
   const latest = liveVersions(catalog, subject).at(-1);
   const previous =

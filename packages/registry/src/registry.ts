@@ -16,6 +16,8 @@ export interface RegistryRequest {
   /** Parsed JSON; undefined for none. */
   readonly body: unknown;
   readonly permissions: Permissions;
+  /** For the test kit: whether any subject takes the invalid Avro names and defaults that other registries hold. By default false. */
+  readonly isLenient?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -62,12 +64,27 @@ export class Registry {
     return this.#thread.close();
   }
 
-  async #answer({ method, path: target, body, permissions, signal: caller }: RegistryRequest): Promise<RegistryResponse> {
+  async #answer({
+    method,
+    path: target,
+    body,
+    permissions,
+    isLenient = false,
+    signal: caller,
+  }: RegistryRequest): Promise<RegistryResponse> {
     const [path = "", ...query] = target.split("?");
     const limit = deadline(this.#clock, REQUEST_TIMEOUT_MS, "The request", caller);
     const { signal } = limit;
     const store = new StoreAccess(this.#store, this.#clock, signal);
-    const call = { query: new Query(query.join("?")), body, access: new SubjectAccess(permissions), store, thread: this.#thread, signal };
+    const call = {
+      query: new Query(query.join("?")),
+      body,
+      access: new SubjectAccess(permissions),
+      store,
+      thread: this.#thread,
+      isLenient,
+      signal,
+    };
     try {
       const result = await route(call, method, path);
       return result instanceof SchemaText ? { status: 200, body: result.text, isText: true } : { status: 200, body: result };

@@ -49,6 +49,8 @@ export class Calls {
     this.#answers = new OrderedAnswers(cluster);
     this.#changes = new TestChanges(cluster);
     this.#schemas = new TestSchemas(cluster.registry);
+    // A test has to register the schemas that its service meets in production, which it often cannot correct.
+    cluster.registry.isLenient = true;
   }
 
   createTopics(topics: readonly NewTopic[]): Promise<CreatedTopic[]> {

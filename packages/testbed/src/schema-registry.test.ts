@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { BrokerCluster } from "./brokers/broker-cluster.ts";
 import { Calls } from "./calls.ts";
+import { registerCaptured } from "./operations/schemas.ts";
 
 /** The fields of responses that the tests read. */
 interface Body {
@@ -67,4 +68,13 @@ test("a topic that validates schemas accepts, after a reset, the ids that it has
 
   expect(await calls.send("checked", own, 60_000)).toHaveLength(1);
   await expect(calls.send("checked", foreign, 60_000)).rejects.toThrow("is not registered");
+});
+
+test("a schema with Debezium's names is registered, also from a capture", async () => {
+  const text = record("shop-db.public.Row", "string");
+  expect(await call("POST", "/subjects/rows-value/versions", { schema: text })).toMatchObject({ version: 1 });
+  const captured = { id: 900, subject: "captured-value", version: 1, type: "AVRO", references: [] } as const;
+  await registerCaptured(cluster, [{ ...captured, text: record("shop-db.public.Other", "string") }]);
+  expect(await call("GET", "/subjects/captured-value/versions")).toEqual([1]);
+  expect(await call("POST", "/subjects/broken/versions", { schema: "{" })).toMatchObject({ error_code: 42201 });
 });

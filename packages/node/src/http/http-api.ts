@@ -15,6 +15,8 @@ export const REGISTRY_PATH = "/registry";
 export interface InspectedRegistry {
   /** Answers a request as `schema.registry.listeners` would. */
   handle(request: IncomingMessage, response: ServerResponse, client: HttpClient): Promise<void>;
+  /** From now on, any subject takes the invalid Avro names and defaults that other registries hold. */
+  makeLenient(): void;
   /** Ends its thread, for a node that is dropped without being closed. */
   close(): Promise<void>;
 }

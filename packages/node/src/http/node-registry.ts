@@ -5,6 +5,8 @@ import type { Registry, RegistryRequest, RegistryResponse } from "@ottla/registr
 
 /** The schema registry of a node. It is loaded with the first request, because most nodes never get one. */
 export class NodeRegistry {
+  /** Set only by the test kit. */
+  isLenient = false;
   readonly #clock: Clock;
   readonly #broker: () => Broker | null;
   #registry: Registry | null = null;
@@ -21,7 +23,7 @@ export class NodeRegistry {
     const broker = this.#broker();
     if (broker === null || this.#isClosed) throw new ProtocolError("BROKER_NOT_AVAILABLE", "This node is starting or stopping; try again");
     this.#registry ??= new Registry(broker.schemas, this.#clock);
-    return this.#registry.answer(request);
+    return this.#registry.answer({ ...request, isLenient: this.isLenient });
   }
 
   samples(): Metric[] {

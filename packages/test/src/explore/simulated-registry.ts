@@ -62,7 +62,14 @@ export class SimulatedRegistry {
     const limit = deadline(this.#clock, TIMEOUT_MS, "The request");
     const { signal } = limit;
     try {
-      const request = { method, path, body: body === undefined ? undefined : JSON.parse(body), permissions: everything, signal };
+      const request = {
+        method,
+        path,
+        body: body === undefined ? undefined : JSON.parse(body),
+        permissions: everything,
+        isLenient: true,
+        signal,
+      };
       const response = await abortable(new Registry(broker.schemas, this.#clock, this.#jobs).answer(request), signal);
       return { status: response.status, body: response.isText === true ? String(response.body) : JSON.stringify(response.body) };
     } catch (error) {

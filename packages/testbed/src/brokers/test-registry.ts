@@ -11,6 +11,8 @@ const SETTING_PATH = /^\/(?:config|mode)\/([^/]+)$/;
 export class TestRegistry {
   /** Whether a request may have changed the registry since this was last cleared. */
   wasChanged = false;
+  /** Whether it takes the invalid Avro names and defaults that other registries hold, such as Debezium's. */
+  isLenient = false;
   /** The subjects whose config or mode has ever been set. They need not have a version. */
   readonly configuredSubjects = new Set<string>();
   /** The responses for schemas that a reset has removed, by path. Clients keep ids, and go on writing them into records. */
@@ -60,7 +62,9 @@ export class TestRegistry {
       return reply(response, 200, removed);
     const { authorization } = request.headers;
     const client = { authorization, certificate: null, host: "127.0.0.1", port: request.socket.remotePort ?? 0, isEncrypted: false };
-    await this.#registry().handle(request, response, client);
+    const registry = this.#registry();
+    if (this.isLenient) registry.makeLenient();
+    await registry.handle(request, response, client);
   }
 
   #registry(): BrokerRegistry {
