@@ -16,6 +16,9 @@ test("only a topic without tombstones has values that are never null", () => {
   expectTypeOf<RecordOf<typeof orders>["value"]>().toEqualTypeOf<Order>();
   expectTypeOf<RecordOf<typeof orders>["key"]>().toEqualTypeOf<string | null>();
   expectTypeOf<RecordOf<{ topic: typeof orders; partition: 0 }>["value"]>().toEqualTypeOf<Order>();
+  const explicit = topic("orders", json<Order>(), { tombstones: true });
+  expectTypeOf<RecordOf<typeof explicit>["value"]>().toEqualTypeOf<Order | null>();
+  expectTypeOf<RecordOf<typeof explicit>["key"]>().toEqualTypeOf<string | null>();
   const ordinary = topic("orders", json<Order>());
   expectTypeOf<RecordOf<typeof ordinary>["value"]>().toEqualTypeOf<Order | null>();
   const checked = topic("orders", json() as SchemaCodec<Order, { id?: number }>, { key: json<number>(), tombstones: false });

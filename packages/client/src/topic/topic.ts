@@ -45,6 +45,16 @@ export function topic<V, K = string, I = V, KI = K>(
   value: Codec<V, I>,
   options: { key?: Codec<K, KI>; tombstones: false },
 ): Topic<V, NoInfer<K>, I, NoInfer<KI>> & WithoutTombstones;
+export function topic<V, K = string, I = V, KI = K>(
+  name: string,
+  value: SchemaCodec<V, I>,
+  options: { key?: Codec<K, KI>; tombstones: boolean },
+): SchemaTopic<V, NoInfer<K>, I, NoInfer<KI>>;
+export function topic<V, K = string, I = V, KI = K>(
+  name: string,
+  value: Codec<V, I>,
+  options: { key?: Codec<K, KI>; tombstones: boolean },
+): Topic<V, NoInfer<K>, I, NoInfer<KI>>;
 export function topic<V, K, I, KI>(name: string, value: SchemaCodec<V, I>, options: { key: Codec<K, KI> }): SchemaTopic<V, K, I, KI>;
 export function topic<V, K, KI>(name: string, value: Codec<V>, options: { key: SchemaCodec<K, KI> }): Topic<V, K, V, KI>;
 export function topic<V>(name: string, value: Codec<V>): Topic<V, string>;
