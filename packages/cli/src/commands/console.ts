@@ -13,14 +13,13 @@ import {
   withClusterOptions,
 } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
+import { checkRegistry } from "../schemas/check-registry.ts";
 import { type RegistryFlags, registryOptions, withRegistryOptions } from "../schemas/registry-options.ts";
 
 interface ConsoleFlags extends ClusterFlags, RegistryFlags {
   readonly port: string;
   readonly allowWrites: boolean;
 }
-
-const REGISTRY_CHECK_MS = 3000;
 
 export function consoleCommand(context: CommandContext): Command {
   const command = new Command("console")
@@ -74,16 +73,6 @@ async function localRegistry(flags: RegistryFlags, options: ClusterOptions): Pro
     if (error instanceof UsageError || (error instanceof Error && error.name === "SchemaRegistryError")) return null;
     throw error;
   }
-}
-
-/** @throws SchemaRegistryError */
-async function checkRegistry(options: SchemaRegistryOptions, signal: AbortSignal): Promise<void> {
-  const { SchemaRegistry, SchemaRegistryError } = await import("@ottla/schemas");
-  const timeout = AbortSignal.timeout(REGISTRY_CHECK_MS);
-  await new SchemaRegistry(options).subjects({ signal: AbortSignal.any([signal, timeout]) }).catch((error: unknown) => {
-    if (!timeout.aborted) throw error;
-    throw new SchemaRegistryError(`The schema registry has not responded within ${REGISTRY_CHECK_MS} ms`, { retriable: true });
-  });
 }
 
 /** The options of this command line that the commands on the page need too. They name files, and never hold a secret. */
