@@ -1,6 +1,7 @@
 import avsc from "avsc";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseSchema } from "../formats/parse.ts";
+import type { ParsedSchema } from "../formats/schema.ts";
 import { avro } from "./avro.ts";
 
 const record = (fields: Record<string, unknown>, name = "R"): object => ({
@@ -9,6 +10,7 @@ const record = (fields: Record<string, unknown>, name = "R"): object => ({
   fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
 });
 const roundTrip = (schema: string | object, value: unknown): unknown => avro(schema).decode(avro(schema).encode(value));
+const parsed = (schema: object): ParsedSchema => parseSchema({ type: "AVRO", text: JSON.stringify(schema), references: [] });
 const hex = (text: string): Buffer => Buffer.from(text, "hex");
 
 function collectWarnings(): string[] {
@@ -131,18 +133,66 @@ describe("a value that is read and written again keeps its branch", () => {
     expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
   });
 
+  test("or it is copied and sent by another codec, which warns", () => {
+    const warnings = collectWarnings();
+    const value = avro<object>(record({ a: ["float", "double"] })).decode(hex("000000803f"));
+    avro(record({ a: ["null", "float", "double"] })).encode({ ...value });
+    expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
+  });
+
+  test("in a large value too, or else with a warning", () => {
+    const warnings = collectWarnings();
+    const schema = { type: "array", items: record({ a: ["int", "long"] }) };
+    const codec = avro(schema);
+    const longs = (length: number): Uint8Array => codec.encode(Array.from({ length }, () => ({ a: { $type: "long", value: 5 } })));
+    expect(Buffer.compare(codec.encode(codec.decode(longs(10_000))), longs(10_000))).toBe(0);
+    expect(warnings).toEqual([]);
+    codec.encode(codec.decode(longs(10_001)));
+    expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
+  });
+
+  test("among thousands of branches", () => {
+    const items = Array.from({ length: 2000 }, (_, at) => ({ type: "enum", name: `E${at}`, symbols: [`S${at}`, "ANY"] }));
+    const codec = avro({ type: "array", items });
+    // Trying the branches in turn would take minutes.
+    const bytes = codec.encode([{ $type: "E1999", value: "ANY" }, ...Array(50_000).fill("S1999")]);
+    expect(Buffer.compare(codec.encode(codec.decode(bytes)), bytes)).toBe(0);
+    expect(JSON.parse(parsed({ type: "array", items }).toJson(bytes, []))).toHaveLength(50_001);
+  });
+
   test.each<[unknown[], string, string]>([
     [["long", "string"], "020237", '"7"'],
     [["long", "double"], "02000000000000f03f", "1.0"],
+    [["long", "float"], "020000803f", "1.0"],
     [["long", "double"], "02000000000000b043", "1152921504606847000.0"],
     [["long", "double"], "0002", "1"],
-    [["string", "bytes"], "0202ff", '{"$type":"bytes","value":"/w=="}'],
-    [[letters, "string"], "020241", '{"$type":"string","value":"A"}'],
     [[letters, "string"], "0000", '"A"'],
   ])("as JSON, in %j", (union, bytes, json) => {
-    const schema = parseSchema({ type: "AVRO", text: JSON.stringify(union), references: [] });
-    expect(schema.toJson(hex(bytes), [])).toBe(json);
-    expect(schema.fromJson(json, [])).toEqual(hex(bytes));
+    const warnings = collectWarnings();
+    expect(parsed(union).toJson(hex(bytes), [])).toBe(json);
+    expect(parsed(union).fromJson(json, [])).toEqual(hex(bytes));
+    expect(warnings).toEqual([]);
+  });
+
+  test.each<[unknown[], string, string, string]>([
+    [["int", "long"], "020a", "5", "long"],
+    [["float", "double"], "00cdcccc3d", "0.1", "float"],
+    [["string", "bytes"], "0202ff", '"/w=="', "bytes"],
+    [["string", letters], "000241", '"A"', "string"],
+    [["null", "string", { type: "long", logicalType: "timestamp-millis" }], "0400", '"1970-01-01T00:00:00.000Z"', "long"],
+  ])("or its JSON stays plain, with a warning that names the fix, in %j", (union, bytes, json, branch) => {
+    const warnings = collectWarnings();
+    for (const schema of [parsed(union), parsed(union)]) expect(schema.toJson(hex(bytes), [])).toBe(json);
+    expect(warnings).toEqual([expect.stringContaining(`{"$type":"${branch}","value":...}`)]);
+    expect(parsed(union).fromJson(`{"$type":"${branch}","value":${json}}`, [])).toEqual(hex(bytes));
+  });
+
+  test.each<[unknown[], string, string]>([
+    [["long", "float"], "123456789.0", "123456789"],
+    [["long", "float"], "17000000000001.0", "17000000000001"],
+    [["long", "bytes"], '"1234"', "1234"],
+  ])("and a long keeps its digits in %j, given as %s", (union, json, stored) => {
+    expect(parsed(union).toJson(parsed(union).fromJson(json, []), [])).toBe(stored);
   });
 
   test("and 1.0 is still an int where there is no double", () => {

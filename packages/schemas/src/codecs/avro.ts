@@ -1,14 +1,15 @@
 import { type SchemaCodec, OptionError, rejectUnknownOptions } from "@ottla/client";
-import { asBuffer, errorLogger } from "@ottla/runtime";
+import { asBuffer } from "@ottla/runtime";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";
 import { createEncoder, notAFieldOf, rejectUnknownField } from "../formats/avro/encoder.ts";
 import { type Json, stringifyExactJson } from "../formats/avro/exact-json.ts";
-import { abbreviate, describeType, type RecordType } from "../formats/avro/model.ts";
+import { abbreviate, describeType, type RecordType, type UnionType } from "../formats/avro/model.ts";
 import { isPlainBytes, withoutLength } from "../formats/avro/plain-bytes.ts";
 import { parseAvroSchema } from "../formats/avro/schema-parser.ts";
 import { namesIn } from "../formats/avro/used-names.ts";
+import { warnsOnce } from "../formats/avro/warns-once.ts";
 import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
@@ -45,16 +46,14 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
   const { references = {}, logicalTypes = true } = options;
   const longs = choice("longs", options.longs, ["auto", "bigint"]);
   const tagsBranches = choice("unions", options.unions, ["plain", "tagged"]) === "tagged";
-  const warn = warnsOnce();
-  const notedBranches: ValueOptions["notedBranches"] = {
-    atRisk: new Set(),
-    onGuess: (union) =>
-      warn(
-        union,
-        () =>
-          `An Avro value for the union ${describeType(union)} is sent without the object in which it was read, so it may change its branch. Give avro() the option unions: "tagged"`,
-      ),
-  };
+  // Each has its own limit, so that many unknown properties do not hide a changed branch.
+  const [warnOfUnion, warn] = [warnsOnce(), warnsOnce()];
+  const onGuessedBranch = (union: UnionType): void =>
+    warnOfUnion(
+      union,
+      () =>
+        `An Avro value that is sent for the union ${abbreviate(describeType(union))} may change its branch: this process has read such values whose branch a plain value does not show. Give the avro() that reads them the option unions: "tagged"`,
+    );
   const warnOfField = (name: string, record: RecordType): void =>
     warn(
       name,
@@ -68,7 +67,9 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     logicalTypes,
     longs,
     onUnknownField,
-    ...(tagsBranches ? { tagsBranches } : { notedBranches }),
+    tagsBranches,
+    notesBranches: !tagsBranches,
+    onGuessedBranch,
   };
   const { own, source } = link(textOf(schema), references);
   const { root } = parseAvroSchema(source, { lenient: true });
@@ -109,18 +110,6 @@ function choice<const Choice extends string>(option: string, given: Choice | und
   if (given === undefined) return choices[0];
   if (choices.includes(given)) return given;
   throw new OptionError(option, `${option} is ${JSON.stringify(given)}; it must be ${choices.map((each) => `"${each}"`).join(" or ")}`);
-}
-
-const MAX_WARNINGS = 20;
-
-/** A codec belongs to no client, and so has no logger. Its warnings are those of the process. */
-function warnsOnce(): (about: unknown, message: () => string) => void {
-  const warned = new Set<unknown>();
-  return (about, message) => {
-    if (warned.has(about) || warned.size >= MAX_WARNINGS) return;
-    warned.add(about);
-    errorLogger.error({}, message());
-  };
 }
 
 function textOf(schema: string | object): string {

@@ -5,7 +5,7 @@
 import avscUtils from "avsc/lib/utils.js";
 import { schemaLimits } from "../limits.ts";
 import { Misfit } from "./misfit.ts";
-import type { RecordType, UnionType } from "./model.ts";
+import type { AvroType, RecordType, UnionType } from "./model.ts";
 
 /** Past the end of `buf`, the methods only move `pos`. */
 interface Tap {
@@ -51,6 +51,8 @@ export class Cursor extends Tap {
   items = 0;
   maxItems: number = valueItems;
   depth = 0;
+  /** How many branches have been noted. */
+  notes = 0;
 
   /** Starts a record, array or map, or a further block of one. */
   enter(items: number): void {
@@ -75,13 +77,12 @@ export interface ValueOptions {
   readonly onUnknownField?: ((name: string, record: RecordType) => void) | undefined;
   /** Whether a value that looks like those of another branch of its union is read as `{ $type, value }`. */
   readonly tagsBranches?: boolean;
-  /** Present if the branches of such values are noted instead. */
-  readonly notedBranches?: {
-    /** The decoder adds each union in which it has met a value that would go to another branch without its note. */
-    readonly atRisk: Set<UnionType>;
-    /** Called when such a union gets a value without a note. */
-    onGuess(union: UnionType): void;
-  };
+  /** Whether such a value has its branch noted instead, if it would be written to another. */
+  readonly notesBranches?: boolean;
+  /** Called when a value without a note is written to a branch, and the process has read values that this would move. */
+  readonly onGuessedBranch?: (union: UnionType) => void;
+  /** Called when JSON is read that would be written to another branch. */
+  readonly onLostBranch?: (union: UnionType, branch: AvroType) => void;
 }
 
 /** Code of its own for each record lets V8 inline the fields. Of a schema, only names go into `body`, and only as string literals. */

@@ -1,8 +1,9 @@
 import { asBuffer } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
-import { branchName, copyNotes, holdsLookalikes, lookalikes, noteBranches, ReadBranch } from "./branches.ts";
+import { branchChooser, type ChooseBranch, isScalar } from "./branch-choice.ts";
+import { branchName, copyNotes, holdsLookalikes, lookalikes, MAX_NOTES, noteBranches, ReadBranch, recordMove } from "./branches.ts";
 import { Cursor, generate, itemLimit, type ValueOptions } from "./cursor.ts";
-import { branchChooser, encodeDefault } from "./encoder.ts";
+import { encodeDefault } from "./encoder.ts";
 import { type Json, WholeFloat } from "./exact-json.ts";
 import { Misfit } from "./misfit.ts";
 import {
@@ -48,6 +49,9 @@ function compile(reader: AvroType, writer: AvroType, options: ValueOptions): Rea
   return read;
 }
 
+/** More than a union has without many decimals. Beyond it, a value counts as one that would change its branch. */
+const MAX_TRIES = 16;
+
 interface Shared {
   readonly resolution: Resolution;
   /** Fields are compiled from a queue, because records can use each other in cycles and in long chains. */
@@ -69,7 +73,8 @@ class Compiler {
   resolve(reader: AvroType, writer: AvroType): Read {
     const tagged = reader.kind === "union" && isTagged(reader);
     const alike = new Set(lookalikes(reader, this.#options));
-    const choose = reader.kind === "union" ? branchChooser(reader, this.#options) : null;
+    const hasChoice = reader.kind === "union" && reader.branches.filter(isScalar).length > 1;
+    const choose = hasChoice ? branchChooser(reader, this.#options, MAX_TRIES) : null;
     const branch = (written: AvroType): Read => {
       const match = this.#shared.resolution.readerOf(reader, written);
       if (match === undefined) return () => fail(mismatch(reader, written));
@@ -79,9 +84,9 @@ class Compiler {
           const fields = read(cursor) as object;
           return copyNotes(fields, { $type: match.name, ...fields });
         };
-      if (choose === null) return read;
-      if (this.#options.json) return jsonWithBranch(read, match, choose);
-      return alike.has(match) ? this.#withBranch(read, reader as UnionType, match, choose) : read;
+      if (choose === null || !isScalar(match)) return read;
+      if (this.#options.json) return this.#asJson(read, reader as UnionType, match, choose);
+      return alike.has(match) ? this.#withBranch(read, match, choose) : read;
     };
     if (writer.kind !== "union") return branch(writer);
     const branches = writer.branches.map(branch);
@@ -91,21 +96,45 @@ class Compiler {
     };
   }
 
-  #withBranch(read: Read, union: UnionType, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
-    const { tagsBranches, notedBranches } = this.#options;
+  #withBranch(read: Read, branch: AvroType, choose: ChooseBranch): Read {
+    const { tagsBranches, notesBranches } = this.#options;
     const $type = branchName(branch);
     if (tagsBranches === true) return (cursor) => ({ $type, value: read(cursor) });
-    if (notedBranches === undefined) return read;
+    if (notesBranches !== true) return read;
+    let recorded: AvroType | undefined;
     return (cursor) => {
       const value = read(cursor);
-      if (!notedBranches.atRisk.has(union) && choose(value) !== branch) notedBranches.atRisk.add(union);
+      const chosen = choose(value);
+      if (chosen === branch) return value;
+      if (recorded !== (chosen ?? branch)) recordMove(branch, (recorded = chosen ?? branch));
+      if (cursor.notes >= MAX_NOTES) return value;
+      cursor.notes++;
       return new ReadBranch($type, value);
     };
   }
 
+  /** Scripts and searches rely on plain values, so only a fraction tells a double from a long. Any other loss of a branch is reported. */
+  #asJson(read: Read, union: UnionType, branch: AvroType, choose: ChooseBranch): Read {
+    const needsFraction = isFloat(branch) && ["int", "long"].includes(choose(0)?.kind ?? "");
+    let isReported = false;
+    return (cursor) => {
+      const plain = read(cursor);
+      const value = needsFraction && typeof plain === "number" && /^-?\d+$/.test(String(plain)) ? new WholeFloat(`${plain}.0`) : plain;
+      if (!isReported && choose(value) !== branch) {
+        isReported = true;
+        this.#options.onLostBranch?.(union, branch);
+      }
+      return value;
+    };
+  }
+
   #noting(holder: AvroType, read: Read): Read {
-    if (this.#options.notedBranches === undefined || !holdsLookalikes(holder, this.#options)) return read;
-    return (cursor) => noteBranches(read(cursor) as Record<string, unknown>);
+    if (this.#options.notesBranches !== true || !holdsLookalikes(holder, this.#options)) return read;
+    return (cursor) => {
+      const { notes } = cursor;
+      const value = read(cursor);
+      return cursor.notes === notes ? value : noteBranches(value as Record<string, unknown>);
+    };
   }
 
   /** The types match, and neither is a union. */
@@ -183,7 +212,7 @@ class Compiler {
       const value = read(cursor);
       cursor.buf = buf;
       cursor.pos = pos;
-      if (typeof value !== "object") constant = value;
+      if (typeof value !== "object" && cursor.notes < MAX_NOTES) constant = value;
       return value;
     };
   }
@@ -220,19 +249,6 @@ class Compiler {
       };
     return read;
   }
-}
-
-/**
- * In JSON, bytes, dates and more are text too. Text that would be written to another branch says which it is. Numbers stay numbers for the
- * sake of searches, and only a fraction tells a double from a long.
- */
-function jsonWithBranch(read: Read, branch: AvroType, choose: (value: unknown) => AvroType | undefined): Read {
-  const needsFraction = isFloat(branch) && ["int", "long"].includes(choose(0)?.kind ?? "");
-  return (cursor) => {
-    const value = read(cursor);
-    if (needsFraction && typeof value === "number" && /^-?\d+$/.test(String(value))) return new WholeFloat(`${value}.0`);
-    return typeof value === "string" && choose(value) !== branch ? { $type: branchName(branch), value } : value;
-  };
 }
 
 /** The float 0.1 is 0.10000000149011612 as a double. */

@@ -1,5 +1,6 @@
 import { asBuffer } from "@ottla/runtime";
-import { branchName, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
+import { branchChooser, isBase64, isScalar, longFromText } from "./branch-choice.ts";
+import { branchName, guessCheck, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
 import { Cursor, generate, itemLimit, tooManyItems, type ValueOptions } from "./cursor.ts";
 import { asLong, isDefaultOf, jsonDouble } from "./defaults.ts";
 import { ExactNumber, type Json, type JsonObject, WholeFloat } from "./exact-json.ts";
@@ -11,8 +12,6 @@ import {
   describeType,
   type EnumType,
   type FixedType,
-  isFloat,
-  logicalTypeOf,
   type PrimitiveType,
   type RecordType,
   type UnionType,
@@ -54,23 +53,12 @@ export function encodeDefault(type: AvroType, value: Json): Buffer {
   return toBytes((cursor) => writeDefault(cursor, type, value), null, 0);
 }
 
-/** @returns a function that says to which branch a value without a `$type` is written; null if the union leaves no choice */
-export function branchChooser(union: UnionType, options: ValueOptions): ((value: unknown) => AvroType | undefined) | null {
-  if (union.branches.filter(isScalar).length < 2) return null;
-  let writeScalar: WriteScalar | undefined;
-  return (value) => (writeScalar ??= new Compiler(options).scalarWriter(union))(new Cursor(NO_BYTES, 0), value);
-}
-
-/** Writes a value to the first branch that takes it, and returns that. */
-type WriteScalar = (cursor: Cursor, value: unknown) => AvroType | undefined;
-
 interface Branch {
   readonly type: AvroType;
   readonly index: number;
   readonly write: Write;
 }
 
-const NO_BYTES = Buffer.alloc(0);
 const SCRATCH_BYTES = 64 << 10;
 /** Null while it is in use: a getter of the value might encode another value. */
 let spareScratch: Buffer | null = null;
@@ -190,9 +178,10 @@ class Compiler {
     const only = others.length === 1 ? others[0] : undefined;
     const scalars = others.filter(({ type }) => isScalar(type));
     const byName = new Map<unknown, Branch>(scalars.length < 2 ? [] : scalars.map((branch) => [branchName(branch.type), branch]));
-    const writeScalar = this.scalarWriter(union);
-    const alike = new Set(lookalikes(union, this.#options));
-    const { notedBranches } = this.#options;
+    const byType = new Map<AvroType | undefined, Branch>(scalars.map((branch) => [branch.type, branch]));
+    const choose = branchChooser(union, this.#options);
+    const { onGuessedBranch } = this.#options;
+    const isGuess = guessCheck(union, this.#options);
     const expected = abbreviate(describeType(union));
     return (cursor, given) => {
       if (given == null && nullIndex >= 0) return cursor.writeLong(nullIndex);
@@ -207,22 +196,11 @@ class Compiler {
         cursor.writeLong(branch.index);
         return branch.write(cursor, tagged === undefined ? value : (value as { value: unknown }).value);
       }
-      const written = writeScalar(cursor, value);
-      if (written === undefined) throw Misfit.expected(expected, value);
-      if (alike.has(written) && notedBranches?.atRisk.has(union)) notedBranches.onGuess(union);
-    };
-  }
-
-  scalarWriter({ branches }: UnionType): WriteScalar {
-    const scalars = branches
-      .flatMap((type, index) => (isScalar(type) ? { type, index, write: this.#type(type) } : []))
-      .sort((a, b) => rank(a.type) - rank(b.type));
-    // In JSON a long or a double takes some text, such as "12" or "NaN", which a branch for text must get first.
-    const forText = scalars.toSorted((a, b) => Number(isPlainNumber(a.type)) - Number(isPlainNumber(b.type)));
-    const forWholeFloat = scalars.toSorted((a, b) => Number(isFloat(b.type)) - Number(isFloat(a.type)));
-    return (cursor, value) => {
-      const order = typeof value === "string" ? forText : value instanceof WholeFloat ? forWholeFloat : scalars;
-      return order.find((branch) => tryBranch(cursor, branch, value))?.type;
+      const chosen = byType.get(choose(value));
+      if (chosen === undefined) throw Misfit.expected(expected, value);
+      cursor.writeLong(chosen.index);
+      chosen.write(cursor, value);
+      if (onGuessedBranch !== undefined && isGuess(chosen.type)) onGuessedBranch(union);
     };
   }
 }
@@ -238,21 +216,6 @@ function tryBranch(cursor: Cursor, { index, write }: Branch, value: unknown): bo
     cursor.pos = start;
     return false;
   }
-}
-
-function isScalar({ kind }: AvroType): boolean {
-  return scalarOrder.includes(kind);
-}
-
-function isPlainNumber(type: AvroType): boolean {
-  return ["int", "long", "float", "double"].includes(type.kind) && logicalTypeOf(type) === null;
-}
-
-/** A union takes the narrowest branch that holds a value unchanged, and a logical type only if no plain one does. */
-const scalarOrder: readonly string[] = ["boolean", "int", "long", "double", "float", "enum", "string", "fixed", "bytes"];
-
-function rank(type: AvroType): number {
-  return scalarOrder.indexOf(type.kind) + (logicalTypeOf(type) === null ? 0 : scalarOrder.length);
 }
 
 /** The record that `$type` names, or the only one that has the value's properties, or else the map. */
@@ -359,13 +322,8 @@ function primitiveWriter(type: PrimitiveType | FixedType, json: boolean): Write 
   }
 }
 
-/** Programs whose JSON library rounds large numbers send them as strings. */
-function longFromText(text: string): bigint | string {
-  return /^-?\d{1,19}$/.test(text) ? BigInt(text) : text;
-}
-
 function fromBase64(value: unknown): Buffer {
-  if (typeof value !== "string" || !/^[\w+/-]*={0,2}$/.test(value)) throw Misfit.expected("bytes in base64", value);
+  if (!isBase64(value)) throw Misfit.expected("bytes in base64", value);
   return Buffer.from(value, "base64");
 }
 

@@ -38,7 +38,8 @@ export function parseExactJson(text: string, { wholeFloats = false } = {}): Json
   return JSON.parse(marked, (_, value: unknown) => {
     if (typeof value !== "string" || !value.startsWith(mark)) return value;
     const digits = value.slice(mark.length);
-    return mayRound.test(digits) ? new ExactNumber(digits) : new WholeFloat(digits);
+    const isWhole = wholeFloats && wholeFloat.test(digits) && Number.isSafeInteger(Number(digits));
+    return isWhole ? new WholeFloat(digits) : new ExactNumber(digits);
   });
 }
 

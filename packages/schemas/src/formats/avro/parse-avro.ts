@@ -1,22 +1,41 @@
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
 import type { ParsedSchema, ParseOptions, SchemaField, SchemaSource } from "../schema.ts";
+import { branchName } from "./branches.ts";
 import { incompatibilities } from "./compatibility.ts";
 import type { ValueOptions } from "./cursor.ts";
 import { createDecoder } from "./decoder.ts";
 import { createEncoder, rejectUnknownField } from "./encoder.ts";
 import { parseExactJson, stringifyExactJson } from "./exact-json.ts";
-import { abbreviate, type AvroType, describeType, fieldPath, itemsPath, type RecordType, shortName } from "./model.ts";
+import { abbreviate, type AvroType, describeType, fieldPath, itemsPath, type RecordType, shortName, type UnionType } from "./model.ts";
 import { isPlainBytes, withoutLength } from "./plain-bytes.ts";
 import { type AvroSchema, parseAvroSchema } from "./schema-parser.ts";
 import { schemaText } from "./schema-text.ts";
+import { warnsOnce } from "./warns-once.ts";
 
 /** @throws SchemaError */
 export function parseAvro(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
   return new ParsedAvro(parseAvroSchema(source, options));
 }
 
-const asJson: ValueOptions = { json: true, logicalTypes: true, longs: "auto", onUnknownField: rejectUnknownField };
+const warn = warnsOnce();
+
+function warnOfLostBranch(union: UnionType, branch: AvroType): void {
+  const [branches, name] = [abbreviate(describeType(union)), abbreviate(branchName(branch))];
+  warn(
+    branches,
+    () =>
+      `JSON does not show that a value of the Avro union ${branches} is its ${name}, so producing this JSON would change the branch. Copy such records without decoding them, or write the value as {"$type":"${name}","value":...}`,
+  );
+}
+
+const asJson: ValueOptions = {
+  json: true,
+  logicalTypes: true,
+  longs: "auto",
+  onUnknownField: rejectUnknownField,
+  onLostBranch: warnOfLostBranch,
+};
 
 class ParsedAvro implements ParsedSchema {
   readonly type = "AVRO";
