@@ -28,6 +28,7 @@ export {
   type SubjectVersion,
 } from "./registry/schema-registry.ts";
 export { avro, type AvroOptions } from "./codecs/avro.ts";
+export { stripJsonComments } from "./codecs/schema-file-text.ts";
 export { protobuf, type ProtobufOptions } from "./codecs/protobuf.ts";
 export { protobufUnion, type ProtobufUnionValue } from "./codecs/protobuf-union.ts";
 export { jsonSchema, type JsonSchemaOptions, type StandardJsonSchemaOptions, toJsonSchema } from "./codecs/json-schema.ts";

@@ -73,12 +73,11 @@ export function decodeText(bytes: Buffer, name: string): string {
 }
 
 async function fromJson(source: string, name: string, given: SchemaType | undefined): Promise<{ type: SchemaType; text: string }> {
-  const { parse, printParseErrorCode, stripComments } = await import("jsonc-parser");
+  const { parse, printParseErrorCode } = await import("jsonc-parser");
+  const { stripJsonComments } = await import("@ottla/schemas");
   let json: unknown;
-  let text = source;
+  const text = stripJsonComments(source);
   try {
-    // Avro's Java library allows comments, so that many files have them.
-    text = stripComments(source, " ");
     json = JSON.parse(text);
   } catch (cause) {
     const errors: Parameters<typeof parse>[1] = [];

@@ -152,6 +152,7 @@ describe("a value that is read and written again keeps its branch", () => {
   });
 
   test("among thousands of branches", () => {
+    collectWarnings();
     const items = Array.from({ length: 2000 }, (_, at) => ({ type: "enum", name: `E${at}`, symbols: [`S${at}`, "ANY"] }));
     const codec = avro({ type: "array", items });
     // Trying the branches in turn would take minutes.
@@ -234,6 +235,23 @@ test("a default that does not fit its type counts as none", () => {
   expect(() => codec.encode({})).toThrow('field "inner" is missing');
 });
 
+test("a mistake in the schema or its references is warned of", () => {
+  const warnings = collectWarnings();
+  const schema = { type: "record", name: "Count", fields: [{ name: "n", type: "int", default: "zero" }] };
+  avro(schema);
+  avro(record({ count: "Count" }), { references: { Count: schema } });
+  avro(record({ n: "int" }));
+  expect(warnings).toEqual(Array(2).fill(expect.stringContaining('the default "zero" is not of type int')));
+});
+
+test("stream state is upgraded when the option unions changes", () => {
+  const schema = record({ a: ["int", "long"] });
+  const [plain, tagged] = [avro(schema).stored, avro(schema, { unions: "tagged" }).stored];
+  expect(tagged?.schemaVersion).not.toBe(plain?.schemaVersion);
+  expect(tagged?.upgrade({ a: 5 })).toEqual({ a: { $type: "int", value: 5 } });
+  expect(plain?.upgrade({ a: { $type: "long", value: 5 } })).toEqual({ a: 5 });
+});
+
 test("errors name the field", () => {
   const codec = avro(record({ items: { type: "array", items: ["null", record({ price: "int" }, "Item")] } }));
   expect(() => codec.encode({ items: [null, { price: "1" }] })).toThrow(
@@ -282,9 +300,19 @@ describe("hostile input", () => {
     const empties = { type: "array", items: record({}) };
     const schema = parseSchema({ type: "AVRO", text: JSON.stringify(empties), references: [] });
     for (const read of [() => avro(empties).decode(hex("fe887a00")), () => schema.toJson(hex("fe887a00"), [])])
-      expect(read).toThrow("limit of 11024 items and fields in one value of so few bytes");
-    expect(() => avro(empties).encode(Array.from({ length: 20_000 }, () => ({})))).toThrow("so few bytes");
+      expect(read).toThrow("limit of 101024 items and fields in one value of so few bytes");
+    expect(() => avro(empties).encode(Array.from({ length: 200_000 }, () => ({})))).toThrow("so few bytes");
     expect(roundTrip({ type: "array", items: ["null", "int"] }, Array(200_000).fill(null))).toHaveLength(200_000);
+  });
+
+  test("items without bytes that cost little are not rejected", () => {
+    expect(roundTrip({ type: "array", items: "null" }, Array(500_000).fill(null))).toHaveLength(500_000);
+    const empties = Array.from({ length: 20_000 }, () => ({}));
+    expect(roundTrip({ type: "array", items: record({}) }, empties)).toHaveLength(20_000);
+  });
+
+  test("comments and strings that are not closed are searched once", () => {
+    for (const text of ["/* ".repeat(300_000), `"${'\\"'.repeat(300_000)}`, '"int" /*/']) expect(() => avro(text)).toThrow("not JSON");
   });
 
   test("recursion is bounded", () => {

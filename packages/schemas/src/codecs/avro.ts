@@ -1,5 +1,5 @@
 import { type SchemaCodec, OptionError, rejectUnknownOptions } from "@ottla/client";
-import { asBuffer } from "@ottla/runtime";
+import { asBuffer, errorLogger } from "@ottla/runtime";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";
@@ -7,7 +7,7 @@ import { createEncoder, notAFieldOf, rejectUnknownField } from "../formats/avro/
 import { type Json, stringifyExactJson } from "../formats/avro/exact-json.ts";
 import { abbreviate, describeType, type RecordType, type UnionType } from "../formats/avro/model.ts";
 import { isPlainBytes, withoutLength } from "../formats/avro/plain-bytes.ts";
-import { parseAvroSchema } from "../formats/avro/schema-parser.ts";
+import { type AvroSchema, parseAvroSchema } from "../formats/avro/schema-parser.ts";
 import { namesIn } from "../formats/avro/used-names.ts";
 import { warnsOnce } from "../formats/avro/warns-once.ts";
 import { SchemaError } from "../formats/errors.ts";
@@ -32,14 +32,14 @@ export interface AvroOptions extends RegistryCodecOptions {
    */
   readonly unions?: "plain" | "tagged";
   /** What a send does with a property that is no field of its record, such as a misspelled one. `"warn"`, the default, and `"ignore"` leave it
-   * out, the first with one process warning for each name. */
+   * out, the first with one process warning for each of the first 20 names. */
   readonly unknownFields?: "warn" | "reject" | "ignore";
 }
 
 /**
  * Avro with a schema registry. Records that were written with another version of the schema are read as values of this one.
  * @param schema its JSON text, the parsed object, or the name of a primitive or referenced type
- * @throws SchemaError if the schema is invalid
+ * @throws SchemaError if the schema is invalid; an invalid name or default only causes a process warning
  */
 export function avro<T, Input = T>(schema: string | object, options: AvroOptions = {}): SchemaCodec<T, Input> {
   rejectUnknownOptions("the avro", options, [...REGISTRY_CODEC_OPTIONS, "references", "longs", "logicalTypes", "unions", "unknownFields"]);
@@ -72,7 +72,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     onGuessedBranch,
   };
   const { own, source } = link(textOf(schema), references);
-  const { root } = parseAvroSchema(source, { lenient: true });
+  const { root } = parseOwnSchema(source);
   const write = createEncoder(root, values);
   const readerOf = (writer: typeof root): PayloadReader<T> => {
     const decode = createDecoder<T>(root, writer, values);
@@ -82,7 +82,7 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
   };
   const read = readerOf(root);
   let writeStored: typeof write | undefined;
-  return registryCodec<T, Input>(
+  const codec = registryCodec<T, Input>(
     {
       name: "avro",
       schema: own,
@@ -103,6 +103,21 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
     },
     options,
   );
+  if (!tagsBranches || codec.stored === undefined) return codec;
+  // Values that were stored without the option have another shape, and need `upgrade`.
+  return { ...codec, stored: { ...codec.stored, schemaVersion: `${codec.stored.schemaVersion}-tagged` } };
+}
+
+/** An invalid name or default may be the program's mistake, or come from another registry, whose records must stay readable. */
+function parseOwnSchema(source: SchemaSource): AvroSchema {
+  try {
+    return parseAvroSchema(source, { checksReferences: true });
+  } catch (error) {
+    if (!(error instanceof SchemaError)) throw error;
+    const schema = parseAvroSchema(source, { lenient: true });
+    errorLogger.error({}, `${error.message}. avro() accepts the schema and ignores invalid defaults, but a registry may reject it`);
+    return schema;
+  }
 }
 
 /** @param choices the first is the default */

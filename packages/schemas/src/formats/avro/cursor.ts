@@ -34,8 +34,8 @@ const Tap: new (buf: Buffer, pos: number) => Tap = avscUtils.Tap;
 const { valueItems, valueNesting } = schemaLimits;
 const MAX_BYTES = 256 << 20;
 
-/** Nulls and empty records take no bytes, so without this a few bytes could stand for a million items, which take seconds to build. */
-const ITEMS = { free: 10_000, perByte: 256 };
+/** Empty records take no bytes, so without this a few bytes could stand for a million objects, which take seconds to build and print. */
+const ITEMS = { free: 100_000, perByte: 256 };
 
 /** How many items and fields a value of this size may have. */
 export function itemLimit(bytes: number): number {
@@ -48,6 +48,8 @@ export function tooManyItems(limit: number): Misfit {
 
 /** A position in one value's bytes, with what the value has used of the limits. */
 export class Cursor extends Tap {
+  #allItems = 0;
+  /** Without the items of arrays of nulls, which cost little. */
   items = 0;
   maxItems: number = valueItems;
   depth = 0;
@@ -55,8 +57,9 @@ export class Cursor extends Tap {
   notes = 0;
 
   /** Starts a record, array or map, or a further block of one. */
-  enter(items: number): void {
-    if ((this.items += items) > this.maxItems) throw tooManyItems(this.maxItems);
+  enter(items: number, areNulls = false): void {
+    if ((this.#allItems += items) > valueItems) throw tooManyItems(valueItems);
+    if (!areNulls && (this.items += items) > this.maxItems) throw tooManyItems(this.maxItems);
     if (++this.depth > valueNesting) throw new Misfit(`is nested more than ${valueNesting} deep`);
     if (this.pos > MAX_BYTES) throw new Misfit(`exceeds the limit of ${MAX_BYTES} bytes in one value`);
   }

@@ -139,8 +139,10 @@ class Compiler {
 
   /** The types match, and neither is a union. */
   #matched(reader: AvroType, writer: AvroType): Read {
-    if ("items" in reader && "items" in writer)
-      return this.#noting(reader, (reader.kind === "array" ? arrayReader : mapReader)(this.resolve(reader.items, writer.items)));
+    if ("items" in reader && "items" in writer) {
+      const readItem = this.resolve(reader.items, writer.items);
+      return this.#noting(reader, reader.kind === "array" ? arrayReader(readItem, writer.items) : mapReader(readItem));
+    }
     if (reader.kind !== "record" && reader.kind !== "enum") return this.#primitive(reader as PrimitiveType | FixedType, writer);
     const byWriter = this.#named.get(reader) ?? new Map<AvroType, Read>();
     const read =
@@ -352,11 +354,12 @@ function readBlockCount(cursor: Cursor): number {
   return Math.abs(count);
 }
 
-function arrayReader(read: Read): Read {
+function arrayReader(read: Read, written: AvroType): Read {
+  const areNulls = written.kind === "null";
   return (cursor) => {
     const items: unknown[] = [];
     for (let count = readBlockCount(cursor); count > 0; count = readBlockCount(cursor)) {
-      cursor.enter(count);
+      cursor.enter(count, areNulls);
       try {
         while (count-- > 0) items.push(read(cursor));
       } catch (error) {

@@ -103,7 +103,7 @@ class Compiler {
   #type(type: AvroType): Write {
     switch (type.kind) {
       case "array":
-        return this.#noted(type, arrayWriter(this.#type(type.items)));
+        return this.#noted(type, arrayWriter(this.#type(type.items), type.items));
       case "map":
         return this.#noted(type, mapWriter(this.#type(type.items)));
       case "union":
@@ -245,11 +245,12 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return !(Array.isArray(value) || ArrayBuffer.isView(value) || [Date, Map, Set, ExactNumber].some((type) => value instanceof type));
 }
 
-function arrayWriter(write: Write): Write {
+function arrayWriter(write: Write, items: AvroType): Write {
+  const areNulls = items.kind === "null";
   return (cursor, value) => {
     if (!Array.isArray(value)) throw Misfit.expected("an array", value);
     const { length } = value;
-    cursor.enter(length);
+    cursor.enter(length, areNulls);
     if (length > 0) cursor.writeLong(length);
     let at = 0;
     try {
@@ -399,7 +400,7 @@ function writeDefault(cursor: Cursor, type: AvroType, value: Json): void {
       return cursor.leave();
     }
     case "array":
-      return arrayWriter(collection(type))(cursor, value);
+      return arrayWriter(collection(type), type.items)(cursor, value);
     case "map":
       return mapWriter(collection(type))(cursor, value);
     case "enum":

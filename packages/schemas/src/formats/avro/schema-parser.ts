@@ -25,12 +25,16 @@ export interface AvroSchema {
   readonly imported: ReadonlySet<NamedType>;
 }
 
-/** @throws SchemaError */
-export function parseAvroSchema(source: SchemaSource, { lenient = false }: ParseOptions = {}): AvroSchema {
+/** @param options.checksReferences for references that no registry has admitted yet
+ * @throws SchemaError */
+export function parseAvroSchema(
+  source: SchemaSource,
+  { lenient = false, checksReferences = false }: ParseOptions & { readonly checksReferences?: boolean } = {},
+): AvroSchema {
   const parser = new SchemaParser();
-  // Two references may name different types of one text. A registry has admitted them already.
+  // Two references may name different types of one text.
   for (const [text, name] of new Map(source.references.map(({ text, name }) => [text, name])))
-    parser.parse(text, `Invalid Avro schema in the reference "${name}"`, { strict: false });
+    parser.parse(text, `Invalid Avro schema in the reference "${name}"`, { strict: checksReferences });
   const imported = new Set(parser.named.values());
   return { root: parser.parse(source.text, "Invalid Avro schema", { strict: !lenient }), imported };
 }
