@@ -68,6 +68,8 @@ export function stringifyExactJson(value: unknown): string {
     if (typeof value === "bigint") text += value;
     else if (value instanceof ExactNumber) text += value.text;
     else if (typeof value !== "object" || value === null) text += JSON.stringify(value);
+    // A few bytes can stand for a million nulls, which the runtime prints much faster.
+    else if (Array.isArray(value) && value.every((item) => item === null)) text += JSON.stringify(value);
     else if (Array.isArray(value)) {
       text += "[";
       for (const [at, item] of value.entries()) {
