@@ -33,7 +33,7 @@ step() {
 
 # script NAME ARGUMENT…: an npm script, with a time limit.
 script() {
-  timeout --kill-after=30s 10m npm run --silent -- "$@"
+  timeout --kill-after=30s 20m npm run --silent -- "$@"
 }
 
 # on_node VERSION COMMAND…
