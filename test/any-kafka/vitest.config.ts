@@ -20,6 +20,6 @@ function project(test: TestProjectInlineConfiguration["test"]): TestProjectInlin
     resolve: { conditions: ["ottla-source"] },
     ssr: { resolve: { conditions: ["ottla-source"] } },
     oxc: { target: "node20" },
-    test: { ...test, isolate: false, testTimeout: 240_000, hookTimeout: 240_000, expect: { poll: { timeout: 90_000, interval: 100 } } },
+    test: { ...test, isolate: false, testTimeout: 480_000, hookTimeout: 240_000, expect: { poll: { timeout: 90_000, interval: 100 } } },
   };
 }

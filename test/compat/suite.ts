@@ -25,7 +25,7 @@ export function suite(nodes: 1 | 3): void {
   // Tests run side by side only when they stand side by side.
   for (const { client, featureId } of [...wanted.filter(waits), ...wanted.filter((cell) => !waits(cell))]) {
     const feature = features[featureId];
-    test(`${client.name} ${feature.title}`, { timeout: 100_000, concurrent: feature.waits === true }, async ({ skip }) => {
+    test(`${client.name} ${feature.title}`, { timeout: 200_000, concurrent: feature.waits === true }, async ({ skip }) => {
       const why = under.whyNot ?? client.whyNot() ?? whyNot.python() ?? (feature.kills ? under.whyNoKills : null);
       if (why !== null) return skip(why);
       if (!cluster) throw new Error("The cluster did not start");

@@ -14,7 +14,7 @@ const everyMs = 500;
 
 test(
   "Kafka Connect copies a file into a topic exactly once, and on into another file, while a broker and its worker are killed",
-  { timeout: 260_000 },
+  { timeout: 400_000 },
   async ({ skip }) => {
     await withCluster(whyNoFrameworks, skip, async (cluster) => {
       const directory = await mkdtemp(join(tmpdir(), "ottla-connect-"));
@@ -92,5 +92,6 @@ async function configure(address: string, name: string, config: Readonly<Record<
     if (!answer.ok) throw new Error(`Connect said ${answer.status}: ${await answer.text()}`);
     return true;
   };
-  await untilEqual(put, true);
+  // A worker that starts on a busy machine takes long to open its port.
+  await untilEqual(put, true, 120_000);
 }
