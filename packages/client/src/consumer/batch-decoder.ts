@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/runtime";
-import { MAX_DECOMPRESSED_BYTES, openBatch, type RecordCursor, view } from "@ottla/protocol";
+import { openBatch, type RecordCursor, view } from "@ottla/protocol";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
 import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";
 import { corruptBatchError, UnreadBatch, unreadableRecordError } from "./unread-batch.ts";
@@ -37,7 +37,7 @@ export class BatchDecoder {
   /** The first offset that was not decoded, for each batch that is decoded in part. The partition's position may still be before it. */
   readonly #resumeOffsets = new WeakMap<FetchedBatch, number>();
 
-  constructor(compression: Codecs, maxDecompressedBytes = MAX_DECOMPRESSED_BYTES) {
+  constructor(compression: Codecs, maxDecompressedBytes: number) {
     this.#compression = compression;
     this.#limits = { maxOutputBytes: maxDecompressedBytes };
   }
