@@ -160,6 +160,23 @@ test("a directory that is put back takes the store over, and the later restore p
   expect([await at.read("archive"), await at.newest()]).toMatchObject([records(60), { problems: [] }]);
 });
 
+test.each(["damaged", "deleted"])("a take-over needs consent although the other copy's newest restore point is %s", async (fate) => {
+  await using at = await copied();
+  await at.startNode(1);
+  for (let round = 0; round < 2; round++) {
+    await at.send("archive", 10);
+    await at.pass(1000);
+  }
+  await at.replace(1, at.directory);
+  const newest = at.bucket().keys("points/").at(-1)!;
+  if (fate === "damaged") at.bucket().get(newest)!.fill(0);
+  await at.startNode(1);
+  await at.pass(1000);
+  if (fate === "deleted") at.bucket().delete(newest);
+  expect((await at.after(at.admin().takeOverBackup())).problems).toMatchObject([{ reason: expect.stringContaining("--accept-loss") }]);
+  expect(await at.after(at.admin().takeOverBackup({ acceptLoss: true }))).toMatchObject(working);
+});
+
 test("a tiered cluster whose empty objects are lost keeps its backup, and no other cluster can claim the store", async () => {
   await using at = await copied();
   const data = at.bucket().keys("logs/");

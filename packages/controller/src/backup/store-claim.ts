@@ -109,8 +109,8 @@ export class StoreClaim {
       const isForeign = found.hasForeignOwner || (await this.#hasLaterPoints());
       const takesOver = takeOver !== null;
       if (isForeign && found.store !== "copy" && takeOver !== "takeOverWithLoss") {
-        const foreign = await this.#foreignRecords.find(replica.state, signal);
-        if (!takesOver || foreign.length > 0) throw await this.#giveWay(listed, foreign);
+        const foreign = await this.#foreignRecords.describe(replica.state, signal);
+        if (!takesOver || foreign !== null) throw await this.#giveWay(listed, foreign);
       }
       const adopts = takesOver || found.store !== "same";
       if (adopts) {
@@ -172,8 +172,8 @@ export class StoreClaim {
   }
 
   /** Asks the copy of the cluster that owns the store to delete nothing.
-   * @param foreign the partitions with records that only that copy has uploaded */
-  async #giveWay({ owners, rivals }: Ownership, foreign: readonly string[]): Promise<StoreConflictError> {
+   * @param foreign describes the records that only that copy has uploaded */
+  async #giveWay({ owners, rivals }: Ownership, foreign: string | null): Promise<StoreConflictError> {
     const { store, replica, signal } = this.#options;
     const { backup } = replica.state;
     // A copy that still runs objects again after a take-over, because the operator may have given the command to the wrong cluster.
@@ -185,11 +185,7 @@ export class StoreClaim {
       // A copy may have credentials that only read. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }
-    const more = foreign.length > 1 ? ` and ${foreign.length - 1} more partitions` : "";
-    const loss =
-      foreign.length === 0
-        ? ""
-        : ` --accept-loss. That gives up the records of ${foreign[0]}${more} that only the other has; ottla restore into an empty directory keeps them`;
+    const loss = foreign === null ? "" : ` --accept-loss. That gives up ${foreign}; ottla restore into an empty directory keeps them`;
     return new StoreConflictError(
       `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over${loss}`,
     );
