@@ -144,7 +144,7 @@ function putHeader(committed: CheckpointHeader): StoreOperation {
   return { type: "put", key: HEADER_KEY, value: wrapValue(HEADER_KEY, encodeHeader(committed)) };
 }
 
-const READ_BYTES = 1 << 20;
+const READ_BYTES = 64 * 1024;
 /**
  * LevelDB's lock file. `checkReadable` skips it, because closing any descriptor of that file would release a lock that this process holds
  * on it.

@@ -14,7 +14,8 @@ export class CompactedSegment {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #file: DiskFile;
-  #buffer = new Uint8Array(BUFFER_BYTES);
+  /** Grows up to BUFFER_BYTES, because little is left of most segments. */
+  #buffer = new Uint8Array(0);
   #filled = 0;
   #closed = false;
   /** The current run of removed batches, whose empty batch is not written yet. */
@@ -94,13 +95,21 @@ export class CompactedSegment {
   }
 
   async #put(batch: Uint8Array, { lastOffset, maxTimestamp }: Pick<BatchHeader, "lastOffset" | "maxTimestamp">): Promise<void> {
-    if (this.#filled + batch.length > this.#buffer.length) await this.#flush();
-    if (batch.length > this.#buffer.length) await this.#file.write([batch], this.segment.sizeBytes);
+    if (this.#filled + batch.length > BUFFER_BYTES) await this.#flush();
+    if (batch.length > BUFFER_BYTES) await this.#file.write([batch], this.segment.sizeBytes);
     else {
+      this.#reserve(this.#filled + batch.length);
       this.#buffer.set(batch, this.#filled);
       this.#filled += batch.length;
     }
     this.segment.add(batch.length, lastOffset + 1, maxTimestamp);
+  }
+
+  #reserve(length: number): void {
+    if (length <= this.#buffer.length) return;
+    const grown = new Uint8Array(Math.min(4 * length, BUFFER_BYTES));
+    grown.set(this.#buffer.subarray(0, this.#filled));
+    this.#buffer = grown;
   }
 
   async #flush(): Promise<void> {

@@ -40,6 +40,13 @@ export function tableCrc32c(bytes: Uint8Array): number {
   return (crc ^ -1) >>> 0;
 }
 
+/** Takes one byte at a time. V8 keeps a short array on its heap, and would have to move it out for a DataView. */
+function shortCrc32c(bytes: Uint8Array): number {
+  let crc = -1;
+  for (let at = 0; at < bytes.length; at++) crc = effect(0, crc ^ (bytes[at] as number)) ^ (crc >>> 8);
+  return (crc ^ -1) >>> 0;
+}
+
 /**
  * Loads the optional native addon @node-rs/crc32. Returns undefined if it is not installed or does not load. Keep version 1.10.7: see
  * docs/internals/adr/0005.
@@ -58,7 +65,7 @@ let crcOfLargeInputs: Crc32c | undefined;
 
 /** The CRC-32C (Castagnoli) of the bytes as an unsigned number. */
 export function crc32c(bytes: Uint8Array): number {
-  if (bytes.length < NATIVE_FROM_BYTES) return tableCrc32c(bytes);
+  if (bytes.length < NATIVE_FROM_BYTES) return shortCrc32c(bytes);
   crcOfLargeInputs ??= loadNativeCrc32c() ?? tableCrc32c;
   return crcOfLargeInputs(bytes);
 }
