@@ -1,4 +1,5 @@
 import { writeFileSync } from "node:fs";
+import { constants } from "node:os";
 import { parseArgs } from "node:util";
 import type { SimulationReport } from "@ottla/simulator";
 import { wholeNumber } from "../../scripts/support/whole-number.ts";
@@ -202,8 +203,16 @@ async function main(): Promise<number> {
       console.log(`  again: ${commandFor(jobOf(seed, leftOut), sabotage)}`);
     }
   };
+  const printTotals = (): void => console.log(totals.lines().join("\n"));
+  // A long run that is stopped still says how far it has come.
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    process.once(signal, () => {
+      printTotals();
+      workers[Symbol.dispose]();
+      process.exit(totals.failed === 0 ? 128 + constants.signals[signal] : 1);
+    });
   await Promise.all(Array.from({ length: count }, work));
-  for (const line of totals.lines()) console.log(line);
+  printTotals();
   if (sabotage === null) return totals.failed === 0 ? 0 : 1;
   const isNoticed = [...totals.kinds.keys()].some(isSafetyViolation);
   console.log(`The simulator ${isNoticed ? "noticed" : "did NOT notice"} the sabotage ${sabotage}`);

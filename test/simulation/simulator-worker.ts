@@ -9,4 +9,6 @@ export interface Job extends Omit<SimulationOptions, "without"> {
 process.on("message", ({ without, ...job }: Job) => {
   void simulate({ ...job, without: new Set(without) }).then((report) => process.send?.(report));
 });
+// These reach the whole process group. The parent ends its workers, and would take one that died first for a failing seed.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {});
 process.on("disconnect", () => process.exit());

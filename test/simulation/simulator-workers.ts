@@ -15,12 +15,13 @@ const SEEDS_PER_PROCESS = 50;
 /** These options make a seed faster. It runs much code for a short time, and with the defaults V8 spends a quarter of the processor time on
  * compilation. With less inlining each compilation is shorter. Most functions never run often enough to be optimized, so each is compiled
  * to simple machine code (Sparkplug) at once instead of being interpreted first, and none is discarded. With a larger heap there are fewer
- * full garbage collections, which discard compiled code. Garbage is collected on the main thread, because the other workers need the other
- * cores. */
+ * full garbage collections, which discard compiled code. Garbage is collected in one go on the main thread, because the other workers need
+ * the other cores. */
 const V8_OPTIONS = [
   "--max-semi-space-size=64",
   "--initial-heap-size=1024",
   "--single-threaded-gc",
+  "--no-incremental-marking",
   "--max-inlined-bytecode-size=120",
   "--max-inlined-bytecode-size-cumulative=250",
   "--always-sparkplug",
@@ -66,7 +67,7 @@ export class Workers implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const child of this.#all) child.kill();
+    for (const child of this.#all) child.kill("SIGKILL");
   }
 
   #start(): ChildProcess {
