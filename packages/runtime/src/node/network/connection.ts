@@ -4,6 +4,13 @@ import { dialStream, type DialledSession } from "./dialled-stream.ts";
 import { IDLE_CONNECTION_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
 import { type DialledTls, dialTls } from "./tls/dial-credentials.ts";
 
+export interface ConnectionEvents {
+  /** A dial has given up while the channel was still connecting. The channel is closed, unless {@link Connection.keepConnecting} is called. */
+  onGivenUp(): void;
+  /** The channel is closed because it is retired and its last session has ended. */
+  onClosed(): void;
+}
+
 /** An outgoing gRPC channel to a peer, and the sessions (one gRPC stream each) on it. A retired channel gets no new sessions. */
 export class Connection {
   readonly streams = new Set<DialledSession>();
@@ -13,19 +20,18 @@ export class Connection {
   readonly #peer: string;
   readonly #channel: Channel;
   readonly #tls: DialledTls | null;
-  readonly #onClosed: () => void;
+  readonly #events: ConnectionEvents;
   #dialsInFlight = 0;
   #hasConnected = false;
   #retired = false;
 
-  /** @param onClosed called when the channel is closed because it is retired and its last session has ended */
-  constructor(grpc: Grpc, peer: Address, { maxFrameBytes, tls }: DialOptions, keys: TlsKeys | null, onClosed: () => void) {
+  constructor(grpc: Grpc, peer: Address, { maxFrameBytes, tls }: DialOptions, keys: TlsKeys | null, events: ConnectionEvents) {
     this.#grpc = grpc;
     this.#peer = peerName(peer);
     this.keys = keys;
     this.#tls = tls === undefined || keys === null ? null : dialTls(grpc, this.#peer, peer.host, tls, keys);
     this.#channel = openChannel(grpc, this.#peer, maxFrameBytes, this.#tls?.credentials ?? grpc.credentials.createInsecure());
-    this.#onClosed = onClosed;
+    this.#events = events;
   }
 
   get isRetired(): boolean {
@@ -38,7 +44,11 @@ export class Connection {
    * one may hang.
    */
   get isLost(): boolean {
-    return this.#hasConnected && this.#channel.getConnectivityState(false) !== this.#grpc.connectivityState.READY;
+    return this.#hasConnected && !this.isReady;
+  }
+
+  get isReady(): boolean {
+    return this.#channel.getConnectivityState(false) === this.#grpc.connectivityState.READY;
   }
 
   /** Whether the connection has reached its limit of concurrent streams, so that another session would have to wait. */
@@ -63,11 +73,24 @@ export class Connection {
       // Retire a channel that could not connect: it would refuse calls during its backoff, whereas a new one notices at once when the peer
       // is back. Keep the channel if it evidently works: the peer itself has "rejected" the session, or other sessions are open.
       if (error instanceof NetworkError && error.reason.kind !== "rejected" && this.streams.size === 0) this.#retired = true;
+      if (this.#retired && this.#channel.getConnectivityState(false) === this.#grpc.connectivityState.CONNECTING) this.#events.onGivenUp();
       throw this.#withTlsReason(error);
     } finally {
       this.#dialsInFlight -= 1;
       this.#closeIfUnused();
     }
+  }
+
+  /** Keeps a retired channel open while it connects. If that succeeds in time, it is no longer retired when `onDone` is called. */
+  keepConnecting(timeoutMs: number, onDone: () => void): void {
+    this.#dialsInFlight += 1;
+    this.#channel.watchConnectivityState(this.#grpc.connectivityState.CONNECTING, Date.now() + timeoutMs, () => {
+      this.#hasConnected = this.isReady;
+      this.#retired = !this.isReady;
+      onDone();
+      this.#dialsInFlight -= 1;
+      this.#closeIfUnused();
+    });
   }
 
   /** Stops using the channel for new sessions, and closes it once its open sessions have ended. */
@@ -84,7 +107,7 @@ export class Connection {
   #closeIfUnused(): void {
     if (!this.#retired || this.streams.size > 0 || this.#dialsInFlight > 0) return;
     this.#channel.close();
-    this.#onClosed();
+    this.#events.onClosed();
   }
 
   /** Adds the reason to the error of a connection that failed because of TLS. grpc-js reports such errors like any other. */

@@ -285,3 +285,34 @@ test("an address of another machine cannot be listened on", async () => {
   const listening = network.listen({ host: "192.0.2.1", port: 0 }, [], { maxFrameBytes: 1, maxSessions: 1 });
   await expect(listening).rejects.toThrow("Cannot listen on 192.0.2.1:0: it is not an address of this machine");
 });
+
+test("a peer is reached although connecting to it takes longer than any one dial waits", async () => {
+  const service = { name: "test.v1.Test/Stream", accept: () => ({ "ottla-node-id": "7" }) };
+  const listener = await new GrpcNetwork().listen({ host: "127.0.0.1", port: 0 }, [service], { maxFrameBytes: 1 << 20, maxSessions: 8 });
+  const dialling = new GrpcNetwork();
+  let attempt = new AbortController();
+  const queue: net.Socket[] = [];
+  // Each dial that needs a new connection gives up while that is in the queue.
+  const proxy = net.createServer((socket) => {
+    queue.push(socket.on("error", () => {}));
+    attempt.abort();
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(async () => {
+    await dialling.close();
+    for (const socket of queue) socket.destroy();
+    proxy.close();
+    await listener.close(0);
+  });
+  const dial = () => {
+    attempt = new AbortController();
+    const { port } = proxy.address() as net.AddressInfo;
+    return dialling.dial({ host: "127.0.0.1", port }, service.name, { ...options, signal: attempt.signal });
+  };
+  // The second dial does not wait behind the first connection, whose packets may have been lost.
+  await Promise.allSettled([dial()]);
+  await Promise.allSettled([dial()]);
+  expect(queue).toHaveLength(2);
+  queue[0]!.pipe(net.connect(listener.address.port, "127.0.0.1").on("error", () => {})).pipe(queue[0]!);
+  await expect.poll(async () => (await dial()).attributes).toMatchObject({ "ottla-node-id": "7" });
+});

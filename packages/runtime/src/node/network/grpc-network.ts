@@ -25,6 +25,8 @@ import { findHostClients, type IsHostClient } from "./host-clients.ts";
 
 /** How long `close` waits for the streams of closed sessions to end. */
 const CLOSE_TIMEOUT_MS = 1000;
+/** How long a connection may still take after its dial has given up. */
+const SLOW_CONNECT_TIMEOUT_MS = 30_000;
 
 /**
  * The network of this machine. Sessions are bidirectional gRPC streams. They share a connection if they have the same peer, TLS server
@@ -37,6 +39,8 @@ export class GrpcNetwork implements Network {
   readonly #connections = new Map<string, Connection>();
   /** All connections, including those that get no new sessions. */
   readonly #open = new Set<Connection>();
+  /** The keys that have a connection which is still being made although its dial has given up. */
+  readonly #slowKeys = new Set<string>();
   readonly #sockets = new Set<DialledSocket>();
   readonly #findHostClients: typeof findHostClients;
   readonly #hostClientLookup = new AbortController();
@@ -57,15 +61,35 @@ export class GrpcNetwork implements Network {
     // A connection is replaced if it is retired (gets no new sessions), has ended, is at its limit of streams, or has outdated TLS keys.
     if (connection === undefined || connection.isRetired || connection.isLost || connection.isFull || connection.keys !== tlsKeys) {
       connection?.retire();
-      const opened = new Connection(grpc, peer, options, tlsKeys, () => {
-        this.#open.delete(opened);
-        if (this.#connections.get(key) === opened) this.#connections.delete(key);
+      const opened: Connection = new Connection(grpc, peer, options, tlsKeys, {
+        onGivenUp: () => this.#keepConnecting(key, opened),
+        onClosed: () => {
+          this.#open.delete(opened);
+          if (this.#connections.get(key) === opened) this.#connections.delete(key);
+        },
       });
       connection = opened;
       this.#open.add(opened);
       this.#connections.set(key, opened);
     }
     return connection.dial(service, options);
+  }
+
+  /**
+   * Dials have short deadlines, so that a dead peer is soon passed over and a healed network is soon noticed. Where connecting is slower
+   * than that, none would ever succeed. So one abandoned connection goes on beside the new attempts, and a later dial finds it ready.
+   */
+  #keepConnecting(key: string, slow: Connection): void {
+    if (this.#slowKeys.has(key)) return;
+    this.#slowKeys.add(key);
+    slow.keepConnecting(SLOW_CONNECT_TIMEOUT_MS, () => {
+      this.#slowKeys.delete(key);
+      const current = this.#connections.get(key);
+      if (slow.isRetired || current === slow) return;
+      if (current?.isReady === true) return slow.retire();
+      current?.retire();
+      this.#connections.set(key, slow);
+    });
   }
 
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
