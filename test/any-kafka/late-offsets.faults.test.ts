@@ -53,6 +53,35 @@ test("a request that arrives during the next transaction does not double that on
   expect(await valuesOf(output)).toEqual(["a", "b", "c"]);
 });
 
+test.each([
+  ["leader", "cooperative-sticky"],
+  ["follower", "cooperative-sticky"],
+  ["follower", "range"],
+] as const)("the %s of a group with %s may die right after a commit that a late request has met", async (role, assignor) => {
+  const [topic, other, group] = [await createTopic("dies"), await createTopic("other"), uniqueName("dies")];
+  const options = { group, groupProtocol: "classic", assignor } as const;
+  await using leader = direct.consumer({ ...options, topics: [other] });
+  if (role === "follower") await leader.assignment();
+  let late: InterceptedRequest | null = null;
+  let [isSecond, isDead] = [false, false];
+  await using host = interceptingHost(async (request) => {
+    if (isDead) return request.cutOff();
+    if (request.apiKey === txnOffsetCommit.key && late === null) (late = request).cutOff();
+    if (request.apiKey !== endTxn.key || !isSecond) return;
+    await late?.deliverLate();
+    [isSecond, isDead] = [false, true];
+  });
+  await using ottla = new Ottla({ bootstrap, protocol: "kafka", logger: false, host });
+  await using consumer = ottla.consumer({ ...options, topics: [topic] });
+  using _ = { [Symbol.dispose]: () => void (isDead = false) };
+  consumer.runExactlyOnce({ eachRecord: ({ offset }) => void (isSecond = offset === 1) }).catch(() => {}); // the offsets show it
+  for (const offset of [1, 2]) {
+    await direct.producer().send(topic, { value: "a" });
+    const committed = () => direct.admin().fetchGroupOffsets(group, [{ topic, partition: 0 }]);
+    await expect.poll(committed, { timeout: 30_000 }).toMatchObject([{ offset }]);
+  }
+});
+
 test("a request that times out while its retry waits for replicas does not cost the transaction its offsets", async ({ skip }) => {
   skip(!hasOwnBrokers, NO_OWN_BROKERS);
   const [topic, group] = [await createTopic("overlap"), uniqueName("overlap")];

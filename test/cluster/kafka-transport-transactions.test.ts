@@ -1,5 +1,6 @@
 // The client's transactions over the Kafka protocol: v1 on Kafka 3.6, and v2 on Kafka 4.
-import type { Producer, ProducerOptions } from "@ottla/client";
+import { Ottla, type Producer, type ProducerOptions } from "@ottla/client";
+import { silentLogger } from "@ottla/host";
 import type { ErrorName } from "@ottla/protocol";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { ImitatedKafka } from "./kafka-transport.test.kit.ts";
@@ -148,7 +149,7 @@ describe.each(["kafka-3.6", "kafka-4"] as const)("%s", (release) => {
     await producer.send(topic, { value: "a" });
     using requests = vi.spyOn(kafka.cluster.requestNames, "add");
     kafka.inject("TxnOffsetCommit", { kind: "lost-answer" });
-    await using consumer = kafka.client.consumer({ group: topic, topics: [topic], until: "end" });
+    await using consumer = kafka.client.consumer({ group: topic, assign: [topic], offsetReset: "earliest", until: "end" });
     await consumer.runExactlyOnce({ eachRecord: () => {} });
     // With v1, Ottla also rejects the first request over the new connection, because it may be late.
     expect(requests.mock.calls.filter(([name]) => name.startsWith("TxnOffsetCommit"))).toHaveLength(isV1 ? 4 : 3);
@@ -216,6 +217,22 @@ describe("with transactions v1", () => {
     await expect(commit(zombie, "zombie")).rejects.toMatchObject({ error: "PRODUCER_FENCED" });
     await commit(successor, "b");
     await kafka.expectValues(topic, ["a", "b"]);
+  });
+
+  test.each([
+    ["topics", []],
+    ["assign", [expect.stringMatching(/got no response.*processed twice.*option topics/)]],
+  ])("a consumer with the option %s is told if a request without a response puts it at risk", async (option, expected) => {
+    const logged: string[] = [];
+    const logger = { ...silentLogger, error: (_: object, text: string) => void logged.push(text) };
+    await using client = new Ottla({ bootstrap: kafka.cluster.bootstrap, protocol: "kafka", logger });
+    await client.producer().send(topic, { value: "a" });
+    kafka.inject("TxnOffsetCommit", { kind: "lost-request" });
+    const options = { group: topic, offsetReset: "earliest", until: "end" } as const;
+    const consumer =
+      option === "topics" ? client.consumer({ ...options, topics: [topic] }) : client.consumer({ ...options, assign: [topic] });
+    await consumer.runExactlyOnce({ eachRecord: () => {} });
+    expect(logged).toEqual(expected);
   });
 
   test("offsets that the coordinator has forgotten after a request without a response are committed again", async () => {

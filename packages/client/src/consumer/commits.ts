@@ -3,6 +3,7 @@ import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type 
 import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
+import type { LateCommits } from "../kafka/groups/late-commits.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import type { TopicPartition, TopicPartitionOffset } from "./api.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
@@ -41,6 +42,8 @@ export interface Committer {
   isStale(error: ErrorName): boolean;
   /** Resolves once the member has an epoch other than `epoch`. */
   waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void>;
+  /** Only in a classic group: the coordinators that have KIP-848 keep pending offsets when they reject a request. */
+  readonly lateCommits?: LateCommits;
 }
 
 /** Commits offsets of a group. The requests are sent one after the other, so that an older offset never overwrites a newer one. */
@@ -95,14 +98,9 @@ export class Commits {
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     await this.#store(withEpochs, {}, transaction);
-    const stored = this.#offsetsIn(transaction);
-    stored.add(withEpochs);
+    if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
-      for (const { partition, offset, leaderEpoch } of withEpochs) {
-        // Offsets that Kafka has dropped must not be taken for a restore, after which the member would process their records again.
-        if (stored.isUnconfirmed) partition.noteCommitted(offset, leaderEpoch);
-        else this.#noteCommitted(partition, offset, leaderEpoch);
-      }
+      for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);
     };
   }
 
@@ -113,7 +111,6 @@ export class Commits {
         group: this.#group,
         fetch: (partitions, limits) => this.#fetch(partitions, limits),
         store: (offsets, next) => this.#store(offsets, {}, next),
-        isReleased: (partition) => this.#released.has(partition),
       });
     this.#transactionOffsets.set(transaction, stored);
     transaction.stored.add(stored);
@@ -272,6 +269,13 @@ export class Commits {
     return new GroupError("UNKNOWN_MEMBER_ID", this.#group, `Cannot commit ${labels} for group "${this.#group}": ${why}`);
   }
 
+  #warnOfLateCommit(): void {
+    this.#cluster.logger.error(
+      { group: this.#group },
+      `a request with a transaction's offsets of group "${this.#group}" got no response. If it still arrives, Kafka 3 drops the offsets of a later transaction. They are then committed again, but if this process dies first, or that transaction's outcome is unknown, its records are processed twice. To rule that out, use the option topics instead of assign, or Kafka 4`,
+    );
+  }
+
   /** Sends a commit, and retries it in the next epoch or generation if a rebalance has overtaken it. */
   async #commit(
     nextCommit: () => Omit<OffsetsToCommit, "member">,
@@ -284,7 +288,11 @@ export class Commits {
       if (committer?.removalCount !== removalsAtStart)
         throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
     };
+    const lateCommits = transaction === undefined ? undefined : committer?.lateCommits;
+    const onUnanswered = (): void => (committer === null ? this.#warnOfLateCommit() : lateCommits?.onUnanswered());
     for (;;) {
+      if (lateCommits?.areFenced === false) await lateCommits.fence();
+      const lateCount = lateCommits?.count;
       const member = committer?.identity();
       throwIfRemoved();
       const commit = nextCommit();
@@ -293,12 +301,14 @@ export class Commits {
         const answer = await this.#rollback.guard(
           limits,
           (guarded) =>
-            transaction?.commitOffsets(this.#cluster, { ...commit, member }, guarded) ??
+            transaction?.commitOffsets(this.#cluster, { ...commit, member }, { ...guarded, onUnanswered }) ??
             this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded),
         );
         // A classic member that rejoins may keep its generation. The group then accepts these offsets, although the member has already
         // started its partitions again at older ones.
         if (transaction !== undefined) throwIfRemoved();
+        // The request without a response can erase these offsets until it is fenced, so they are stored again after that.
+        if (lateCommits?.count !== lateCount) continue;
         if (!answer.offsets.some(({ errorCode }) => isStale(errorName(errorCode)))) return answer;
       } catch (error) {
         if (!(error instanceof ProtocolError) || !isStale(error.error)) throw error;

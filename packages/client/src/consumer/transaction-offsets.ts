@@ -13,15 +13,11 @@ export interface TransactionOffsetsOptions<T> {
   readonly group: string;
   readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
   readonly store: (offsets: readonly T[], transaction: OffsetTransaction) => Promise<void>;
-  /** Whether the consumer has given the partition up. */
-  readonly isReleased: (partition: Partition) => boolean;
 }
 
 /** The last offset of each partition that a consumer has added to one transaction. */
 export class TransactionOffsets<T extends Offset> implements StoredOffsets {
   readonly group: string;
-  /** Whether the group may lack the offsets, although the transaction is committed. */
-  isUnconfirmed = false;
   readonly #options: TransactionOffsetsOptions<T>;
   readonly #offsets = new Map<Partition, T>();
   /** The consumer's committed offsets when those were added. */
@@ -41,25 +37,19 @@ export class TransactionOffsets<T extends Offset> implements StoredOffsets {
   }
 
   async readBack(limits: CallLimits): Promise<"committed" | "pending" | "lost"> {
-    const { fetch, isReleased } = this.#options;
-    const fetched = await fetch([...this.#offsets.keys()], limits);
-    // The next owner of a partition may have pending or later offsets of its own.
-    if ([...fetched].some(([partition, { pending }]) => pending && !isReleased(partition))) return "pending";
+    const fetched = await this.#options.fetch([...this.#offsets.keys()], limits);
+    if ([...fetched.values()].some(({ pending }) => pending)) return "pending";
     this.#lost = [...this.#offsets.values()].filter(({ partition, offset, metadata = "" }) => {
       const found = fetched.get(partition);
       // A later commit of this consumer must not be undone.
       const isSuperseded = partition.committed > offset && partition.committed !== this.#committedBefore.get(partition);
       if (found === undefined || isSuperseded) return false;
-      return isReleased(partition) ? !found.pending && found.offset < offset : found.offset !== offset || found.metadata !== metadata;
+      return found.offset !== offset || found.metadata !== metadata;
     });
     return this.#lost.length === 0 ? "committed" : "lost";
   }
 
   storeAgain(transaction: OffsetTransaction): Promise<void> {
     return this.#options.store(this.#lost, transaction);
-  }
-
-  onUnconfirmed(): void {
-    this.isUnconfirmed = true;
   }
 }

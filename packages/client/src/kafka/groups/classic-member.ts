@@ -10,6 +10,7 @@ import type { Member, MemberOptions } from "../../consumer/group/member.ts";
 import { partitionKey, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
 import { ClassicRequests, NO_GENERATION, type JoinResponse } from "./classic-requests.ts";
 import { assignGroup, subscriberOf } from "./group-leader.ts";
+import { LateCommits } from "./late-commits.ts";
 import { Ownership } from "./ownership.ts";
 import { SubscribedTopics } from "./subscribed-topics.ts";
 
@@ -25,6 +26,7 @@ const removedErrors: ReadonlySet<ErrorName | null> = new Set(["UNKNOWN_MEMBER_ID
  * whenever that is due, one sends heartbeats, also during a join, and one watches the topics.
  */
 export class ClassicMember implements Member {
+  readonly lateCommits: LateCommits;
   readonly #options: MemberOptions;
   /** In the order of preference. The coordinator chooses one that all members have. */
   readonly #assignors: readonly ClassicAssignor[];
@@ -64,6 +66,7 @@ export class ClassicMember implements Member {
     this.#requests = new ClassicRequests(cluster, settings);
     this.#topics = new SubscribedTopics(cluster, settings);
     this.#confirmation = new Confirmation(cluster.host.clock);
+    this.lateCommits = new LateCommits({ cluster, group: settings.group, rebalance: () => this.#rebalanceInTransaction() });
     this.#intervalMs = Math.min(MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
   }
 
@@ -133,6 +136,20 @@ export class ClassicMember implements Member {
     }
   }
 
+  #rebalanceInTransaction(): Promise<void> {
+    this.identity();
+    if (this.#settled !== null && !this.#mustRejoin) this.rejoin();
+    // An eager member revokes its partitions before it joins, which would wait for this very transaction.
+    if (!this.#isCooperative) {
+      const why =
+        "a transaction's offsets got no response, so the group must rebalance; with the assignor cooperative-sticky it keeps its partitions";
+      const reason = new ProtocolError("UNKNOWN_MEMBER_ID", why);
+      this.#dropPartitions(reason);
+      throw notMemberError(this.#options.settings, reason);
+    }
+    return this.#nextChange();
+  }
+
   async #joinWhenDue(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#options.cluster.host;
     let failures = 0;
@@ -178,6 +195,7 @@ export class ClassicMember implements Member {
     const isStaticStart = this.#options.settings.instanceId !== undefined && this.#generation === NO_GENERATION;
     await this.#topics.refresh(signal);
     const subscription = { topics: this.#topics.names, owned: this.#ownership.claim(), generation: this.#generation };
+    const lateCount = this.lateCommits.count;
     const joined = await this.#requests.join(this.#assignors, subscription, signal);
     const assignor = this.#assignors.find(({ name }) => name === joined.protocolName);
     if (assignor === undefined) throw new ProtocolError("INCONSISTENT_GROUP_PROTOCOL", `it uses assignor "${joined.protocolName}"`);
@@ -189,6 +207,8 @@ export class ClassicMember implements Member {
       const confirm = this.#confirmation.begin();
       const partitions = await this.#requests.sync(joined, assignment, signal);
       confirm();
+      // A coordinator rebalances only for a subscription that has changed, as one with the last generation in it has.
+      if (subscription.generation !== NO_GENERATION) this.lateCommits.onRebalanced(lateCount);
       if (isStaticStart && joined.leader !== "" && (await this.#isOutdated(partitions, signal))) this.#mustRejoin = true;
       this.#settled = {};
       // The partitions still need time to start.

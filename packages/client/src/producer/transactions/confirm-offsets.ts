@@ -23,7 +23,6 @@ export async function confirmOffsets(stored: StoredOffsets, options: ConfirmOpti
   try {
     await readBackAndRepair(stored, options);
   } catch (error) {
-    stored.onUnconfirmed();
     options.cluster.logger.error(
       { group: stored.group, error: messageOf(error) },
       `a transaction is committed, but Kafka may have dropped its offsets of group "${stored.group}" because of a delayed request, and they cannot be confirmed: ${messageOf(error)}. Unless a later commit replaces them, its records may be processed twice. Kafka 4 does not have this fault`,

@@ -7,23 +7,26 @@ export type Identity = Pick<pb.TransactionalProducer, "producerId" | "producerEp
 
 export type OffsetsToCommit = Omit<pb.CommitOffsetsCall, "transaction">;
 
-/** The offsets that one consumer has added to a transaction. */
+export interface OffsetCommitLimits extends CallLimits {
+  /** Called when a request gets no response, and could still make the group's coordinator forget later offsets. */
+  readonly onUnanswered?: () => void;
+}
+
+/** The offsets that a consumer has added to a transaction without being a member of their group. */
 export interface StoredOffsets {
   readonly group: string;
   /** Compares them with the group's offsets, after the commit. They are `pending` until the transaction's marker is written. */
   readBack(limits: CallLimits): Promise<"committed" | "pending" | "lost">;
   /** Adds them to another transaction. */
   storeAgain(transaction: OffsetTransaction): Promise<void>;
-  /** Called if the group may not have them, although their transaction is committed. */
-  onUnconfirmed(): void;
 }
 
 /** An open transaction, as a consumer that commits offsets in it sees it. */
 export interface OffsetTransaction {
-  /** Each consumer enters its offsets here, so that they can be checked after the commit. */
+  /** The offsets to check after the commit. */
   readonly stored: Set<StoredOffsets>;
   /** @param cluster the consumer's, which knows the topics of the offsets */
-  commitOffsets(cluster: Cluster, offsets: OffsetsToCommit, limits: CallLimits): Promise<pb.CommitOffsetsAnswer>;
+  commitOffsets(cluster: Cluster, offsets: OffsetsToCommit, limits: OffsetCommitLimits): Promise<pb.CommitOffsetsAnswer>;
 }
 
 export interface CoordinatorOptions {
@@ -63,7 +66,7 @@ export interface Coordinator {
     producer: pb.TransactionalProducer,
     cluster: Cluster,
     offsets: OffsetsToCommit,
-    limits: CallLimits,
+    limits: OffsetCommitLimits,
   ): Promise<pb.CommitOffsetsAnswer>;
   /**
    * May be repeated after a failure.

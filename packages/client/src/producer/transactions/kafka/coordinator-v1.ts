@@ -3,7 +3,7 @@ import { abortable } from "../../../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
 import type { PartitionQueue } from "../../partition-queue.ts";
 import { isFencing } from "../../produce-response.ts";
-import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "../coordinator.ts";
+import type { Coordinator, CoordinatorOptions, Identity, OffsetCommitLimits, OffsetsToCommit } from "../coordinator.ts";
 import { AddedPartitions } from "./added-partitions.ts";
 import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { EpochBump, epochsSkippedByAbort, mayHaveTimedOut } from "./epoch-bump.ts";
@@ -90,7 +90,7 @@ export class CoordinatorV1 implements Coordinator {
     producer: pb.TransactionalProducer,
     cluster: Cluster,
     offsets: OffsetsToCommit,
-    limits: CallLimits,
+    limits: OffsetCommitLimits,
   ): Promise<pb.CommitOffsetsAnswer> {
     const { groups, offsetCommits } = this.#requireOpen(producer);
     const onRetry = (error: ProtocolError): void => {
@@ -102,7 +102,8 @@ export class CoordinatorV1 implements Coordinator {
       if (!groups.has(offsets.group)) await this.#addGroup(producer, offsets.group, watched);
       groups.add(offsets.group);
       this.#requireOpen(producer);
-      return txnOffsetCommit({ calls: this.#calls, producer, versions: VERSIONS.txnOffsetCommit }, cluster, offsets, watched);
+      const { onUnanswered } = limits;
+      return txnOffsetCommit({ calls: this.#calls, producer, versions: VERSIONS.txnOffsetCommit, onUnanswered }, cluster, offsets, watched);
     };
     const sent = send();
     offsetCommits.push(sent);

@@ -7,13 +7,20 @@ import type { VersionLimits } from "../../../kafka/kafka-stream.ts";
 import type { OffsetsToCommit } from "../coordinator.ts";
 import type { CoordinatorCalls } from "./coordinator-calls.ts";
 
+interface TxnOffsetCommitOptions {
+  readonly calls: CoordinatorCalls;
+  readonly producer: pb.TransactionalProducer;
+  readonly versions: VersionLimits;
+  readonly onUnanswered?: (() => void) | undefined;
+}
+
 /**
  * Sends offsets to the coordinator of their group, as part of a transaction. It rejects those of a member that the group has removed, or
  * whose generation is over (KIP-447).
  * @param consumerCluster knows the names of the topics
  */
 export function txnOffsetCommit(
-  { calls, producer, versions }: { calls: CoordinatorCalls; producer: pb.TransactionalProducer; versions: VersionLimits },
+  { calls, producer, versions, onUnanswered }: TxnOffsetCommitOptions,
   consumerCluster: Cluster,
   { group, member, offsets }: OffsetsToCommit,
   limits: CallLimits,
@@ -38,13 +45,14 @@ export function txnOffsetCommit(
   return calls.call("TxnOffsetCommit", limits, async (attempt) => {
     const send = () =>
       attempt.request(kafka.apis.txnOffsetCommit, request, { to: { group }, lane: "transaction", ...versions }).catch((error: unknown) => {
-        if (!(error instanceof ConnectionError) || error.sent)
-          calls.unansweredOffsets.set(group, { atMs: attempt.cluster.host.clock.monotonicMs(), mayBeWaiting: true });
+        if (error instanceof ConnectionError && !error.sent) throw error;
+        calls.unansweredOffsets.set(group, { atMs: attempt.cluster.host.clock.monotonicMs(), mayBeWaiting: true });
+        onUnanswered?.();
         throw error;
       });
     // A request that we gave up on may still wait for replicas. If it then times out, Kafka 3 forgets the producer's pending offsets, also
     // those of the retry, which succeeds all the same. The transaction would commit without its offsets. Once a retry is stored, all
-    // requests that arrived before it have ended, so the one after it counts. For those that arrive later, see `confirmOffsets`.
+    // requests that arrived before it have ended, so the one after it counts. Those that arrive later are left to the caller.
     let response = await send();
     const isStored = response.topics.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === 0));
     const unanswered = calls.unansweredOffsets.get(group);
