@@ -1,5 +1,6 @@
 // The producer over the Kafka protocol, which tells it less than gRPC does.
-import { ProduceError, SendAllError } from "@ottla/client";
+import { Ottla, ProduceError, SendAllError } from "@ottla/client";
+import { silentLogger } from "@ottla/host";
 import type { ErrorName } from "@ottla/protocol";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { ImitatedKafka } from "./kafka-transport.test.kit.ts";
@@ -143,6 +144,21 @@ test("with acks: 0, a batch is never sent twice, and one of a size that is known
   kafka.inject("Produce", { kind: "never" });
   await producer.send(topic, { value: "c" });
   await kafka.expectValues(topic, ["a", "b", "c"]);
+});
+
+test("with acks: 0, a loss to a lowered limit is logged, and all producers of the client then obey the limit", async () => {
+  const topic = await kafka.createTopic();
+  const logged: string[] = [];
+  const logger = { ...silentLogger, error: (_: object, text: string) => void logged.push(text) };
+  await using client = new Ottla({ bootstrap: kafka.cluster.bootstrap, protocol: "kafka", logger });
+  const producers = [client.producer({ acks: 0 }), client.producer({ acks: 0 })] as const;
+  const large = { value: "x".repeat(2_000) };
+  for (const producer of producers) await producer.send(topic, large);
+  await kafka.expectValues(topic, [large.value, large.value]);
+  await kafka.cluster.ottla.admin().alterConfigs([{ resource: { topic }, set: { "max.message.bytes": "1000" } }]);
+  await producers[0].send(topic, large);
+  await expect.poll(() => logged).toEqual([expect.stringMatching(`"${topic}" with acks: 0 may be lost.*max.message.bytes`)]);
+  for (const producer of producers) await expect(producer.send(topic, large)).rejects.toMatchObject({ error: "MESSAGE_TOO_LARGE" });
 });
 
 test("deliverAt is rejected by name", async () => {

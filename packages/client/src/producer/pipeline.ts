@@ -146,6 +146,7 @@ export class Pipeline {
     if (existing !== undefined) return existing;
     const sender = new Sender({
       clock: this.#cluster.host.clock,
+      logger: this.#cluster.logger,
       nodeId,
       connection: () => this.#cluster.connection(nodeId),
       acks: this.#settings.acks,

@@ -1,4 +1,4 @@
-import { memoryHost } from "@ottla/host";
+import { memoryHost, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import type { Batch } from "./batch.ts";
@@ -16,6 +16,7 @@ test("a batch that fills a request by itself is sent although another partition 
   } as unknown as BrokerConnection;
   const sender = new Sender({
     clock,
+    logger: silentLogger,
     nodeId: 1,
     connection: () => neverAnswers,
     acks: -1,

@@ -1,11 +1,12 @@
-import type { Clock } from "@ottla/runtime";
-import { errors, pb, ProtocolError, type Uuid } from "@ottla/protocol";
+import type { Clock, Logger, Timer } from "@ottla/runtime";
+import { errors, pb, ProtocolError } from "@ottla/protocol";
 import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import { maxBatchBytesIn, PARTITION_OVERHEAD_BYTES } from "./request-size.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
+import { UnacknowledgedBatches } from "./unacknowledged.ts";
 
 /** Batches are added to a request until it has this size. */
 const REQUEST_BYTES = 1024 * 1024;
@@ -20,6 +21,8 @@ const MAX_WRITING = 2;
 const MIN_PATIENCE_MS = 10_000;
 /** On a slow link the wait grows to this many times the duration of the last request. */
 const PATIENCE_FACTOR = 3;
+/** How often to check that the connection has survived batches with `acks: 0`. */
+const LOSS_CHECK_MS = 500;
 
 /** One attempt to send a batch. */
 export interface SentBatch {
@@ -30,6 +33,7 @@ export interface SentBatch {
 
 export interface SenderOptions {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly nodeId: number;
   /** The connection to the node; undefined if the metadata no longer has the node. */
   readonly connection: () => BrokerConnection | undefined;
@@ -63,8 +67,7 @@ export class Sender {
   #connecting = false;
   #requestsInFlight = 0;
   #requestsBeingWritten = 0;
-  /** With `acks: 0`: the size of the largest batch of each topic that the broker has accepted since the connection was opened. */
-  #acceptedBytes = new Map<Uuid, number>();
+  #lossCheck: { readonly timer: Timer; readonly connection: BrokerConnection } | null = null;
   #patienceMs = MIN_PATIENCE_MS;
   #closed = false;
 
@@ -81,6 +84,10 @@ export class Sender {
   close(): void {
     this.#closed = true;
     this.#ready.clear();
+    if (this.#lossCheck === null) return;
+    this.#lossCheck.timer.cancel();
+    this.#checkForLoss(this.#lossCheck.connection);
+    this.#lossCheck = null;
   }
 
   #schedule(): void {
@@ -103,8 +110,7 @@ export class Sender {
   #connect(connection: BrokerConnection): void {
     if (this.#connecting) return;
     this.#connecting = true;
-    // Closing the connection is how Kafka rejects a batch with `acks: 0`. The topic's limit may have been lowered.
-    this.#acceptedBytes = new Map();
+    this.#checkForLoss(connection);
     connection.produce.connect().then(
       () => {
         this.#connecting = false;
@@ -179,7 +185,7 @@ export class Sender {
       records: batch.encoded ?? new Uint8Array(0),
     }));
     // Nothing reports a batch that is too large for its topic, unless a response is requested.
-    const testsSize = acks === 0 && !batches.every((sent) => this.#isKnownToFit(sent));
+    const testsSize = acks === 0 && !areKnownToFit(batches, connection);
     const request = { acks: testsSize ? 1 : acks, timeoutMs, transactionalId, addsPartitions: this.#options.addsPartitions(), partitions };
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
@@ -206,7 +212,8 @@ export class Sender {
     response.then(
       (answer) => {
         ended();
-        this.#settle(batches, answer, connection);
+        if (answer === null) this.#onUnacknowledged(batches, connection);
+        else this.#settle(batches, answer, connection);
       },
       (error: unknown) => {
         ended();
@@ -222,21 +229,36 @@ export class Sender {
             ? error
             : connectionError(connection.label, `Produce failed: ${String(error)}`, { sent: true, cause: error });
         // With `acks: 0` a batch that was written is never sent again.
-        if (testsSize && failure.sent) return this.#settle(batches, null, connection);
+        if (testsSize && failure.sent) return this.#onUnacknowledged(batches, connection);
         for (const sent of batches) this.#options.onConnectionError(sent, failure);
       },
     );
   }
 
-  #isKnownToFit({ queue: { topic }, batch }: SentBatch): boolean {
-    const maxBytes = Number.isFinite(topic.maxBatchBytes) ? topic.maxBatchBytes : (this.#acceptedBytes.get(topic.id) ?? 0);
-    return (batch.encoded?.length ?? 0) <= maxBytes;
+  #onUnacknowledged(batches: readonly SentBatch[], connection: BrokerConnection): void {
+    const unacknowledged = UnacknowledgedBatches.of(connection);
+    for (const { queue } of batches) unacknowledged.onWritten(queue.topic, this.#options.clock.monotonicMs());
+    this.#watchForLoss(connection);
+    this.#settle(batches, null, connection);
+  }
+
+  #watchForLoss(connection: BrokerConnection): void {
+    if (this.#lossCheck !== null || this.#closed) return;
+    const timer = this.#options.clock.after(LOSS_CHECK_MS, () => {
+      this.#lossCheck = null;
+      this.#checkForLoss(connection);
+      if (UnacknowledgedBatches.of(connection).areInDoubt) this.#watchForLoss(connection);
+    });
+    this.#lossCheck = { timer, connection };
+  }
+
+  #checkForLoss(connection: BrokerConnection): void {
+    UnacknowledgedBatches.of(connection).check(this.#options.logger, this.#options.clock.monotonicMs());
   }
 
   /** With `acks: 0` the outcome of a record is the same whether or not its batch got a response. */
   #onSizeAccepted(sent: SentBatch, connection: BrokerConnection): void {
-    const { id } = sent.queue.topic;
-    this.#acceptedBytes.set(id, Math.max(this.#acceptedBytes.get(id) ?? 0, sent.batch.encoded?.length ?? 0));
+    UnacknowledgedBatches.of(connection).onAccepted(sent.queue.topic, sent.batch.encoded?.length ?? 0);
     this.#settle([sent], null, connection);
   }
 
@@ -265,4 +287,9 @@ export class Sender {
         );
     });
   }
+}
+
+function areKnownToFit(batches: readonly SentBatch[], connection: BrokerConnection): boolean {
+  const unacknowledged = UnacknowledgedBatches.of(connection);
+  return batches.every(({ queue, batch }) => unacknowledged.isKnownToFit(queue.topic, batch.encoded?.length ?? 0));
 }
