@@ -1,5 +1,6 @@
 import type { Cluster } from "../connection/cluster.ts";
 import type { FetchRequest } from "../connection/transport.ts";
+import { LogIdentity } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
@@ -17,6 +18,11 @@ export function fetchRequest(
     return epoch < 0 ? undefined : epoch;
   };
   const nowMs = cluster.host.clock.monotonicMs();
+  const fetchOffset = (partition: Partition): number => {
+    if (cluster.kafka.topicIds.byId(partition.topic.id)?.isMadeUp !== true) return partition.fetchOffset;
+    partition.logIdentity ??= new LogIdentity();
+    return partition.logIdentity.onFetch(partition.fetchOffset, nowMs, maxWaitMs);
+  };
   return {
     maxWaitMs,
     minBytes,
@@ -26,7 +32,7 @@ export function fetchRequest(
     partitions: partitions.map((each) => ({
       topicId: each.topic.idBytes,
       partition: each.partition,
-      fetchOffset: each.fetchOffset,
+      fetchOffset: fetchOffset(each),
       maxBytes: maxPartitionBytes,
       leaderEpoch: leaderEpoch(each),
       lastEpoch: lastEpoch(each),

@@ -1,9 +1,10 @@
 import { messageOf } from "@ottla/runtime";
-import { errorName, uuidFromBytes, type pb } from "@ottla/protocol";
+import { errorName, errors, uuidFromBytes, type pb } from "@ottla/protocol";
 import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { type ConsumeError } from "../errors.ts";
 import { bufferBatches, reactionToFetchError } from "./fetched-partition.ts";
+import type { LogChange } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
@@ -26,6 +27,8 @@ export interface FetchResponseHandlerOptions {
   readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
   readonly onDiverged: (partition: Partition, offset: number) => void;
+  /** Called when a topic without an id has other records at offsets that this consumer had read. */
+  readonly onLogChanged: (partition: Partition, change: LogChange, logStartOffset: number) => void;
   readonly onFailed: (partition: Partition, error: ConsumeError) => void;
   /** Called with the number of bytes that were added to the buffer. */
   readonly onBuffered: (bytes: number) => void;
@@ -108,6 +111,11 @@ export class FetchResponseHandler {
         this.#options.onDiverged(partition, answer.divergesAt);
       return;
     }
+    const change = partition.logIdentity?.onFetched(answer.records, host.clock.monotonicMs()) ?? null;
+    if (change !== null) return this.#options.onLogChanged(partition, change, answer.logStartOffset);
+    // The broker has checked only the earlier offset at which this fetch began.
+    if (partition.logIdentity?.isComparing === true && answer.highWatermark < partition.fetchOffset)
+      return this.#onPartitionError(partition, { ...answer, errorCode: errors.OFFSET_OUT_OF_RANGE.code });
     partition.acceptedInEpoch = answer.leaderEpoch;
     // The consumer started beyond the offset at which it is to stop. This fetch only checked the log for truncation, so nothing is
     // buffered.

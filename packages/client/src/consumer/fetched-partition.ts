@@ -40,6 +40,7 @@ export function bufferBatches(
   try {
     for (const { header, bytes } of batches(answer.records)) {
       const isAborted = aborted.has(header);
+      if (partition.logIdentity !== null) partition.logIdentity.batch = header;
       if (header.lastOffset < partition.fetchOffset) continue;
       // Batches past the end offset are not buffered: they would count as processed without being delivered.
       if (partition.endOffset !== null && header.baseOffset >= partition.endOffset) {

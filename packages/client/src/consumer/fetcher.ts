@@ -5,6 +5,7 @@ import type { FetchRequest } from "../connection/transport.ts";
 import type { ConsumeError } from "../errors.ts";
 import { FetchResponseHandler, type SentPartition } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
+import type { LogChange } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import { BLOCKED_AFTER_MS, PrefetchBudget } from "./prefetch-budget.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -39,6 +40,8 @@ export interface FetcherOptions {
   readonly onOutOfRange: (partition: Partition) => void;
   /** Called when the log was truncated at `offset`, and has lost records that this consumer had read (KIP-320). */
   readonly onDiverged: (partition: Partition, offset: number) => void;
+  /** Called when a topic without an id has other records at offsets that this consumer had read. */
+  readonly onLogChanged: (partition: Partition, change: LogChange, logStartOffset: number) => void;
   readonly onFailed: (partition: Partition, error: ConsumeError) => void;
 }
 

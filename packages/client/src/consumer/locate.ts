@@ -86,6 +86,7 @@ export async function resetOffset(
   const start = (await offsetsAt(cluster, [{ partition, timestamp: EARLIEST_TIMESTAMP }], isolation, signal)).get(partition) ?? -1;
   // Ask with isolation 0 (read_uncommitted) to get the high watermark: an offset beyond the last stable offset is still in range.
   const end = (await offsetsAt(cluster, [{ partition, timestamp: LATEST_TIMESTAMP }], 0, signal)).get(partition) ?? -1;
+  if (fetchOffset <= start) partition.logIdentity?.onLogStartReached();
   if (fetchOffset >= start && fetchOffset <= end) return fetchOffset;
   if (offsetReset === "none") {
     throw new ConsumeError(

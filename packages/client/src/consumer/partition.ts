@@ -6,6 +6,7 @@ import type { Topic } from "../topic/topic.ts";
 import type { ReceivedRecord } from "./api.ts";
 import type { CodecWait } from "./codec-wait.ts";
 import { FetchState } from "./fetch-state.ts";
+import type { LogIdentity } from "./log-identity.ts";
 import { ProcessingState } from "./processing-state.ts";
 import { ReadEpochs } from "./read-epochs.ts";
 
@@ -76,6 +77,8 @@ export class Partition {
   heldBack = false;
   /** The fetch in flight, and when a failed fetch may be retried. */
   readonly fetchState = new FetchState();
+  /** Only for a topic without an id, from the first fetch after a seek. */
+  logIdentity: LogIdentity | null = null;
   /** Whether the reader is still processing records. */
   readonly processing = new ProcessingState();
   /**
@@ -270,6 +273,7 @@ export class Partition {
     this.fetchState.drop();
     this.fetchOffset = Math.max(first.header.baseOffset, this.position);
     this.#epochs.truncate(this.fetchOffset);
+    if (this.logIdentity !== null) this.logIdentity.batch = first.header;
     const freed = discarded.reduce((sum, { bytes }) => sum + bytes.length, 0);
     this.bufferedBytes -= freed;
     return freed;
@@ -280,6 +284,7 @@ export class Partition {
   clearPosition(): number {
     const freed = this.bufferedBytes;
     this.generation++;
+    this.logIdentity = null;
     this.acceptedInEpoch = -1;
     this.#gap = { from: -1, until: -1 };
     this.fetchState.drop();

@@ -6,6 +6,7 @@ import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "./api.ts";
 import { Fetcher } from "./fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
+import type { LogChange } from "./log-identity.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import { ReadyPartitions } from "./ready-partitions.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -54,6 +55,7 @@ export class Partitions {
       },
       onOutOfRange: (partition) => void this.#reset(partition),
       onDiverged: (partition, offset) => this.#truncated(partition, offset),
+      onLogChanged: (partition, change, logStartOffset) => this.#onLogChanged(partition, change, logStartOffset),
       onFailed: (partition, error) => this.#fail(partition, error),
     });
     this.#ready = new ReadyPartitions(
@@ -309,6 +311,21 @@ export class Partitions {
     // The seek discards the buffered records. So as not to skip any, never seek beyond `position`, the next offset to deliver.
     this.#fetcher.onBufferFreed(partition.seek(Math.min(offset, partition.position)));
     this.#wake();
+  }
+
+  #onLogChanged(partition: Partition, change: LogChange, logStartOffset: number): void {
+    const { cluster, settings } = this.#options;
+    const { topic, partition: number, label, fetchOffset: from } = partition;
+    if (change === "recreated" && settings.offsetReset !== "none" && !settings.failsOnLostRecords) {
+      const fields = { topic: topic.name, partition: number, from };
+      cluster.logger.warn(fields, "the topic was deleted and created again: it has other records; reading it from the beginning");
+      this.#fetcher.onBufferFreed(partition.seek(Math.max(0, logStartOffset)));
+      return this.#wake();
+    }
+    const cause = `the topic was deleted and created again${change === "replaced" ? ", or an unclean election has truncated it" : ""}`;
+    const text = `Cannot consume ${label} from offset ${from}: it has other records than were read before that offset, because ${cause}. Seek to its beginning, or reset the group's offsets before you restart`;
+    // The code is not retriable, because a new consumer would continue at the same offset and notice nothing.
+    this.#fail(partition, new ConsumeError("INVALID_TOPIC_EXCEPTION", topic.name, number, text));
   }
 
   #fail(partition: Partition, error: ConsumeError): void {

@@ -35,7 +35,7 @@ export class ScriptedKafka implements AsyncDisposable {
   /** The time for the next response. */
   throttleTimeMs = 0;
   /** The responses to further APIs, by their keys. */
-  readonly #responses = new Map<number, (version: number, correlationId: number) => { frame: Uint8Array[]; mutedMs: number }>();
+  readonly #responses = new Map<number, (frame: Uint8Array) => { frame: Uint8Array[]; mutedMs: number }>();
   /** How many further connections it closes at once. */
   closesNext = 0;
   /** Replaces the next response. */
@@ -78,8 +78,12 @@ export class ScriptedKafka implements AsyncDisposable {
   }
 
   /** Answers each request of an API, and then reads nothing from its connection for `busyMs`. */
-  on<R>(api: kafka.Api<unknown, R>, body: () => NoInfer<R>, busyMs = 0): void {
-    this.#responses.set(api.key, (version, id) => ({ frame: kafka.encodeResponse(api, version, id, body()), mutedMs: busyMs }));
+  on<Q, R>(api: kafka.Api<Q, R>, body: (request: Q) => NoInfer<R>, busyMs = 0): void {
+    this.#responses.set(api.key, (frame) => {
+      const { apiVersion, correlationId, bodyAt } = kafka.decodeRequestHeader(frame);
+      const response = body(kafka.decodeRequest(api, apiVersion, frame, bodyAt));
+      return { frame: kafka.encodeResponse(api, apiVersion, correlationId, response), mutedMs: busyMs };
+    });
   }
 
   run<T>(promise: Promise<T>): Promise<T> {
@@ -132,7 +136,7 @@ export class ScriptedKafka implements AsyncDisposable {
       return respond(saslAuthenticate, { errorCode: 0, errorMessage: null, authBytes, sessionLifetimeMs });
     }
     const scripted = this.#responses.get(apiKey);
-    if (scripted !== undefined) return scripted(version, correlationId);
+    if (scripted !== undefined) return scripted(frame);
     if (apiKey !== metadata.key || session.isAuthenticating || nowMs > session.expiresMs) return null;
     const partitions = [{ errorCode: 0, partitionIndex: 0, leaderId: 1, leaderEpoch: 0, replicaNodes: [1], isrNodes: [1] }];
     const body = {
