@@ -20,6 +20,17 @@ describe.each(PROTOCOLS)("over %s, on a cluster that auto-creates topics", (prot
       expect(await s.ottla.admin().listTopics()).not.toContain(name);
     }),
   );
+
+  test("a program ends when its changelog is created again, even if it has nothing to write", () =>
+    simulated({ protocol }, async (s) => {
+      const name = "p-counts-changelog";
+      await using app = await s.start(counts);
+      await s.send({ value: "a" });
+      await s.wait(1_000);
+      await s.ottla.admin().deleteTopics([name]);
+      await s.ottla.admin().createTopic({ name, partitions: 2 });
+      await expect(Promise.race([app.finished, s.wait(30_000)])).rejects.toMatchObject({ name: "LostTopicError", topic: name });
+    }));
 });
 
 test("a deleted copy of the offsets comes back compacted, and the program continues", () =>
@@ -48,4 +59,20 @@ test("a program warns that it continues from the copy of its offsets, because a 
     await runOnce();
     expect(await s.values()).toEqual(["1", "2"]);
     expect(s.logged).toEqual([expect.stringMatching(/offsets of .*in-0.* have expired.*reset them again/)]);
+  }));
+
+test("a reset outlasts the group once the program has started, even without a record to process", () =>
+  simulated({ protocol: "kafka" }, async (s) => {
+    const runOnce = async (): Promise<void> => {
+      await using _ = await s.start(stream("in", string()).to("out"));
+      await s.wait(1_000);
+    };
+    await runOnce();
+    await s.send({ value: "skipped", partition: 0 });
+    await s.ottla.admin().commitGroupOffsets("p", [{ topic: "in", partition: 0, offset: 1 }]);
+    await runOnce();
+    await s.ottla.admin().deleteGroups(["p"]);
+    await s.send({ value: "next", partition: 0 });
+    await runOnce();
+    expect(await s.values()).toEqual([expect.stringContaining("next")]);
   }));

@@ -11,7 +11,8 @@ const counts = stream(letters)
   .count({ name: "counts" })
   .to(counted);
 
-test("a program continues with the API versions of Redpanda 24, which has no topic ids, and after an upgrade that brings them", async () => {
+/** Gives the imitation of Kafka 3.6 the API versions of Redpanda 24. */
+function imitateRedpanda(): { Metadata: number } {
   const maxVersions = {
     Produce: 7,
     Fetch: 11,
@@ -32,6 +33,11 @@ test("a program continues with the API versions of Redpanda 24, which has no top
   const imitation = { topicPolicy: null, settings: {}, release: { lastApiKey: 66, metadataVersion: 14, maxVersions } };
   const replaced = vi.spyOn(imitations, "kafka-3.6", "get").mockReturnValue(imitation);
   onTestFinished(() => replaced.mockRestore());
+  return maxVersions;
+}
+
+test("a program continues with the API versions of Redpanda 24, which has no topic ids, and after an upgrade that brings them", async () => {
+  const maxVersions = imitateRedpanda();
   await using node = await TestNode.start({}, "kafka-3.6");
   const { ottla, bootstrap, directory } = node;
   await ottla.admin().createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
@@ -55,4 +61,19 @@ test("a program continues with the API versions of Redpanda 24, which has no top
   maxVersions.Metadata = 12;
   await countAndLoseOffsets("d");
   expect(await results()).toEqual(["a1", "b1", "a2", "c1", "a3", "d1"]);
+});
+
+test("a program ends at its first write to a changelog that was created again", async () => {
+  imitateRedpanda();
+  await using node = await TestNode.start({}, "kafka-3.6");
+  const { ottla, bootstrap, directory } = node;
+  const name = "program-counts-changelog";
+  await ottla.admin().createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
+  await using app = await run(counts, { bootstrap, id: "program", stateDirectory: join(directory, "state") });
+  await ottla.producer().send(letters, { value: "a" });
+  for await (const _ of ottla.consumer({ assign: [counted] })) break;
+  await ottla.admin().deleteTopics([name]);
+  await ottla.admin().createTopic({ name, partitions: 1 });
+  await ottla.producer().send(letters, { value: "a" });
+  await expect(app.finished).rejects.toMatchObject({ name: "LostTopicError", topic: name });
 });

@@ -220,7 +220,13 @@ export class Committer {
         changelog.name,
         writes.map(({ key, value }) => ({ key, value, partition })),
       );
-      const end = sent.then((sentRecords) => (sentRecords.at(-1)?.offset ?? -1) + 1);
+      const end = sent.then((sentRecords) => {
+        const from = sentRecords[0]?.offset ?? -1;
+        const until = (sentRecords.at(-1)?.offset ?? -1) + 1;
+        // The offset of a record that was sent twice may be unknown.
+        if (from >= 0) changelog.ends?.note(partition, { from, until: Math.max(from, until) });
+        return until;
+      });
       end.catch(() => {}); // the commit reports the error
       return [{ change: { store, partition, writes }, changelog, end }];
     });

@@ -3,6 +3,7 @@ import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { LostTopicError, MissingTopicError } from "./errors.ts";
+import { ChangelogEnds } from "./lost-topics.ts";
 import { createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
@@ -43,6 +44,7 @@ export interface Changelog {
   readonly id: string;
   /** How long compaction keeps tombstones (`delete.retention.ms`); null if the cluster does not tell. */
   readonly tombstoneRetentionMs: number | null;
+  readonly ends?: ChangelogEnds | undefined;
   /** The leader epoch of a partition that this process writes to; -1 if it is not known. */
   leaderEpochOf(partition: number): number;
 }
@@ -132,7 +134,9 @@ export async function prepareTopics(
       const retention = inForce === null ? TOMBSTONE_RETENTION_MS : inForce.get(name)?.["delete.retention.ms"];
       // Redpanda reports -1 if it keeps tombstones forever.
       const tombstoneRetentionMs = retention === undefined ? null : Number(retention) < 0 ? Infinity : Number(retention);
-      changelogs.set(store.name, { name, id: ownTopics.get(name) ?? "", tombstoneRetentionMs, leaderEpochOf });
+      const topicId = ownTopics.get(name) ?? "";
+      const ends = isOnKafka ? ChangelogEnds.of(name, topicId, id) : undefined;
+      changelogs.set(store.name, { name, id: topicId, tombstoneRetentionMs, ends, leaderEpochOf });
     }
   }
   return {

@@ -16,6 +16,7 @@ import { ChangedTopicError } from "./errors.ts";
 import { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "./input.ts";
 import type { TopicLayout } from "./layout.ts";
+import { watchOwnTopics } from "./lost-topics.ts";
 import { BacklogWait } from "./old-records.ts";
 import type { RunSettings } from "./options.ts";
 import { Outbox } from "./outbox.ts";
@@ -279,6 +280,7 @@ export class Session implements AsyncDisposable {
   /** Processes records until {@link close}.
    * @throws ProcessError of a record that fails; errors of the cluster */
   async run(): Promise<void> {
+    this.#watchOwnTopics();
     const reading = this.#read();
     try {
       await Promise.all([reading, this.#work()]);
@@ -311,6 +313,15 @@ export class Session implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #watchOwnTopics(): void {
+    const { ottla, clock, settings, layout } = this.#options;
+    if (layout.ownTopicIds.size === 0) return;
+    watchOwnTopics({ admin: ottla.admin(), clock, id: settings.id }, layout.ownTopicIds, this.#ending.signal).then(
+      (error) => this.#fail(error),
+      () => {}, // the session has ended
+    );
   }
 
   /** Arranges the waits of an input: for the schemas of its records, and for the table that is copied to it. */

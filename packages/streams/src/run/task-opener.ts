@@ -114,6 +114,7 @@ export class TaskOpener {
     const copy = new StoreRestorer({ clock, state, part: { store, partition }, changelog, admin: ottla.admin(), signal });
     this.#restoring.add(copy);
     await restore({ ottla, clock, copy, signal }).finally(() => this.#restoring.delete(copy));
+    changelog.ends?.note(partition, { from: copy.end, until: copy.end });
   }
 
   /** Handles a failed record according to the option `onError`: stops the program, skips the record, or sends it to a dead-letter topic.
