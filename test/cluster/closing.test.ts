@@ -6,6 +6,8 @@ import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 /** Far below the 30 s after which `close` stops waiting for a callback. */
 const PROMPTLY_MS = 10_000;
+/** Kubernetes kills a process 30 s after SIGTERM. */
+const GRACE_PERIOD_MS = 28_000;
 
 let cluster: Awaited<ReturnType<typeof startCluster>>;
 /** The client that is closed. */
@@ -62,7 +64,7 @@ async function deliveriesToNextProcess(start: Start): Promise<number> {
 }
 
 /** Starts a callback that calls `close` and then uses the client in every way. */
-async function closeDuringCallback(start: Start, close: () => unknown): Promise<void> {
+async function closeDuringCallback(start: Start, close: () => unknown, withinMs = PROMPTLY_MS): Promise<void> {
   const producer = client.producer();
   const running = start(client, async () => {
     await close();
@@ -71,8 +73,8 @@ async function closeDuringCallback(start: Start, close: () => unknown): Promise<
     await client.producer().send("out", { value: "own producer" });
     await client.admin().listTopics();
   });
-  await run(running);
-  await run(client.close());
+  await cluster.clock.run(running, withinMs);
+  await cluster.clock.run(client.close(), withinMs);
   expect(await run(valuesOf("out"))).toEqual(["shared producer", "own producer"]);
   expect(await run(valuesOf("failed"))).toEqual([]);
   expect(() => client.producer()).toThrow(expect.objectContaining({ name: "ClosedError" }));
@@ -182,40 +184,75 @@ test("on a silent network the client closes within the grace period of Kubernete
   cluster.program.network.setFault({});
 });
 
+/** No stack trace leads through this promise. */
+const wrappedClose = (): Promise<void> => new Promise((resolve) => void client.close().then(() => resolve()));
+
+/** Replaces the client with one whose logged errors are returned. */
+function recordErrors(): string[] {
+  const errors: string[] = [];
+  const logger = { ...silentLogger, error: (_: unknown, text?: string) => void errors.push(String(text)) };
+  client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
+  return errors;
+}
+
 describe.each([...recordCallbacks, ...otherCallbacks])("%s", (_, start) => {
-  test("can await close later", () =>
-    closeDuringCallback(start, async () => {
+  test("can await close later, beside another listener that waits for the end", async () => {
+    const events: string[] = [];
+    await closeDuringCallback(start, async () => {
       const closed = client.close();
+      void closed.then(() => events.push("closed"));
       await delay(cluster.clock, 200);
       await closed;
-    }));
-});
-
-describe.each([0, 1])("a callback that calls close after %i pauses", (pauses) => {
-  const start = recordCallbacks[0]?.[1];
-
-  /** @param close gets a promise that ends the callback in any case */
-  async function errorsWhile(close: (end: Promise<void>) => Promise<unknown>): Promise<string[]> {
-    const errors: string[] = [];
-    const logger = { ...silentLogger, error: (_: unknown, text?: string) => void errors.push(String(text)) };
-    client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
-    const running = start?.(client, async () => {
-      if (pauses > 0) await delay(cluster.clock, 1);
-      await close(delay(cluster.clock, 2_000));
+      await delay(cluster.clock, 200);
+      events.push("continued");
     });
-    await run(Promise.resolve(running));
-    await run(client.close());
-    return errors;
-  }
+    expect(events).toEqual(["continued", "closed"]);
+  });
 
-  test("is told if it waits in a way that the client cannot recognize", async () => {
-    const errors = await errorsWhile(
-      (end) => new Promise((resolve) => [client.close(), end].map((each) => each.then(() => resolve(null)))),
-    );
+  test("finishes, and is told the fix, if it waits for close through a wrapper", async () => {
+    const errors = recordErrors();
+    await closeDuringCallback(start, wrappedClose, GRACE_PERIOD_MS);
     expect(errors).toEqual([expect.stringContaining("void ottla.close()")]);
   });
+});
 
-  test("is told nothing if it ignores the promise", async () => {
-    expect(await errorsWhile((end) => (void client.close(), end))).toEqual([]);
+const startJob: Start = (ottla, eachRecord) => ottla.consumer(jobs).run({ concurrency: 2, eachRecord });
+
+grpcTest("a job finishes if it shares a shutdown function with another listener", async () => {
+  const shutDown = (): Promise<void> => {
+    const done = delay(cluster.clock, 10).then(() => client.close());
+    done.catch(() => {});
+    return done;
+  };
+  await closeDuringCallback(startJob, shutDown, GRACE_PERIOD_MS);
+  expect(await deliveriesToNextProcess(startJob)).toBe(0);
+});
+
+grpcTest("a job can await the disposal of its worker", async () => {
+  const worker = client.consumer(jobs);
+  await run(worker.run({ eachRecord: () => worker[Symbol.asyncDispose]() }));
+  await run(client.close());
+  expect(await deliveriesToNextProcess(startJob)).toBe(0);
+});
+
+grpcTest("a long job is waited for by a close from outside, and by that of a job that has ended", async () => {
+  await run(cluster.ottla.producer().send("in", { value: "second job" }));
+  const events: string[] = [];
+  const close = (): Promise<unknown> => client.close().then(() => events.push("closed"));
+  let started = 0;
+  void startJob(client, async () => {
+    if (++started === 2) return void close();
+    await delay(cluster.clock, 40_000);
+    events.push("finished");
   });
+  await cluster.clock.runUntil(() => started === 2);
+  await cluster.clock.run(close());
+  expect(events).toEqual(["finished", "closed", "closed"]);
+});
+
+test("a long callback that ignores the promise of close is told nothing", async () => {
+  const errors = recordErrors();
+  const start: Start = (ottla, eachRecord) => ottla.consumer(group).run({ eachRecord });
+  await closeDuringCallback(start, () => (void client.close(), delay(cluster.clock, 22_000)), GRACE_PERIOD_MS);
+  expect(errors).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { isThenable, messageOf } from "@ottla/runtime";
+import { messageOf } from "@ottla/runtime";
 import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import { onAbort } from "../connection/abortable.ts";
@@ -159,15 +159,13 @@ export class RecordProcessor {
     if (!held.isLost) void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true });
   }
 
-  #call(decoded: unknown, held: HeldRecord): Promise<void> | void {
+  #call(decoded: unknown, held: HeldRecord): Promise<void> {
     const { callback, timeoutMs } = this.#work;
-    if (timeoutMs === null) {
-      const result = callback(decoded, held);
-      return isThenable(result) ? this.#callbacks.track(result) : undefined;
-    }
+    const run = (): Promise<void> => this.#callbacks.runJob(() => callback(decoded, held));
+    if (timeoutMs === null) return run();
     return withTimeout(this.#cluster.host.clock, timeoutMs, (timeout) => {
       onAbort(timeout, () => held.abort(timeout.reason));
-      return this.#callbacks.track(callback(decoded, held));
+      return run();
     });
   }
 

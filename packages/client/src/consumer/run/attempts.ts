@@ -23,7 +23,7 @@ export function attemptFunction(cluster: Cluster, settings: RunSettings, group: 
 
 function untracedAttemptFunction({ host, callbacks }: Cluster, { callback, timeoutMs }: RunSettings): AttemptFunction {
   if (timeoutMs !== null)
-    return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.track(callback(next, { attempt, signal })));
+    return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.run(() => callback(next, { attempt, signal })));
   // A function such as `console.log`, or one with a default for its second parameter, must get only the record.
   if (callback.length < 2) return (next) => callback(next);
   return (next, attempt) => callback(next, new AttemptWithoutTimeout(attempt));
