@@ -184,6 +184,67 @@ test("on a silent network the client closes within the grace period of Kubernete
   cluster.program.network.setFault({});
 });
 
+const silentCalls: [string, () => Promise<unknown>][] = [
+  ["a send", () => client.producer().send("out", { value: "a" })],
+  ["an admin call", () => client.admin().listTopics()],
+];
+
+describe.each(silentCalls)("when %s waits on a silent network", (_, call) => {
+  test.each([...recordCallbacks, ...otherCallbacks])("in %s, it rejects and the client closes in time", async (_, start) => {
+    const errors = recordErrors();
+    let outcome = "not started";
+    start(client, async () => {
+      cluster.program.network.setFault({ stalled: true });
+      outcome = "waiting";
+      await call().catch((error: unknown) => {
+        outcome = "rejected";
+        throw error;
+      });
+    }).catch(() => {});
+    await cluster.clock.runUntil(() => outcome === "waiting");
+    await cluster.clock.run(client.close(), 25_000).finally(() => cluster.program.network.setFault({}));
+    expect(outcome).toBe("rejected");
+    expect(errors).not.toContainEqual(expect.stringContaining("dead-letter"));
+  });
+});
+
+grpcTest("a job that reads a topic on a silent network fails, and is still waited for", async () => {
+  const events: string[] = [];
+  void startJob(client, async () => {
+    void client.close();
+    const eachRecord = (): void => {
+      cluster.program.network.setFault({ stalled: true });
+      events.push("read");
+    };
+    await client
+      .consumer({ assign: ["in"], offsetReset: "earliest" })
+      .run({ eachRecord })
+      .catch(() => events.push("failed"));
+    await delay(cluster.clock, 15_000);
+    events.push("finished");
+  });
+  await cluster.clock.runUntil(() => events.length > 0);
+  await cluster.clock.run(client.close(), 45_000).finally(() => cluster.program.network.setFault({}));
+  expect(events).toEqual(["read", "failed", "finished"]);
+});
+
+test("a producer's own timeout for closing outlasts a silent network", async () => {
+  const producer = client.producer();
+  await run(producer.send("out", { value: "a" }));
+  cluster.program.network.setFault({ stalled: true });
+  const closed = Promise.all([producer.send("out", { value: "b" }), producer.close({ timeoutMs: 60_000 }), client.close()]);
+  await cluster.clock.advance(25_000);
+  cluster.program.network.setFault({});
+  await cluster.clock.run(closed);
+  expect(await run(valuesOf("out"))).toEqual(["a", "b"]);
+});
+
+test("a callback that needs no broker for long is not taken for a silent network", async () => {
+  client = new Ottla({ bootstrap: ["nowhere:1", BOOTSTRAP].flat(), host: cluster.program, logger: false });
+  const start: Start = (ottla, eachRecord) => ottla.consumer({ assign: ["in"], offsetReset: "earliest" }).run({ eachRecord });
+  await closeDuringCallback(start, () => (void client.close(), delay(cluster.clock, 23_000)), GRACE_PERIOD_MS);
+});
+
 /** No stack trace leads through this promise. */
 const wrappedClose = (): Promise<void> => new Promise((resolve) => void client.close().then(() => resolve()));
 

@@ -84,8 +84,8 @@ export class Cluster {
   readonly topicCodecs: TopicCodecs;
   /** Used only if the protocol is `kafka`. */
   readonly kafka: KafkaCluster;
-  /** The monotonic time at which the client began to close its consumers and producers; null before that. */
-  shutdownSinceMs: number | null = null;
+  /** How many producers are closing with a timeout that the application has chosen, which a silent network does not shorten. */
+  flushesWithOwnTimeout = 0;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();
@@ -272,9 +272,14 @@ export class Cluster {
     }
   }
 
-  /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */
-  get silentSinceMs(): number | null {
-    return this.#connections.silentSinceMs;
+  /** The monotonic time of the last frame from any broker. */
+  get heardMs(): number {
+    return this.#connections.heardMs;
+  }
+
+  /** Whether a broker seems to be down. */
+  get isAnySuspect(): boolean {
+    return this.#connections.isAnySuspect;
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */
@@ -282,9 +287,9 @@ export class Cluster {
     return this.#connections.connectionErrors;
   }
 
-  close(): void {
+  close(reason: ClosedError = new ClosedError("continue", "this client")): void {
     this.#failureDetector.close();
-    this.#closing.abort(new ClosedError("continue", "this client"));
+    this.#closing.abort(reason);
     this.#connections.close();
   }
 

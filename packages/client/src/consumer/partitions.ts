@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { abortable } from "../connection/abortable.ts";
+import { abortable, onAbort } from "../connection/abortable.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "./api.ts";
 import { Fetcher } from "./fetcher.ts";
@@ -63,7 +63,10 @@ export class Partitions {
       (bytes) => this.#fetcher.onBufferFreed(bytes),
       (partition) => this.markReady(partition),
     );
+    // A consumer that a callback has created during the shutdown is still open when the client gives up on a silent network.
+    const stopListening = onAbort(cluster.closing, () => this.setFailure(cluster.closing.reason));
     const close = (): void => {
+      stopListening();
       this.#fetcher.close();
       for (const partition of this.#all) partition.codecWait?.cancel();
       this.#wake();

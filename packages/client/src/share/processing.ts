@@ -200,7 +200,7 @@ export class RecordProcessor {
     const { logger } = this.#cluster;
     // This consumer has lost the record's lock, so it can no longer acknowledge the record.
     if (held.isLost) return;
-    if (this.#ending.aborted && isCausedByClose(error)) {
+    if (this.#ending.aborted && (this.#cluster.closing.aborted || isCausedByClose(error))) {
       logger.warn({ topic, partition, offset, error: messageOf(error) }, "the shutdown has interrupted a job; this attempt does not count");
       return this.#releaseUntouched(held);
     }

@@ -100,7 +100,7 @@ export class TaskRetrier {
         return true;
       } catch (error) {
         const { topic, partition, offset } = task.records[0];
-        if (signal.aborted && isCausedByClose(error)) return false;
+        if (signal.aborted && (this.#cluster.closing.aborted || isCausedByClose(error))) return false;
         if (!isUnrecoverable(error) && stalledSends.anySince(mark)) {
           logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
           if (await pauseFor((ended) => stalledSends.waitUntilNone(ended))) continue;
