@@ -181,6 +181,14 @@ export class Partitions {
     this.#fetcher.onBufferFreed(partition.rewind(offset));
   }
 
+  /** Delivers the records from the group's offset on again. A failed partition keeps its error. */
+  returnToCommitted(partition: Partition): void {
+    if (partition.failure !== null) return;
+    // Records before the group's offset may be unfinished after a seek.
+    this.#fetcher.onBufferFreed(partition.seek(Math.min(partition.committed, partition.processed)));
+    this.#wake();
+  }
+
   /** Called when the partition may have records to deliver. */
   markReady(partition: Partition): void {
     this.#ready.add(partition);
