@@ -308,8 +308,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   /** With kafkajs, this is how a batch is ended early. Here the application may also just be committing later than it reads. */
-  #warnOfSkippedRecords({ partition: { openBatch, paused, redeliverFrom, topic }, offset }: OffsetToStore): void {
-    if (openBatch === null || !paused || redeliverFrom !== null || offset < openBatch.firstOffset || offset > openBatch.lastOffset) return;
+  #warnOfSkippedRecords({ partition: { openBatch, paused, topic }, offset }: OffsetToStore): void {
+    if (!paused || !openBatch.isSplitBy(offset)) return;
     this.#cluster.warnOnce(
       { group: this.#settings.group, topic: topic.name },
       `a part of a batch of topic "${topic.name}" was committed while its partition was paused. The rest of that batch is not delivered again unless you call consumer.redeliver(record)`,
@@ -366,16 +366,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    */
   redeliver({ topic, partition: number, offset }: TopicPartitionOffset): void {
     const partition = this.#source.partitions.all.find((each) => each.topic.name === topic && each.partition === number);
-    // After a seek, or once another member has the partition, the rest of the batch does not count anyway.
-    if (partition === undefined || (partition.openBatch?.generation ?? partition.generation) !== partition.generation) return;
-    const batch = partition.openBatch;
-    if (batch === null || !(Number.isInteger(offset) && offset >= batch.firstOffset && offset <= batch.lastOffset)) {
-      const why =
-        batch === null ? "no batch of it is being processed" : `the batch has offsets ${batch.firstOffset} to ${batch.lastOffset}`;
-      throw new OptionError("offset", `Cannot redeliver ${partition.label} from offset ${offset}: ${why}; use seek for other records`);
-    }
-    batch.redeliverFrom = Math.min(offset, batch.redeliverFrom ?? offset);
-    partition.takeBack(batch.redeliverFrom);
+    if (partition === undefined || !partition.openBatch.redeliver(offset)) return;
     if (partition.committed > offset)
       this.#cluster.warnOnce(
         { group: this.#settings.group, topic },

@@ -92,7 +92,7 @@ export class DeliveryTracker {
     if (this.#unfinished === null) return;
     const { cursor } = this.#unfinished;
     const { partition } = cursor;
-    const { redeliverFrom } = partition;
+    const { redeliverFrom } = partition.openBatch;
     const nextOffset = redeliverFrom ?? this.#unfinished.nextOffset;
     if (redeliverFrom !== null) {
       const index = cursor.records.findIndex(({ offset }) => offset >= redeliverFrom);
@@ -151,7 +151,7 @@ export class DeliveryTracker {
       const records = partition.codecs === null ? raw : decodeRecords(partition, raw);
       this.#delivered(cursor, index + records.length);
       const [firstOffset, lastOffset] = [raw[0]?.offset ?? 0, raw[records.length - 1]?.offset ?? -1];
-      partition.openBatch = { generation: cursor.generation, firstOffset, lastOffset, redeliverFrom: null };
+      partition.openBatch.begin({ generation: cursor.generation, firstOffset, lastOffset });
       return { topic: partition.topic.name, partition: partition.partition, records, highWatermark };
     } catch (error) {
       this.#noteBadRecord(cursor, error);
@@ -213,7 +213,7 @@ export class DeliveryTracker {
   /** Called when the reader stops: records that were not delivered are kept for the next reader. */
   release(): void {
     // A loop that is left after `redeliver` continues there.
-    if ((this.#processing?.redeliverFrom ?? null) !== null) this.markProcessed();
+    if ((this.#processing?.openBatch.redeliverFrom ?? null) !== null) this.markProcessed();
     if (this.#cursor !== null) this.#source.partitions.giveBack(this.#cursor);
     this.#cursor = null;
     this.#bad = null;
@@ -248,7 +248,7 @@ export class DeliveryTracker {
     const partition = this.#processing;
     this.#processing = null;
     if (partition === null) return;
-    partition.openBatch = null;
+    partition.openBatch.end();
     partition.processing.ended();
   }
 }

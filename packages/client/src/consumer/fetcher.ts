@@ -146,9 +146,10 @@ export class Fetcher {
         nextRetryMs = Math.min(nextRetryMs, this.#responses.backOff(partition, "the partition has no leader"));
       } else if (byNode.get(node)?.push(partition) === undefined) byNode.set(node, [partition]);
     }
+    const groups = [...byNode].flatMap(([node, all]) => this.#apart(all, nowMs).map((partitions) => ({ node, partitions })));
     // Long polls go first, because a backlog takes all the room that there is.
-    for (const [node, partitions] of byNode) for (const each of this.#apart(partitions, nowMs)) this.#fetchIdle(node, each);
-    for (const [node, partitions] of byNode) for (const each of this.#apart(partitions, nowMs)) this.#fetchBacklog(node, each);
+    for (const { node, partitions } of groups) this.#fetchIdle(node, partitions);
+    for (const { node, partitions } of groups) this.#fetchBacklog(node, partitions);
     // Partitions that use up the budget may turn out to be blocked.
     if (byNode.size > 0 && this.#budget.roomBytes <= 0) nextRetryMs = Math.min(nextRetryMs, nowMs + BLOCKED_AFTER_MS);
     this.#timer?.cancel();

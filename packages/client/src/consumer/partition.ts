@@ -7,6 +7,7 @@ import type { ReceivedRecord } from "./api.ts";
 import type { CodecWait } from "./codec-wait.ts";
 import { FetchState } from "./fetch-state.ts";
 import type { LogIdentity } from "./log-identity.ts";
+import { OpenBatch } from "./open-batch.ts";
 import { ProcessingState } from "./processing-state.ts";
 import { ReadEpochs } from "./read-epochs.ts";
 
@@ -16,14 +17,6 @@ export type RawRecord = ReceivedRecord<Uint8Array, Uint8Array>;
 export interface FetchedBatch {
   readonly header: BatchHeader;
   readonly bytes: Uint8Array;
-}
-
-interface OpenBatch {
-  /** That of the partition when the batch was delivered. */
-  readonly generation: number;
-  readonly firstOffset: number;
-  readonly lastOffset: number;
-  redeliverFrom: number | null;
 }
 
 /** Decoded records of one partition. Those before `index` have been delivered. */
@@ -94,9 +87,7 @@ export class Partition {
   bufferedBytes = 0;
   /** The last batch that the decoder has begun. While it is in `batches`, some of its records may have been handed on. */
   begunBatch: FetchedBatch | null = null;
-  /** The offsets of the batch that the application is processing, and the first of them that it wants again. */
-  openBatch: OpenBatch | null = null;
-  lastTakenBack: number | null = null;
+  readonly openBatch: OpenBatch = new OpenBatch(this);
   /** Decoded records that were not delivered before the reader stopped or the partition was paused. */
   undelivered: Cursor | null = null;
   /** The records between `undelivered` and `batches`. */
@@ -192,11 +183,6 @@ export class Partition {
     return this.#gap.until === this.highWatermark ? this.#gap.from : this.highWatermark;
   }
 
-  /** The offset from which the application wants the batch in progress again; null if it does not. */
-  get redeliverFrom(): number | null {
-    return this.openBatch?.generation === this.generation ? this.openBatch.redeliverFrom : null;
-  }
-
   /** Whether nothing of the partition may be fetched or delivered at present. */
   get stopped(): boolean {
     return this.paused || this.suspended;
@@ -254,13 +240,6 @@ export class Partition {
     const freed = this.seek(offset);
     this.processed = Math.max(processed, offset);
     return freed;
-  }
-
-  /** Called when the application has not processed the batch in progress from `offset` on. */
-  takeBack(offset: number): void {
-    this.position = offset;
-    this.processed = Math.min(this.processed, offset);
-    this.lastTakenBack = offset;
   }
 
   /** Discards the batches that are not decoded yet, which are then fetched again.

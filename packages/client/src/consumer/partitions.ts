@@ -60,7 +60,7 @@ export class Partitions {
     });
     this.#ready = new ReadyPartitions(
       options,
-      (bytes) => this.#fetcher.onBufferFreed(bytes),
+      this.#fetcher,
       (partition) => this.markReady(partition),
     );
     // A consumer that a callback has created during the shutdown is still open when the client gives up on a silent network.

@@ -2,6 +2,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { ConsumeError } from "../errors.ts";
 import { BatchDecoder } from "./batch-decoder.ts";
 import { CodecWait } from "./codec-wait.ts";
+import type { Fetcher } from "./fetcher.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
@@ -17,25 +18,24 @@ export class ReadyPartitions {
   readonly #cluster: Cluster;
   readonly #decoder: BatchDecoder;
   readonly #onDecodable: (partition: Partition) => void;
-  readonly #freed: (bytes: number) => void;
+  readonly #fetcher: Fetcher;
   readonly #ready = new Set<Partition>();
   readonly #closing: AbortSignal;
   readonly #failed = new Set<Partition>();
   /** Whether the consumer delivers lazily decoded batches (`UnreadBatch`) instead of records. */
   decodesLazily = false;
 
-  /** @param freed called with the number of bytes that left the buffer
-   * @param onDecodable called when a partition no longer waits for a codec */
+  /** @param onDecodable called when a partition no longer waits for a codec */
   constructor(
     { cluster, settings, signal }: ReadyPartitionsOptions,
-    freed: (bytes: number) => void,
+    fetcher: Fetcher,
     onDecodable: (partition: Partition) => void,
   ) {
     this.#cluster = cluster;
     this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes);
     this.#closing = signal;
     this.#onDecodable = onDecodable;
-    this.#freed = freed;
+    this.#fetcher = fetcher;
   }
 
   /** Called when the partition may have records to deliver. */
@@ -91,7 +91,7 @@ export class ReadyPartitions {
     try {
       if (partition.codecWait !== null) return this.#afterWait(partition.codecWait);
       const { cursor, bytes } = await this.#decoder.decodeNext(partition, this.decodesLazily);
-      this.#freed(bytes);
+      this.#fetcher.onBufferFreed(bytes);
       // A seek or the partition's removal increments its `generation`.
       if (cursor.generation !== partition.generation) return "obsolete";
       if (cursor.records.length > 0) return partition.boundCodecs === null || this.decodesLazily ? cursor : this.#decodable(cursor, 0);
@@ -118,7 +118,7 @@ export class ReadyPartitions {
     const { ready, wait } = CodecWait.split(cursor, from);
     partition.codecWait = wait;
     // The partition may be fetched again.
-    if (partition.fetchState.waiting !== null) this.#freed(0);
+    if (partition.fetchState.waiting !== null) this.#fetcher.schedule();
     if (this.#closing.aborted) wait?.cancel();
     void wait?.run(this.#cluster.topicCodecs).then(() => this.#onDecodable(partition));
     return ready ?? "obsolete";

@@ -98,7 +98,7 @@ export class StallWatch {
 /** What a partition waits for; null if that is the application's choice, or its turn. */
 function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
   const { processed, fetchOffset, fetchState, highWatermark } = partition;
-  if (partition.processing.isActive || (partition.lastTakenBack === processed && !partition.paused))
+  if (partition.processing.isActive || (partition.openBatch.isAtRedelivered && !partition.paused))
     return { cause: "processing", reason: `the record at offset ${processed} is still being processed or retried` };
   if (partition.paused || partition.failure !== null || partition.ready || partition.heldBack || partition.finished) return null;
   if (partition.unstableSinceMs !== null)

@@ -128,7 +128,7 @@ export class ExactlyOnceRun {
       const untilMs = clock.monotonicMs() + MAX_FILL_MS;
       let count = 0;
       // The callback gets single records.
-      partition.openBatch = null;
+      partition.openBatch.end();
       for (const record of batch.records) {
         const pending = settings.callback(record, tx);
         // Await the callback, unless it just returns the promise of its last `tx` call (`tx.lastOperation`). The commit waits for all `tx`

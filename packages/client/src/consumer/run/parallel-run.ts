@@ -182,7 +182,7 @@ export class ParallelRun {
     }
     this.#noteOvertaken(partition);
     this.#running--;
-    partition.openBatch = null;
+    partition.openBatch.end();
     partition.processing.ended();
     lane.running = false;
     if (lane.waiting.length > 0) this.#ready.add(lane);
@@ -221,7 +221,7 @@ export class ParallelRun {
     task.done = true;
     const unfinished = this.#unfinished.get(partition);
     if (unfinished === undefined || generation !== partition.generation) return;
-    const { redeliverFrom } = partition;
+    const { redeliverFrom } = partition.openBatch;
     if (redeliverFrom !== null) {
       this.#options.budget.left += task.records.filter(({ offset }) => offset >= redeliverFrom).length;
       this.#options.source.partitions.rewind(partition, redeliverFrom);

@@ -76,9 +76,9 @@ function laneOfKey({ label }: Partition, { key, offset }: RawRecord): string {
   return `${label} of ${asBuffer(key).toString("latin1")}`;
 }
 
-/** Called before each attempt at a batch: what an earlier attempt wanted to get again no longer counts. */
+/** Called before each attempt at a batch. An earlier attempt may have moved the position back. */
 export function openBatchOf({ partition, generation, records, nextOffset }: Task): void {
   const lastOffset = (records.at(-1) ?? records[0]).offset;
-  partition.openBatch = { generation, firstOffset: records[0].offset, lastOffset, redeliverFrom: null };
+  partition.openBatch.begin({ generation, firstOffset: records[0].offset, lastOffset });
   if (generation === partition.generation) partition.position = Math.max(partition.position, nextOffset);
 }
