@@ -273,7 +273,7 @@ describe.each([...recordCallbacks, ...otherCallbacks])("%s", (_, start) => {
   test("finishes, and is told the fix, if it waits for close through a wrapper", async () => {
     const errors = recordErrors();
     await closeDuringCallback(start, wrappedClose, GRACE_PERIOD_MS);
-    expect(errors).toEqual([expect.stringContaining("void ottla.close()")]);
+    expect(errors).toContainEqual(expect.stringContaining("void ottla.close()"));
   });
 });
 

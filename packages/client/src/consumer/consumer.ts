@@ -418,7 +418,10 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     try {
       await abortable(this.#callbacksEnded(), limit.signal);
     } catch (error) {
-      logger.warn({ error: messageOf(error) }, "the consumer was closed while its callback was still running");
+      logger.error(
+        { error: messageOf(error) },
+        "the consumer was closed while its callback was still running, so its record is delivered again. If the callback itself waits for close(), call close() there without waiting for it",
+      );
     } finally {
       limit.cancel();
     }

@@ -58,11 +58,7 @@ export class Partitions {
       onLogChanged: (partition, change, logStartOffset) => this.#onLogChanged(partition, change, logStartOffset),
       onFailed: (partition, error) => this.#fail(partition, error),
     });
-    this.#ready = new ReadyPartitions(
-      options,
-      this.#fetcher,
-      (partition) => this.markReady(partition),
-    );
+    this.#ready = new ReadyPartitions(options, this.#fetcher, (partition) => this.markReady(partition));
     // A consumer that a callback has created during the shutdown is still open when the client gives up on a silent network.
     const stopListening = onAbort(cluster.closing, () => this.setFailure(cluster.closing.reason));
     const close = (): void => {

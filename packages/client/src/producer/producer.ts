@@ -233,8 +233,9 @@ export class Producer implements AsyncDisposable {
       limit.cancel();
       this.#timeoutCheck?.cancel();
       for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
-      const when = silence.signal.aborted || this.#cluster.closing.aborted ? `when ${SILENCE}` : `after ${timeoutMs} ms of flushing`;
-      this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
+      const when = silence.signal.aborted ? `when ${SILENCE}` : `after ${timeoutMs} ms of flushing`;
+      const why = closing.signal?.aborted ? messageOf(closing.signal.reason) : `the producer was closed ${when}`;
+      this.#pipeline.close(this.#topicQueues.partitionQueues(), why);
       this.#topicQueues.close();
       this.#onClosed();
     }
