@@ -64,11 +64,6 @@ export class CallbackScope {
     }
   }
 
-  /** Like {@link run}, for a callback that has already begun. */
-  track<T>(result: T | PromiseLike<T>): Promise<T> {
-    return this.run(() => result);
-  }
-
   /**
    * Like {@link run}, and also recognizes a `close` that the callback calls through a timer or a shared promise. Only jobs need that, because
    * nothing else limits the wait for them. Before Node 24 AsyncLocalStorage slows down every promise of the process while it is enabled.

@@ -186,7 +186,7 @@ export class Producer implements AsyncDisposable {
       const form = "transaction(async (tx) => …) commits when the callback returns, and aborts when it throws";
       return Promise.reject(new OptionError("callback", `Cannot begin a transaction without a callback: ${form}`));
     }
-    if (this.#transactions !== null) return this.#transactions.run((tx) => this.#cluster.callbacks.run(() => callback(tx)), options.signal);
+    if (this.#transactions !== null) return this.#transactions.run(callback, options.signal);
     const fix = 'set one: producer({ transactionalId: "payments-1" })';
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));
   }
