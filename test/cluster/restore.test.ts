@@ -1,4 +1,4 @@
-import type { Consumer, ReceivedRecord } from "@ottla/client";
+import type { Consumer, ReceivedRecord, Transaction } from "@ottla/client";
 import { describe, expect, test } from "vitest";
 import { grpcTest } from "./protocol.test.kit.ts";
 import { restorable } from "./restorable.test.kit.ts";
@@ -151,6 +151,65 @@ describe("after a restore", () => {
     await expect(write("rejected")).rejects.toMatchObject({ error: "PRODUCER_FENCED", cause: { error: "UNKNOWN_PRODUCER_ID" } });
     await write("new", cluster.client().producer({ transactionalId: "billing" }));
     expect((await cluster.read("orders")).map(({ value }) => value)).toEqual(["old", "new"]);
+  });
+});
+
+describe("a transaction that stays open", () => {
+  async function begin() {
+    const cluster = await restorable();
+    await cluster.create("debits", "credits", "orders");
+    const ottla = cluster.client();
+    const producer = ottla.producer({ transactionalId: "bank" });
+    await cluster.clock.run(producer.transaction((tx) => tx.send("orders", { value: "order" })));
+    let end!: () => void;
+    let outcome!: Promise<unknown>;
+    const tx = await cluster.clock.run(
+      new Promise<Transaction>((onOpen) => {
+        const done = producer.transaction((open) => (onOpen(open), new Promise<void>((resolve) => (end = resolve))));
+        outcome = done.then(() => "committed").catch((error) => `${error.error} ${error.outcome}`);
+      }),
+    );
+    const consumer = ottla.consumer({ assign: ["orders"], group: "bank", offsetReset: "earliest", autoCommit: false });
+    const values = collect(consumer);
+    await cluster.clock.runUntil(() => values.length === 1);
+    let backup: Awaited<ReturnType<typeof cluster.backUp>>;
+    const steps = {
+      debit: () => cluster.clock.run(tx.send("debits", { value: "debit" })),
+      credit: () => cluster.clock.run(tx.sendAll("credits", [{ value: "credit" }])),
+      offsets: () => cluster.clock.run(tx.commitOffsets(consumer, [{ topic: "orders", partition: 0, offset: 1 }])),
+      backup: async () => (backup = await cluster.backUp()),
+      restore: () => cluster.restore(backup),
+      "restore-while-committing": () => (cluster.clock.after(1_000, end), cluster.restore(backup)),
+      "other-debit": () => cluster.send("debits", [{ value: "other" }]),
+    };
+    return Object.assign(cluster, {
+      async play(script: string) {
+        for (const step of script.split(" ")) await steps[step as keyof typeof steps]();
+        end();
+        const result = await cluster.clock.run(outcome);
+        await cluster.clock.run(producer.transaction((next) => next.send("credits", { value: "next" })));
+        const read = [...(await cluster.read("debits")), ...(await cluster.read("credits"))];
+        return [result, ...read.map(({ value }) => value).filter((value) => value !== "other")];
+      },
+    });
+  }
+
+  for (const script of [
+    "backup debit restore credit",
+    "backup debit restore other-debit credit",
+    "backup debit restore",
+    "backup offsets restore credit",
+    "debit credit backup debit restore",
+    "debit backup credit restore-while-committing",
+  ])
+    grpcTest(`is aborted if a restore loses a part of it: ${script}`, async () => {
+      await using cluster = await begin();
+      expect(await cluster.play(script)).toEqual(["TRANSACTION_ABORTABLE aborted", "next"]);
+    });
+
+  test("commits if the restored cluster has all of it", async () => {
+    await using cluster = await begin();
+    expect(await cluster.play("debit offsets backup restore credit")).toEqual(["committed", "debit", "credit", "next"]);
   });
 });
 

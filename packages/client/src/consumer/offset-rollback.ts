@@ -1,5 +1,6 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
+import { type RestoreCheck, withRestoreCheck } from "../connection/restore-check.ts";
 import type { Partition } from "./partition.ts";
 
 type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
@@ -9,7 +10,7 @@ type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Pr
  * consumer has written to the cluster since then is lost too, so it must continue from the group's offsets, even where the logs that it reads
  * have lost nothing.
  */
-export class OffsetRollback {
+export class OffsetRollback implements RestoreCheck {
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #fetchOffsets: FetchOffsets;
@@ -49,7 +50,7 @@ export class OffsetRollback {
   /** Compares the group's offsets with those that the consumer has committed, if the cluster may have restarted since the last check.
    * @throws ProtocolError, also from {@link onRolledBack} */
   async check(limits: CallLimits): Promise<void> {
-    if (!this.#isDue) return;
+    if (!this.isDue) return;
     // Commits go on meanwhile, so only what holds both before and after the request is certain.
     const before = new Map(this.#lowest);
     for (const [partition, found] of await this.#fetchOffsets([...before.keys()], limits)) {
@@ -71,25 +72,11 @@ export class OffsetRollback {
   /**
    * Runs a commit, with a {@link check} before each of its attempts: a commit that reached a restored cluster would overwrite the evidence.
    */
-  async guard<T>(limits: CallLimits, commit: (limits: CallLimits) => Promise<T>): Promise<T> {
-    const { host, requestTimeoutMs } = this.#cluster;
-    const untilMs = host.clock.monotonicMs() + (limits.timeoutMs ?? requestTimeoutMs);
-    const remaining = (): CallLimits => ({ ...limits, timeoutMs: Math.max(1, Math.round(untilMs - host.clock.monotonicMs())) });
-    for (;;) {
-      if (this.#isDue) await this.check(remaining());
-      let interruption: ProtocolError | null = null;
-      const onRetry = (error: ProtocolError): void => {
-        if (this.#isDue) throw (interruption = error);
-      };
-      try {
-        return await commit({ ...remaining(), onRetry });
-      } catch (error) {
-        if (error !== interruption || host.clock.monotonicMs() >= untilMs) throw error;
-      }
-    }
+  guard<T>(limits: CallLimits, commit: (limits: CallLimits) => Promise<T>): Promise<T> {
+    return withRestoreCheck(this.#cluster, this, limits, commit);
   }
 
-  get #isDue(): boolean {
+  get isDue(): boolean {
     return this.#lowest.size > 0 && this.#checkedAt !== this.#cluster.metadata.invalidationCount;
   }
 }

@@ -1,5 +1,6 @@
 import type { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import type { RecordMetadata } from "../api.ts";
 import type { PartitionQueue } from "../partition-queue.ts";
 
 /** The producer id and epoch of a transactional producer. */
@@ -62,6 +63,8 @@ export interface Coordinator {
   initialize(limits: CallLimits): Promise<Identity>;
   /** Called before each transaction. */
   onBegin(producer: pb.TransactionalProducer): void;
+  /** Called for each acknowledged record of the transaction. */
+  onAcknowledged?(record: RecordMetadata): void;
   commitOffsets(
     producer: pb.TransactionalProducer,
     cluster: Cluster,
@@ -71,7 +74,8 @@ export interface Coordinator {
   /**
    * May be repeated after a failure.
    * @returns the identity for the next transaction
-   * @throws ProtocolError PRODUCER_FENCED if the cluster has aborted the transaction, or another instance has started
+   * @throws ProtocolError PRODUCER_FENCED if the cluster has aborted the transaction, or another instance has started;
+   * TransactionError if this call has aborted it instead
    */
   commit(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity>;
   /**

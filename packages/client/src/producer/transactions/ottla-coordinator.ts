@@ -1,5 +1,10 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { assert, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { withRestoreCheck } from "../../connection/restore-check.ts";
+import { TransactionError } from "../../errors.ts";
+import type { RecordMetadata } from "../api.ts";
+import { isFencing } from "../produce-response.ts";
+import { AcknowledgedParts } from "./acknowledged-parts.ts";
 import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "./coordinator.ts";
 
 /**
@@ -17,6 +22,7 @@ export class OttlaCoordinator implements Coordinator {
   readonly needsNewEpoch = false;
   readonly abortDisprovesCommit = true;
   readonly #options: CoordinatorOptions;
+  #acknowledged: AcknowledgedParts | null = null;
 
   constructor(options: CoordinatorOptions) {
     this.#options = options;
@@ -33,30 +39,47 @@ export class OttlaCoordinator implements Coordinator {
     );
   }
 
-  onBegin(): void {}
+  onBegin(producer: pb.TransactionalProducer): void {
+    this.#acknowledged = new AcknowledgedParts(this.#options.cluster, producer, (limits) =>
+      this.describe({ ...limits, ...ATTEMPT_LIMITS }),
+    );
+  }
+
+  onAcknowledged(record: RecordMetadata): void {
+    this.#parts.addRecord(record);
+  }
 
   mayLoseOffsets(): boolean {
     return false;
   }
 
-  commitOffsets(
+  async commitOffsets(
     transaction: pb.TransactionalProducer,
     cluster: Cluster,
     offsets: OffsetsToCommit,
     limits: CallLimits,
   ): Promise<pb.CommitOffsetsAnswer> {
-    return cluster.call("commitOffsets", { case: "commitOffsets", value: { ...offsets, transaction } }, limits);
+    const parts = this.#parts;
+    // These offsets would hide the loss of earlier ones.
+    if (parts.hasGroup(offsets.group) && parts.isDue) await parts.check({ timeoutMs: limits.timeoutMs, signal: limits.signal });
+    const answer = await cluster.call("commitOffsets", { case: "commitOffsets", value: { ...offsets, transaction } }, limits);
+    if (answer.offsets.some(({ errorCode }) => errorCode === 0)) parts.addGroup(offsets.group);
+    return answer;
   }
 
   commit(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
-    return this.#end({ producer, commit: true }, limits);
+    const parts = this.#parts;
+    return withRestoreCheck(this.#options.cluster, parts, limits, async (attempt) => {
+      if (parts.lost !== null) await this.#abortIncomplete(producer, parts.lost, attempt);
+      return this.#end({ producer, commit: true }, attempt);
+    });
   }
 
   abort(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity> {
     return this.#end({ producer, commit: false }, limits);
   }
 
-  async describe(limits: CallLimits): Promise<Identity | undefined> {
+  async describe(limits: CallLimits): Promise<pb.TransactionDescription | undefined> {
     const { cluster, transactionalId } = this.#options;
     const call = { case: "describeTransactions" as const, value: { transactionalIds: [transactionalId], onlyUnfinished: false } };
     return (await cluster.call("describeTransactions", call, limits)).transactions[0];
@@ -65,6 +88,24 @@ export class OttlaCoordinator implements Coordinator {
   /** Producer ids and epochs only rise. */
   isOlder(identity: Identity, other: Identity): boolean {
     return identity.producerId === other.producerId ? identity.producerEpoch < other.producerEpoch : identity.producerId < other.producerId;
+  }
+
+  get #parts(): AcknowledgedParts {
+    assert(this.#acknowledged !== null, `"${this.#options.transactionalId}" has begun no transaction`);
+    return this.#acknowledged;
+  }
+
+  /** Returns only if the transaction has ended meanwhile, perhaps by an earlier attempt to commit it. */
+  async #abortIncomplete(producer: pb.TransactionalProducer, lost: string, limits: CallLimits): Promise<void> {
+    try {
+      await this.abort(producer, limits);
+    } catch (error) {
+      if (isFencing(error)) return;
+      throw error;
+    }
+    const { transactionalId } = producer;
+    const text = `The transaction of "${transactionalId}" was aborted: the cluster has lost ${lost}, as after a restore from a backup. Run it again`;
+    throw new TransactionError("TRANSACTION_ABORTABLE", transactionalId, "aborted", text);
   }
 
   #end(value: pb.EndTransactionCall, limits: CallLimits): Promise<Identity> {

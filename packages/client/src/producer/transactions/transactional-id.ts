@@ -2,6 +2,7 @@ import { messageOf } from "@ottla/runtime";
 import { type ErrorName, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { TransactionError } from "../../errors.ts";
+import type { RecordMetadata } from "../api.ts";
 import type { ProducerId } from "../partition-queue.ts";
 import { isFencing } from "../produce-response.ts";
 import { chooseCoordinator } from "./choose-coordinator.ts";
@@ -68,6 +69,10 @@ export class TransactionalId {
     };
   }
 
+  onAcknowledged(record: RecordMetadata): void {
+    this.#coordinator.onAcknowledged?.(record);
+  }
+
   /** See {@link Coordinator.mayLoseOffsets}. */
   mayLoseOffsets(group: string): boolean {
     return this.#coordinator.mayLoseOffsets(group);
@@ -123,6 +128,11 @@ export class TransactionalId {
     try {
       this.#setIdentity(await this.#coordinator.commit(this.#producer, { timeoutMs, onRetry }));
     } catch (error) {
+      if (error instanceof TransactionError) {
+        // The next transaction repeats the abort, and so learns its epoch.
+        this.#unconfirmedEnd = "abort";
+        throw error;
+      }
       if (isFencing(error)) {
         // The epoch is stale: either the cluster has aborted the transaction, or another instance has fenced this producer. An abort tells
         // which, because it succeeds in the first case and throws in the second. If no attempt can have committed, forget the commit first,
