@@ -145,8 +145,7 @@ class Refill implements PartitionRefill {
     const salvaged = await this.#salvage(store, remoteLog, remoteLog.startOffset);
     this.#missing = { ranges: salvaged.dropped, logEnd: endOffset };
     if (!isGivenUp(remoteLog, salvaged.dropped)) throw cause;
-    await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
-    this.#logDropped(salvaged);
+    await this.#fillFromSalvaged(remoteLog, salvaged);
   }
 
   /** An operator who has given up all that the log lacks wants the partition back, even if the store is gone for good.
@@ -156,8 +155,7 @@ class Refill implements PartitionRefill {
     if (!isGivenUp(remoteLog, [this.#lacking(remoteLog)]) || ++this.#failuresAfterGivingUp <= ATTEMPTS_BEFORE_DROPPING) throw cause;
     const store = failuresAsMissing(this.#shared.store, this.#stop.signal);
     const salvaged = await this.#salvage(store, remoteLog, this.#neededFrom(remoteLog));
-    await this.#fillFrom(salvaged.store, remoteLog, salvaged.upload);
-    this.#logDropped(salvaged);
+    await this.#fillFromSalvaged(remoteLog, salvaged);
   }
 
   async #salvage(store: ObjectStore, remoteLog: pb.RemoteLogRecord, startOffset: number): Promise<Salvaged> {
@@ -176,7 +174,8 @@ class Refill implements PartitionRefill {
     return Math.max(startOffset, Math.min(kept, stableOffset - 1, endOffset - 1));
   }
 
-  #logDropped({ dropped, abortedFrom }: Salvaged): void {
+  async #fillFromSalvaged(remoteLog: pb.RemoteLogRecord, { store, upload, dropped, abortedFrom }: Salvaged): Promise<void> {
+    await this.#fillFrom(store, remoteLog, upload);
     const { name, environment } = this.#replica;
     if (dropped.length > 0)
       environment.logger.error(
