@@ -1,0 +1,74 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { cpus } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const NICENESS = "19";
+const ENTRIES: Readonly<Record<string, string>> = { simulate: "test/simulation/simulate.ts", suite: "test/main.ts" };
+
+export interface RunOptions {
+  readonly folder: string;
+  readonly logPath: string;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export interface Outcome {
+  readonly end: "passed" | "failed" | "stopped";
+  readonly output: string;
+}
+
+/** Runs `npm run simulate …` or `npm run suite …` at the lowest priority, and leaves none of its processes behind. */
+export async function runIdle(command: string, { folder, logPath, timeoutMs, signal }: RunOptions): Promise<Outcome> {
+  // Without npm and tsx in between, which end on a signal before the script has printed its totals.
+  const [script = "", ...options] = command.replace("npm run ", "").replace(" -- ", " ").split(" ");
+  const node = [process.execPath, "--import", "tsx", "--conditions=ottla-source", ENTRIES[script] ?? script];
+  const log = openSync(logPath, "w");
+  const child = spawn("nice", ["-n", NICENESS, ...node, ...options], {
+    cwd: folder,
+    detached: true,
+    stdio: ["ignore", log, log],
+    env: { ...process.env, CI_IS_BUILT: "true" },
+  });
+  closeSync(log);
+  await once(child, "spawn");
+  const group = Number(child.pid);
+  lowerSessionPriority(group);
+  const stop = (): void => signalGroup(group, "SIGTERM");
+  const timeout = setTimeout(() => signalGroup(group, "SIGKILL"), timeoutMs);
+  signal?.addEventListener("abort", stop);
+  await once(child, "exit");
+  clearTimeout(timeout);
+  signal?.removeEventListener("abort", stop);
+  signalGroup(group, "SIGKILL");
+  const isStopped = signal?.aborted === true && child.exitCode !== 1;
+  return { end: child.exitCode === 0 ? "passed" : isStopped ? "stopped" : "failed", output: readFileSync(logPath, "utf8") };
+}
+
+/** Whether other work has left most of the processor time unused for two seconds. */
+export async function isMachineQuiet(): Promise<boolean> {
+  const sampleMs = 2000;
+  // The user time of niced processes is counted apart.
+  const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user, 0);
+  const before = busyMs();
+  await sleep(sampleMs);
+  return busyMs() - before < (sampleMs * cpus().length) / 4;
+}
+
+/** Linux can share the processor equally between sessions, and `nice` then counts only within one. */
+function lowerSessionPriority(pid: number): void {
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, NICENESS);
+  } catch {
+    // This system does not.
+  }
+}
+
+function signalGroup(group: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(-group, signal);
+  } catch {
+    // All its processes have ended.
+  }
+}
