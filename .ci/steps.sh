@@ -1,70 +1,114 @@
-# How .ci/run runs its steps. A step that fails does not end the run; its last lines are repeated at the end, before the count of tests.
-export CI=true
-CI_REPORTS="$(mktemp -d)"
-export CI_REPORTS
-scratch=$(mktemp -d)
-failures=""
-background=()
+# How .ci/run runs its steps. The lanes "first" and "alone" run one after the other, and then "computing" beside "waiting".
+# Only a failure in the first lane ends the run. No step is retried.
+export CI=true CI_IS_BUILT=true
+logs=$PWD/.ci/logs
+names=()
+chosen=()
+declare -A command_of lane_of
 
-finish() {
-  local code=$?
-  [ -z "$failures" ] || code=1
-  printf '%s' "$failures"
-  node .ci/summary.mjs "$CI_REPORTS" || code=1
-  rm -rf "$CI_REPORTS" "$scratch"
-  exit "$code"
+lane() {
+  current_lane=$1
 }
-trap finish EXIT
 
-# step COMMAND…: what it cannot do on this machine it says in lines that begin with SKIPPED; those must be permitted.
+# step NAME COMMAND…
 step() {
-  local name=${STEP_NAME:-$*} output=$scratch/output code=0 rejected started=$SECONDS
-  echo "==> $name"
-  : >"$output"
-  "$@" </dev/null >>"$output" 2>&1 &
-  tail -n +1 -f -s 0.2 --pid=$! "$output"
-  wait $! || code=$?
-  rejected=$(grep '^SKIPPED: ' "$output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true
-  if [ "$code" -ne 0 ] || [ -n "$rejected" ]; then
-    failures+="==> $name FAILED (exit $code)${rejected:+, not permitted: $rejected}. Its last lines:"$'\n'"$(tail -n 30 "$output" | cut -c 1-300)"$'\n'
-  fi
-  echo "==> $name: $((SECONDS - started)) s"
+  names+=("$1")
+  command_of[$1]=$(printf '%q ' "${@:2}")
+  lane_of[$1]=$current_lane
 }
 
-# script NAME ARGUMENT…: an npm script, with a time limit.
-script() {
-  timeout --kill-after=30s 20m npm run --silent -- "$@"
+run_steps() {
+  local name
+  case "${1:-}" in
+    --list) printf '%s\n' "${names[@]}" && return ;;
+    --failed) for name in "${names[@]}"; do [ ! -d "$logs/$name" ] || has_passed "$name" || chosen+=("$name"); done ;;
+    "") chosen=("${names[@]}") ;;
+    *) chosen=("$@") ;;
+  esac
+  [ ${#chosen[@]} -gt 0 ] || { echo "No step has failed." && return; }
+  for name in "${chosen[@]}"; do
+    [ -n "${command_of[$name]:-}" ] || { echo "There is no step \"$name\"; there are: ${names[*]}" >&2 && return 2; }
+  done
+  is_chosen build || chosen=(build "${chosen[@]}")
+  for name in "${chosen[@]}"; do rm -rf "${logs:?}/$name" && mkdir -p "$logs/$name/counts"; done
+  trap stop_steps INT TERM
+  if run_lanes first; then
+    run_lanes alone || true
+    run_lanes computing waiting || true
+  fi
+  report
+}
+
+is_chosen() {
+  [[ " ${chosen[*]} " == *" $1 "* ]]
+}
+
+has_passed() {
+  grep -qs '^passed' "$logs/$1/result"
+}
+
+# run_lanes LANE…: runs them side by side, and succeeds if all their steps pass.
+run_lanes() {
+  local each lanes=() code=0
+  for each; do
+    run_lane "$each" &
+    lanes+=($!)
+  done
+  for each in "${lanes[@]}"; do wait "$each" || code=1; done
+  return "$code"
+}
+
+run_lane() {
+  local name code=0
+  trap stop_steps TERM
+  for name in "${names[@]}"; do
+    if [ "${lane_of[$name]}" = "$1" ] && is_chosen "$name"; then run_step "$name" || code=1; fi
+  done
+  return "$code"
+}
+
+# What a step cannot do on this machine it says in lines that begin with SKIPPED; those must be permitted.
+run_step() {
+  local folder=$logs/$1 started=$SECONDS result=passed rejected
+  echo "==> $1"
+  CI_REPORTS=$folder/counts timeout --kill-after=30s 20m bash -c "${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
+  wait $! || result="FAILED (exit $?)"
+  grep '^SKIPPED: ' "$folder/output" || true
+  rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true
+  [ -z "$rejected" ] || result="FAILED (not permitted: $rejected)"
+  echo "$result in $((SECONDS - started)) s" >"$folder/result"
+  echo "==> $1 $(cat "$folder/result")"
+  has_passed "$1"
+}
+
+# `timeout` gives each step a process group of its own, which Ctrl-C does not reach.
+stop_steps() {
+  kill $(jobs -p) 2>/dev/null || true
+  wait
+  exit 130
+}
+
+report() {
+  local name
+  for name in "${chosen[@]}"; do
+    if has_passed "$name" || [ ! -f "$logs/$name/output" ]; then continue; fi
+    echo "==> The last lines of .ci/logs/$name/output:"
+    tail -n 80 "$logs/$name/output" | cut -c 1-300
+  done
+  echo "==> $SECONDS s in all"
+  node .ci/summary.mjs "$logs" "${chosen[@]}"
+}
+
+# suite NAME OPTION…
+suite() {
+  npm run --silent -- suite "$@"
 }
 
 # on_node VERSION COMMAND…
 on_node() {
-  local folder="$scratch/node-$1"
+  local folder="$PWD/node_modules/.cache/node-$1"
   [ -x "$folder/node_modules/node/bin/node" ] || npm install --silent --ignore-scripts=false --prefix "$folder" "node@$1" || return
   PATH="$folder/node_modules/node/bin:$PATH" "${@:2}"
-}
-
-# in_background "SCRIPT ARGUMENT…"…: runs these one after the other, beside the steps that follow. await_background reports each as a step.
-in_background() {
-  local at=${#background[@]} each code started
-  background+=("$@")
-  for each; do
-    code=0 started=$SECONDS
-    script $each </dev/null >"$scratch/$at" 2>&1 || code=$?
-    echo "($((SECONDS - started)) s in the background)" >>"$scratch/$at"
-    echo "$code" >"$scratch/$at.code"
-    at=$((at + 1))
-  done &
-}
-
-await_background() {
-  local at
-  for at in "${!background[@]}"; do STEP_NAME=${background[at]} step result_of "$at"; done
-}
-
-result_of() {
-  until [ -s "$scratch/$1.code" ]; do sleep 0.5; done
-  cat "$scratch/$1"
-  return "$(cat "$scratch/$1.code")"
 }
 
 # loses_records COMMAND…: succeeds if the command fails, and reports lost records.
@@ -74,3 +118,5 @@ loses_records() {
   echo "$output"
   [ "$code" -ne 0 ] && grep -q ': lost [1-9]' <<<"$output"
 }
+
+export -f suite on_node loses_records

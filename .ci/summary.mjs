@@ -1,18 +1,29 @@
-// Adds up the counts that each run of vitest left (scripts/ci-reporter.ts), says why tests were skipped, and prints the sum last.
-// A skip that .ci/permitted-skips.txt does not permit counts as a failure.
-import { readdirSync, readFileSync } from "node:fs";
+// Prints the result of each step, says why tests were skipped, and adds up the counts that vitest left (scripts/ci-reporter.ts).
+// A step without such counts is one test. A skip that .ci/permitted-skips.txt does not permit counts as a failure.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
-const directory = process.argv[2];
-const reports = readdirSync(directory).map((name) => JSON.parse(readFileSync(path.join(directory, name), "utf8")));
-const sum = (key) => reports.reduce((total, report) => total + report[key], 0);
+const [logs, ...steps] = process.argv.slice(2);
 const permitted = readFileSync(new URL("permitted-skips.txt", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("#"));
 
-const skips = reports.flatMap((report) => report.skips);
-const refused = skips.filter((skip) => !permitted.some((part) => skip.includes(part)));
-for (const skip of skips) console.log(`${refused.includes(skip) ? "NOT PERMITTED, skipped" : "skipped"}: ${skip}`);
-const failed = sum("failed") + refused.length;
-console.log(`${sum("passed")} passed, ${failed} failed, ${skips.length - refused.length} skipped`);
-process.exitCode = failed > 0 || sum("passed") === 0 ? 1 : 0;
+const total = { passed: 0, failed: 0, skipped: 0 };
+for (const step of steps) {
+  const resultFile = path.join(logs, step, "result");
+  const counts = path.join(logs, step, "counts");
+  const reports = readdirSync(counts).map((name) => JSON.parse(readFileSync(path.join(counts, name), "utf8")));
+  const sum = (key) => reports.reduce((count, report) => count + report[key], 0);
+  const skips = reports.flatMap((report) => report.skips);
+  const rejected = skips.filter((skip) => !permitted.some((part) => skip.includes(part)));
+  if (rejected.length > 0) writeFileSync(resultFile, "FAILED (a skip is not permitted)");
+  const result = existsSync(resultFile) ? readFileSync(resultFile, "utf8").trim() : "not run";
+  const hasPassed = result.startsWith("passed");
+  console.log(`${step.padEnd(20)} ${result}`);
+  for (const skip of skips) console.log(`  ${rejected.includes(skip) ? "NOT PERMITTED, skipped" : "skipped"}: ${skip}`);
+  total.passed += reports.length === 0 && hasPassed ? 1 : sum("passed");
+  total.failed += Math.max(sum("failed") + rejected.length, hasPassed ? 0 : 1);
+  total.skipped += skips.length - rejected.length;
+}
+console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
+process.exitCode = total.failed > 0 ? 1 : 0;

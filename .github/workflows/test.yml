@@ -1,4 +1,3 @@
-# For GitHub's runners. `bash .ci/run` is the whole list of checks, on Linux alone; this one is about systems and versions of Node.
 name: test
 on: [push, pull_request]
 
@@ -6,7 +5,42 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  list-steps:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/run --list | grep -vx -e setup -e build | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  ci:
+    needs: list-steps
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list-steps.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade suite builds an earlier commit.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
+      # Network namespaces and loop devices need root.
+      - run: sudo env "PATH=$PATH" .ci/run setup ${{ matrix.step }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: ${{ matrix.step }}
+          path: .ci/logs
+          include-hidden-files: true
+
+  systems:
     strategy:
       fail-fast: false
       matrix:
@@ -20,8 +54,6 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
       - run: npm ci
-      - run: npm run check
-        if: runner.os == 'Linux' && matrix.node == '24'
       - run: npm test
         if: runner.os != 'Windows'
       - run: npm run suite processes
