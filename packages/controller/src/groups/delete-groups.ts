@@ -2,6 +2,7 @@ import { ProtocolError, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { checkGroupId } from "./group-id.ts";
+import { requireNoShareMembers } from "./share/stored-members.ts";
 import { removeOffsets } from "./write-offsets.ts";
 import { forgetPendingOffsetsOf, hasPendingOffsets } from "../transactions/pending-offsets.ts";
 
@@ -15,7 +16,8 @@ export function deleteGroups({ entry, allowEmptyGroup, shareMembers }: Context, 
       const offsets = entry.state.offsets.ofGroup(group);
       const existing = entry.state.groups.get(group);
       if (!offsets && !existing && !hasPendingOffsets(entry.state, group)) throw unknownGroup(group);
-      const members = (existing?.members.size ?? 0) + shareMembers.countOf(group);
+      requireNoShareMembers(shareMembers, group, `delete group "${group}"`);
+      const members = existing?.members.size ?? 0;
       if (members > 0)
         throw new ProtocolError("NON_EMPTY_GROUP", `Cannot delete group "${group}": it has ${members} members; stop them first`);
       // A share group has a metadata record for each partition, with its progress there.

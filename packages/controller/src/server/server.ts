@@ -18,6 +18,7 @@ import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { ShareMembers } from "../groups/share/members.ts";
+import { expectStoredMembers, storeMembers } from "../groups/share/stored-members.ts";
 import { GroupWatch } from "../groups/group-watch.ts";
 import { changedWaitKeys } from "../groups/wait-keys.ts";
 import { TimeLimits } from "../commands/time-limits.ts";
@@ -202,6 +203,7 @@ export class Server {
 
   onLeadershipGained(): void {
     const { nodeId } = this.#options;
+    expectStoredMembers(this.#replica.state, this.#shareMembers);
     const writeLeaderEvent = (entry: PendingEntry): void =>
       writeEvent(entry, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
     // Adds a line to `ottla cluster events`, ahead of all queued commands.
@@ -308,7 +310,9 @@ export class Server {
     this.#lowSpace.tick(nowMs);
     this.#housekeeping.tick(nowMs);
     const { groupConfigs } = this.#replica.state;
-    this.#shareMembers.removeExpired((group) => groupConfig(this.#options.config, groupConfigs.of(group)).shareSessionTimeoutMs);
+    const sessionTimeoutMsOf = (group: string): number => groupConfig(this.#options.config, groupConfigs.of(group)).shareSessionTimeoutMs;
+    for (const group of this.#shareMembers.removeExpired(sessionTimeoutMsOf))
+      proposer.decide((entry) => storeMembers(entry, this.#shareMembers, group));
     this.#initialUsers.tick();
     this.#groupWatch.tick();
     this.#transactionTimeLimits.tick();

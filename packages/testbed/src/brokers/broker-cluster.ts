@@ -10,7 +10,6 @@ import { FetchedPartitions } from "./fetched-partitions.ts";
 import { watchedConnection } from "./kafka-requests.ts";
 import { OpenClients } from "./open-clients.ts";
 import { PortBlock } from "./port-block.ts";
-import { ShareWorkers } from "./share-workers.ts";
 import { TestRegistry } from "./test-registry.ts";
 import type { ClientConnections } from "./process-network.ts";
 import { type Logins, ClusterSecurity, type Users } from "./cluster-security.ts";
@@ -38,7 +37,6 @@ interface StartedCluster {
   readonly ports: PortBlock;
   readonly faults: AnswerFaults;
   readonly fetched: FetchedPartitions;
-  readonly shareWorkers: ShareWorkers;
   readonly clients: OpenClients;
   readonly requestNames: Set<string>;
   readonly secured: ClusterSecurity | null;
@@ -53,7 +51,6 @@ export class BrokerCluster implements AsyncDisposable {
   readonly faults: AnswerFaults;
   /** Which partitions Kafka's clients fetch, so that a test can wait for the first fetch. */
   readonly fetched: FetchedPartitions;
-  readonly shareWorkers: ShareWorkers;
   /** Null for a cluster without authentication. */
   readonly logins: Logins | null;
   /** The connections of all clients but the cluster's own. */
@@ -65,7 +62,7 @@ export class BrokerCluster implements AsyncDisposable {
   readonly registry: TestRegistry;
   readonly #ports: PortBlock;
 
-  private constructor({ brokers, ports, faults, fetched, shareWorkers, clients, requestNames, secured, isImitation }: StartedCluster) {
+  private constructor({ brokers, ports, faults, fetched, clients, requestNames, secured, isImitation }: StartedCluster) {
     this.isImitation = isImitation;
     this.requestNames = requestNames;
     this.brokers = brokers;
@@ -73,7 +70,6 @@ export class BrokerCluster implements AsyncDisposable {
     this.#ports = ports;
     this.faults = faults;
     this.fetched = fetched;
-    this.shareWorkers = shareWorkers;
     this.clients = clients;
     this.ottla = new Ottla({ bootstrap: this.#grpcBootstrap, clientId: OWN_CLIENT_ID, logger: false, ...secured?.administrator });
     this.logins = secured?.logins ?? null;
@@ -93,7 +89,6 @@ export class BrokerCluster implements AsyncDisposable {
     const ports = await PortBlock.take();
     const faults = new AnswerFaults();
     const fetched = new FetchedPartitions();
-    const shareWorkers = new ShareWorkers();
     const { clock } = nodeHost();
     const coordinator = (): { nodeId: number; port: number } | null => {
       const last = brokers.at(-1);
@@ -105,7 +100,6 @@ export class BrokerCluster implements AsyncDisposable {
       clock,
       faults,
       fetched,
-      shareWorkers,
       coordinator,
       isRunning,
       onRequest: (name: string): void => void requestNames.add(name),
@@ -140,7 +134,6 @@ export class BrokerCluster implements AsyncDisposable {
       ports,
       faults,
       fetched,
-      shareWorkers,
       clients,
       requestNames,
       secured,

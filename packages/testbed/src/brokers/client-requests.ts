@@ -34,7 +34,7 @@ interface ClientRequest {
  * answers.
  * @returns the session as the broker sees it
  */
-export function withInjectedFaults(session: Session, { clock, faults, fetched, shareWorkers, onRequest }: WatchOptions): Session {
+export function withInjectedFaults(session: Session, { clock, faults, fetched, onRequest }: WatchOptions): Session {
   const [decodeRequest, decodeResponse] = [requestDecoders[session.service], responseDecoders[session.service]];
   if (decodeRequest === undefined || decodeResponse === undefined) return session;
   const clientId = session.attributes["ottla-client-id"] ?? null;
@@ -46,7 +46,6 @@ export function withInjectedFaults(session: Session, { clock, faults, fetched, s
       if (session.service === services.call && clientId !== OWN_CLIENT_ID) {
         const { call } = pb.CallRequest.decode(frame);
         onRequest(call.case ?? "");
-        if (call.case === "shareHeartbeat" || call.case === "shareFetch") shareWorkers.record(session, call.value);
       }
       if (session.service === services.fetch)
         for (const { topicId, partition, fetchOffset } of pb.FetchRequest.decode(frame).partitions)

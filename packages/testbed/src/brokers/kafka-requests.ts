@@ -3,7 +3,6 @@ import { errors, kafka } from "@ottla/protocol";
 import { type AnswerFaults, type FaultyRequests, hasError } from "./answer-faults.ts";
 import type { FetchedPartitions } from "./fetched-partitions.ts";
 import { type AnyApi, correlationIdOf, intercepted, placeholderRequest, type Request, requestOf } from "./request-frames.ts";
-import type { ShareWorkers, WorkerRequest } from "./share-workers.ts";
 
 export interface WatchOptions {
   readonly clock: Clock;
@@ -11,7 +10,6 @@ export interface WatchOptions {
   readonly faults: AnswerFaults;
   /** Records which partitions the clients fetch, so that a test can wait for the first fetch. */
   readonly fetched: FetchedPartitions;
-  readonly shareWorkers: ShareWorkers;
   /** Gets the name of each request of a client, as Kafka or client.proto has it. */
   onRequest(name: string): void;
   /** Returns the broker that coordinates all groups and transactions; null to leave that to the brokers. */
@@ -86,10 +84,6 @@ class WatchedRequests {
     if (api.name === "Fetch") {
       fetched.recordFetch(this.#connection, header.clientId, content as kafka.FetchRequest, clock.wallMs());
       shortenWait(frame, header);
-    }
-    if (api.name === "ShareGroupHeartbeat" || api.name === "ShareFetch") {
-      const { groupId, ...member } = content as Omit<WorkerRequest, "group"> & { readonly groupId: string };
-      this.#watched.shareWorkers.record(this.#connection, { ...member, group: groupId });
     }
     if (api.name === "ApiVersions" && header.apiVersion >= FIRST_WITH_SOFTWARE_NAME) this.#hasSoftwareName = true;
     const injected = faults.isEmpty ? null : faults.take(api, header.clientId, content);

@@ -1,6 +1,6 @@
 import type { Admin, GroupListing, TopicDescription } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import type { ShareWorkers } from "../brokers/share-workers.ts";
 import { pollUntil } from "../operations/waiting.ts";
 import { emptyTopics } from "./empty-topics.ts";
 import { deleteStoppedApplications } from "./stream-applications.ts";
@@ -47,11 +47,11 @@ async function untilConsumersFollow(cluster: BrokerCluster): Promise<void> {
  * Removes the records, open transactions and unused groups of a test. Topics stay and their offsets do not start again at 0, because a
  * running service keeps its position in them.
  */
-export async function removeData({ ottla, fetched, shareWorkers }: BrokerCluster): Promise<void> {
+export async function removeData({ ottla, fetched }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups(), abortTransactions(admin)]);
   const others = await deleteStoppedApplications(ottla, topics, groups);
-  await Promise.all([emptyTopics(admin, others), deleteUnusedGroups(admin, groups, shareWorkers)]);
+  await Promise.all([emptyTopics(admin, others), deleteUnusedGroups(admin, groups)]);
   fetched.forgetOffsets(await memberClientIds(admin, groups));
 }
 
@@ -81,22 +81,19 @@ async function abortTransactions(admin: Admin): Promise<void> {
   );
 }
 
-async function deleteUnusedGroups(admin: Admin, groups: readonly GroupListing[], workers: ShareWorkers): Promise<void> {
-  const empty = groups.filter(({ members }) => members === 0);
-  // A worker whose group is deleted under it cannot acknowledge its next job, and then runs that job again.
-  const endMs = performance.now() + FOLLOW_MS;
-  await pollUntil(
-    IN_SYNC_MS,
-    async () => (empty.every(({ group }) => workers.stateOf(group) !== "away") || performance.now() > endMs ? true : undefined),
-    async () => "The workers of share groups have not reconnected",
-  );
-  const unused = empty.filter(({ group }) => workers.stateOf(group) !== "connected");
-  if (unused.length === 0) return;
-  for (const { group } of unused) workers.forget(group);
-  await Promise.all([
-    admin.deleteGroups(unused.map(({ group }) => group)),
-    ...unused.filter(({ type }) => type === "share").map(({ group }) => removeWorkerConfigs(admin, group)),
-  ]);
+async function deleteUnusedGroups(admin: Admin, groups: readonly GroupListing[]): Promise<void> {
+  await Promise.all(groups.filter(({ members }) => members === 0).map((group) => deleteIfEmpty(admin, group)));
+}
+
+async function deleteIfEmpty(admin: Admin, { group, type }: GroupListing): Promise<void> {
+  try {
+    await admin.deleteGroups([group]);
+  } catch (error) {
+    // After a restart, the workers of a share group are listed only from their next heartbeat on.
+    if (error instanceof ProtocolError && error.error === "NON_EMPTY_GROUP") return;
+    throw error;
+  }
+  if (type === "share") await removeWorkerConfigs(admin, group);
 }
 
 /**

@@ -6,6 +6,7 @@ import { unknownMember } from "../members.ts";
 import { shareAssignment } from "./assign.ts";
 import { createShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
 import type { ShareMember } from "./members.ts";
+import { storeMembers } from "./stored-members.ts";
 import { storeSubscriptions } from "./subscriptions.ts";
 
 /** The epoch with which a member leaves, as in Kafka. */
@@ -23,6 +24,7 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
     throw new ProtocolError("INVALID_REQUEST", "A member of a share group must send a member id: a UUID that it generates");
   if (memberEpoch === LEAVE_EPOCH) {
     shareMembers.leave(group, memberId);
+    storeMembers(entry, shareMembers, group);
     return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
   }
   const existing = shareMembers.get(group, memberId);
@@ -61,7 +63,9 @@ function join({ entry, config, requester, shareMembers }: Context, call: pb.Shar
   // share.order meanwhile.
   if (call.memberEpoch === 0) requireOrder(groupConfig(config, entry.state.groupConfigs.of(group)), call);
   const { clientId = "", host = "" } = requester ?? {};
-  return shareMembers.join(group, { memberId, rack, topics, clientId, clientHost: `/${host}` });
+  const member = shareMembers.join(group, { memberId, rack, topics, clientId, clientHost: `/${host}` });
+  storeMembers(entry, shareMembers, group);
+  return member;
 }
 
 /** @throws ProtocolError INCONSISTENT_GROUP_PROTOCOL if the member requires per-key ordering and its group does not provide it. The member

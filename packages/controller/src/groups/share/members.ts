@@ -26,12 +26,14 @@ interface ShareGroup {
 const SWEEP_EVERY_MS = 1_000;
 
 /**
- * The members of all share groups. They are kept only in the memory of the leading controller: nothing stored depends on them, because the
- * leader of each partition keeps the record locks. After an election members rejoin with their next heartbeat.
+ * The members of all share groups, in the memory of the leading controller. Only their ids are stored, because the leader of each
+ * partition keeps the record locks. After an election members rejoin with their next heartbeat.
  */
 export class ShareMembers {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #groups = new Map<string, ShareGroup>();
+  /** By group, the members of the previous controller that have neither rejoined nor left. */
+  readonly #expected = new Map<string, { readonly ids: Set<string>; readonly sinceMs: number }>();
   #sweptMs = -Infinity;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -51,9 +53,18 @@ export class ShareMembers {
     return this.#groups.get(group)?.members.get(memberId);
   }
 
+  expect(group: string, memberIds: readonly string[]): void {
+    this.#expected.set(group, { ids: new Set(memberIds), sinceMs: this.#clock.monotonicMs() });
+  }
+
+  expectedIn(group: string): string[] {
+    return [...(this.#expected.get(group)?.ids ?? [])];
+  }
+
   join(group: string, joining: Omit<ShareMember, "epoch" | "lastHeartbeatMs">): ShareMember {
     const shareGroup = this.#groupOf(group);
     const member = { ...joining, epoch: 0, lastHeartbeatMs: this.#clock.monotonicMs() };
+    this.#expected.get(group)?.ids.delete(member.memberId);
     const isNew = !shareGroup.members.has(member.memberId);
     shareGroup.members.set(member.memberId, member);
     if (isNew && shareGroup.subscribers) addSubscriber(shareGroup.subscribers, member);
@@ -63,6 +74,7 @@ export class ShareMembers {
   }
 
   leave(group: string, memberId: string): void {
+    this.#expected.get(group)?.ids.delete(memberId);
     const shareGroup = this.#groups.get(group);
     if (!shareGroup?.members.delete(memberId)) return;
     shareGroup.subscribers = null;
@@ -85,15 +97,27 @@ export class ShareMembers {
   /**
    * Removes members whose session has timed out. Call this regularly, not only on heartbeats: a group whose members have all died sends
    * none.
+   * @returns the groups that have lost members
    */
-  removeExpired(sessionTimeoutMsOf: (group: string) => number): void {
+  removeExpired(sessionTimeoutMsOf: (group: string) => number): Set<string> {
+    const changed = new Set<string>();
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#sweptMs < SWEEP_EVERY_MS) return;
+    if (nowMs - this.#sweptMs < SWEEP_EVERY_MS) return changed;
     this.#sweptMs = nowMs;
     for (const [group, { members }] of this.#groups) {
       const timeoutMs = sessionTimeoutMsOf(group);
-      for (const { memberId, lastHeartbeatMs } of members.values()) if (nowMs - lastHeartbeatMs > timeoutMs) this.leave(group, memberId);
+      for (const { memberId, lastHeartbeatMs } of members.values()) {
+        if (nowMs - lastHeartbeatMs <= timeoutMs) continue;
+        this.leave(group, memberId);
+        changed.add(group);
+      }
     }
+    for (const [group, { ids, sinceMs }] of this.#expected) {
+      if (nowMs - sinceMs <= sessionTimeoutMsOf(group)) continue;
+      this.#expected.delete(group);
+      if (ids.size > 0) changed.add(group);
+    }
+    return changed;
   }
 
   /** Raises the epoch if topics have changed.
@@ -122,6 +146,7 @@ export class ShareMembers {
 
   clear(): void {
     this.#groups.clear();
+    this.#expected.clear();
   }
 
   #groupOf(group: string): ShareGroup {

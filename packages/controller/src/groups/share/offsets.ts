@@ -1,11 +1,12 @@
 import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 import { checkGroupId } from "../group-id.ts";
 import { createShareGroup, requireShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
+import { requireNoShareMembers } from "./stored-members.ts";
 import { allProgress, progressIn, updateSubscriptionAfterReset } from "./subscriptions.ts";
 
 /** Returns the progress of a share group in each partition.
@@ -47,12 +48,7 @@ export function alterShareOffsets(context: Context, { group, partitions }: pb.Al
   requireShareGroupSupport(context);
   checkGroupId(group);
   if (!shareGroupExists(entry, group)) createShareGroup(entry, { group, initialConfigs: [] });
-  const count = shareMembers.countOf(group);
-  if (count > 0)
-    throw new ProtocolError(
-      "NON_EMPTY_GROUP",
-      `Cannot change the offsets of share group "${group}": it has ${count} members; stop them first`,
-    );
+  requireNoShareMembers(shareMembers, group, `change the offsets of share group "${group}"`);
   const outcomes = partitions.map(({ topicId, partition, startOffset }) => ({
     topicId,
     partition,

@@ -1232,7 +1232,7 @@ export interface GroupRecord {
   protocolType: string;
   /** The protocol that was chosen because all members know it. Empty until the members have joined for the first time. */
   protocol: string;
-  /** Id of the member that shares out the partitions. */
+  /** Id of the member that shares out the partitions. In a share group with members: their ids as a JSON array, or [""] if there are many. */
   leader: string;
   /** When it was last changed, by the controller's wall clock. */
   changedMs: number;
