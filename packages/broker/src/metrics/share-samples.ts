@@ -10,9 +10,14 @@ const MAX_SHOWN = 10_000;
 export function shareSamples(all: Iterable<SharePartition>, removed: Iterable<RemovedCount>): Metric[] {
   const rows = [...all].slice(0, MAX_SHOWN).map(({ group, partition, activity }) => ({
     labels: { group, topic: partition.topicName, partition: String(partition.index) } as Labels,
-    activity,
+    activity: { ...activity, blocked: activity.blockedReason === undefined ? 0 : 1 },
   }));
-  const series = (type: "gauge" | "counter", name: string, help: string, of: keyof SharePartition["activity"]): Metric => ({
+  const series = (
+    type: "gauge" | "counter",
+    name: string,
+    help: string,
+    of: "taken" | "waiting" | "blocked" | "repeated" | "givenUp",
+  ): Metric => ({
     type,
     name,
     help,
@@ -25,6 +30,12 @@ export function shareSamples(all: Iterable<SharePartition>, removed: Iterable<Re
       "ottla_share_group_waiting_records",
       "Records that are scheduled for later delivery, or failed and wait for a retry",
       "waiting",
+    ),
+    series(
+      "gauge",
+      "ottla_share_group_blocked",
+      "1 if the limit of unfinished records keeps the share group from later records",
+      "blocked",
     ),
     series("counter", "ottla_share_group_repeated_deliveries_total", "How often a record was redelivered", "repeated"),
     series(

@@ -223,6 +223,11 @@ export class Deliveries {
     return this.#scheduled.size + this.#paused.size;
   }
 
+  /** How many of those wait for a retry. */
+  get pausedCount(): number {
+    return this.#paused.size;
+  }
+
   /** Acquires available records for a member and locks them, starting with those that have been available longest.
    * @param fetchedBefore how many records of other partitions the same fetch has acquired */
   acquire(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits, fetchedBefore = 0): AcquiredRecord[] {

@@ -46,6 +46,24 @@ export class RecordSearch {
     return size < UNFINISHED_MAX && (hasDueBacklog || firstUnseenOffset < readableEnd(partition, isolation));
   }
 
+  /** Why the group gets no later records, and the fix. Undefined unless the limit of unfinished records keeps some out. */
+  get blockedReason(): string | undefined {
+    const { partition, isolation } = this.#source;
+    const { size, delayedCount, pausedCount, firstUnseenOffset } = this.#deliveries;
+    if (size < UNFINISHED_MAX || firstUnseenOffset >= readableEnd(partition, isolation)) return undefined;
+    const causes = [
+      [delayedCount - pausedCount, "wait for their delivery time: send delayed records to a separate topic with enough partitions."],
+      [pausedCount, "wait for a retry: the workers' logs say why."],
+      [size - delayedCount, "are in progress, or wait for a worker, an earlier record with their key or the dead-letter topic."],
+    ] as const;
+    return [
+      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition.index} of topic "${partition.topicName}".`,
+      `It gets no records from offset ${firstUnseenOffset} on until fewer than ${UNFINISHED_MAX} are left.`,
+      ...causes.flatMap(([count, cause]) => (count === 0 ? [] : `${count} ${cause}`)),
+      "If the workers cannot read them, start one that can, or skip them with ottla group reset",
+    ].join(" ");
+  }
+
   /** Scans the log until `wanted` records are available or its end is reached. Concurrent fetches share one scan.
    * @param requireOpen throws once the share partition is closed */
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
@@ -53,8 +71,9 @@ export class RecordSearch {
       requireOpen();
       while (this.#deliveries.hasDueBacklog && this.#deliveries.size < UNFINISHED_MAX) this.#deliveries.takeFromBacklog();
       const { availableCount, size, firstUnseenOffset } = this.#deliveries;
-      if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
+      // Even if records are available: those that no worker can read become available again and again.
       if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
+      if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
       this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
       try {
         await this.#runningScan;
@@ -79,13 +98,11 @@ export class RecordSearch {
   #warnOfLimit(): void {
     const { clock, logger } = this.#components;
     if (clock.monotonicMs() - this.#warnedMs < WARN_EVERY_MS) return;
+    const { blockedReason } = this;
+    if (blockedReason === undefined) return;
     this.#warnedMs = clock.monotonicMs();
     const { topicName: topic, index: partition } = this.#source.partition;
-    const { size, delayedCount, firstUnseenOffset } = this.#deliveries;
-    logger.warn(
-      { group: this.#group, topic, partition, offset: firstUnseenOffset },
-      `Share group "${this.#group}" has ${size} unfinished records in partition ${partition} of topic "${topic}", of which ${delayedCount} wait for their delivery time or a retry. It gets no records from offset ${firstUnseenOffset} on until fewer than ${UNFINISHED_MAX} are left: send delayed records to a separate topic with enough partitions`,
-    );
+    logger.warn({ group: this.#group, topic, partition, offset: this.#deliveries.firstUnseenOffset }, blockedReason);
   }
 
   #reportUnopened({ header: { baseOffset, lastOffset }, isCorrupt, reason }: UnopenedBatch): void {

@@ -181,7 +181,8 @@ export class SharePartition implements WaitingFetch {
    */
   get activity(): pb.ShareActivity {
     const { lockedCount, delayedCount, redeliveryCount, givenUpCount } = this.#deliveries;
-    return { taken: lockedCount, waiting: delayedCount, repeated: redeliveryCount, givenUp: givenUpCount };
+    const { blockedReason } = this.#search;
+    return { taken: lockedCount, waiting: delayedCount, repeated: redeliveryCount, givenUp: givenUpCount, blockedReason };
   }
 
   close(reason: ProtocolError): void {

@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib";
 import { memoryHost, silentLogger } from "@ottla/host";
 import { groupConfigRecord } from "@ottla/metadata";
-import { BATCH_HEADER_BYTES, batches, decodeBatchSync, kafka } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { BATCH_HEADER_BYTES, batches, decodeBatchSync, kafka, pb } from "@ottla/protocol";
+import { assert, expect, test } from "vitest";
 import { kafkaRig, produceOf } from "../clients/kafka/apis/kafka-client.test.kit.ts";
 import { corruptBatch, oversizedBatch, rawBatch, rawRecords } from "../partition/raw-batches.test.kit.ts";
 
@@ -13,7 +13,13 @@ const plain = (): Uint8Array => rawBatch(rawRecords({}), { timestamp, codec: "no
 /** A share group with a dead-letter topic, and a partition that has stored these batches unchecked. */
 async function groupBehind(...stored: Uint8Array[]) {
   const logged: unknown[] = [];
-  const logger = { ...silentLogger, error: (fields: unknown) => void logged.push(fields), child: () => logger };
+  const warned: unknown[] = [];
+  const logger = {
+    ...silentLogger,
+    warn: (_: unknown, message: string) => void warned.push(message),
+    error: (fields: unknown) => void logged.push(fields),
+    child: () => logger,
+  };
   const rig = await kafkaRig({ configs: { "compression.validation.enable": "false" }, logger });
   const deadTopicId = rig.controller.createTopic("dlq.orders", 1, { "errors.deadletterqueue.group.enable": "true" });
   const settings = { "errors.deadletterqueue.topic.name": "dlq.orders", "errors.deadletterqueue.copy.record.enable": "true" };
@@ -42,7 +48,7 @@ async function groupBehind(...stored: Uint8Array[]) {
         return { offset: Number(text("offset")), message: text("message"), value: value && String(Buffer.from(value)) };
       });
   };
-  return { rig, fetch, deadLetters, logged };
+  return { rig, fetch, deadLetters, logged, warned };
 }
 
 test("a corrupt batch is given up with an error and dead letters, and the records around it are delivered", async () => {
@@ -134,4 +140,25 @@ test("a batch of very many records that cannot be opened does not keep out the r
   await fetch([999]);
   await deadLetters();
   expect((await fetch()).ranges).toEqual([[1000, 1099]]);
+});
+
+test("a group whose unreadable records keep out later ones says so in its description", async () => {
+  const unreadable = rawBatch(oversizedBatch(timestamp).subarray(BATCH_HEADER_BYTES), { timestamp, count: 20_000_000 });
+  const { rig, fetch, warned } = await groupBehind(unreadable, plain());
+  await fetch();
+  const [share] = rig.broker.inspect().shareGroups.all();
+  assert(share !== undefined);
+  expect(share.activity.blockedReason).toBeFalsy();
+  // What a worker does with records that it cannot read.
+  const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true };
+  for (;;) {
+    const acquired = await rig.host.clock.run(share.acquire("two", { maxRecords: 2000, maxBytes: 1e9, fetchedBefore: 0 }, () => false));
+    if (acquired === null) break;
+    share.acknowledge(
+      "two",
+      acquired.taken.map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset, ...release })),
+    );
+  }
+  expect(share.activity.blockedReason).toMatch(/no records from offset 100000 on.*99900 wait for a retry.*cannot read.*ottla group reset/);
+  expect(warned).toContainEqual(expect.stringContaining("cannot read them"));
 });

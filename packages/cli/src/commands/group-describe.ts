@@ -128,7 +128,8 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
     ...[one.topic, one.partition, one.start, one.end, one.left, one.taken, one.waiting],
     ...[one.oldestMs === null ? null : one.oldestMs === 0 ? "0" : formatAge(one.oldestMs), one.repeated, one.givenUp],
   ]);
-  return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : table(columns, rows)}`;
+  const blocked = progress.map(({ blockedReason }) => (blockedReason ? `Blocked: ${escapeControlCharacters(blockedReason)}\n` : ""));
+  return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : table(columns, rows)}${blocked.join("")}`;
 }
 
 export function membersCommand(context: CommandContext): Command {

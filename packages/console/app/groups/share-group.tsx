@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import type { AdminResult } from "../api.ts";
-import { count } from "../format.ts";
+import { count, plural } from "../format.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { partitionName } from "./group-words.ts";
 import { ageColumn, countColumn, partitionColumn } from "./partition-columns.tsx";
@@ -16,10 +16,18 @@ export function jobCounts(jobs: Jobs): Record<"unfinished" | "ready" | "taken" |
 
 export function JobStates({ jobs }: { jobs: Jobs }): JSX.Element {
   const { ready, taken, delayed, givenUp } = jobCounts(jobs);
+  const reasons = jobs.flatMap(({ blockedReason }) => blockedReason ?? []);
   return (
-    <p class="quiet">
-      {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; ${count(givenUp)} given up` : ""}
-    </p>
+    <>
+      <p class="quiet">
+        {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; ${count(givenUp)} given up` : ""}
+      </p>
+      {reasons.length === 0 ? null : (
+        <p class="reason">
+          Blocked in {plural(reasons.length, "partition")}. {reasons[0]}
+        </p>
+      )}
+    </>
   );
 }
 

@@ -174,4 +174,6 @@ export interface ShareProgress extends TopicPartition {
    * null.
    */
   readonly givenUp: number | null;
+  /** Present while too many unfinished records keep the group from later ones: what they wait for, and the fix. */
+  readonly blockedReason?: string;
 }

@@ -66,9 +66,22 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         // The records left are the `stored.unfinished` ones below `stored.endOffset`, plus all from that offset to the end of the log.
         const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
         // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that were given up.
-        const { taken = null, waiting = null, repeated = null, givenUp = null } = activity ?? {};
+        const { taken = null, waiting = null, repeated = null, givenUp = null, blockedReason } = activity ?? {};
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
-        return { group, topic: topic.name, partition, start: stored.startOffset, end, left, taken, waiting, oldestMs, repeated, givenUp };
+        const row = {
+          group,
+          topic: topic.name,
+          partition,
+          start: stored.startOffset,
+          end,
+          left,
+          taken,
+          waiting,
+          oldestMs,
+          repeated,
+          givenUp,
+        };
+        return blockedReason === undefined ? row : { ...row, blockedReason };
       })
       .toSorted(byTopicAndPartition);
   });

@@ -186,7 +186,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   DescribeShareOffsetsCall: { group: "string", partitions: "TopicPartition[]" },
   DescribeShareOffsetsAnswer: { partitions: "ShareOffset[]" },
   ShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64", endOffset: "sint64", unfinished: "uint64", activity: "ShareActivity?" },
-  ShareActivity: { taken: "uint64", waiting: "uint64", repeated: "uint64", givenUp: "uint64" },
+  ShareActivity: { taken: "uint64", waiting: "uint64", repeated: "uint64", givenUp: "uint64", blockedReason: "string?" },
   AlterShareOffsetsCall: { group: "string", partitions: "NewShareOffset[]" },
   NewShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64" },
   AlterShareOffsetsAnswer: { partitions: "OffsetOutcome[]" },

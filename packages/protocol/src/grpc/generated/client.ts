@@ -7281,9 +7281,11 @@ export interface ShareActivity {
   /** Since this broker leads the partition: how often a record was given out again, and how many were given up. */
   repeated: number;
   givenUp: number;
+  /** Why the group gets no later records from the partition, and the fix. Missing if it does. */
+  blockedReason: string | undefined;
 }
 export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivity>({
-  empty: () => ({ taken: 0, waiting: 0, repeated: 0, givenUp: 0 }),
+  empty: () => ({ taken: 0, waiting: 0, repeated: 0, givenUp: 0, blockedReason: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareActivity");
@@ -7300,12 +7302,16 @@ export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivi
         case 32:
           m.givenUp = r.uint64("ShareActivity.givenUp");
           break;
+        case 42:
+          m.blockedReason = r.string("ShareActivity.blockedReason");
+          break;
         default:
           r.skip(tag, "ShareActivity");
       }
     }
   },
   write: (w, m) => {
+    if (m.blockedReason !== undefined) w.string(m.blockedReason).tag(42);
     if (m.givenUp !== 0) w.uint64(m.givenUp, "ShareActivity.givenUp").tag(32);
     if (m.repeated !== 0) w.uint64(m.repeated, "ShareActivity.repeated").tag(24);
     if (m.waiting !== 0) w.uint64(m.waiting, "ShareActivity.waiting").tag(16);
