@@ -58,6 +58,21 @@ describe.skipIf(browserPath === null)("paging through records (skipped without C
     await page.close();
   });
 
+  test("a long cursor stays out of the URLs of requests", async () => {
+    await ottla.admin().createTopic({ name: "letters", partitions: 1 });
+    await using producer = ottla.producer();
+    await producer.sendAll("letters", [{ value: "a" }, { value: "b" }, { value: "c" }]);
+    const page = await browsing.open(`${shown.url}/#/topics/letters`);
+    await pageFrom(page, "0/2");
+    // As long as the cursor of thousands of partitions.
+    const urls: string[] = [];
+    page.on("request", (request) => urls.push(request.url()));
+    await page.goto(`${shown.url}/#/topics/letters/records?older=o0${".2".repeat(4000)}`);
+    await pageFrom(page, "0/1");
+    expect(urls.filter((url) => url.length > 4000)).toHaveLength(0);
+    await page.close();
+  });
+
   test("records show, with a notice, while the schema registry is down", async () => {
     await ottla.admin().createTopic({ name: "encoded", partitions: 1 });
     await using producer = ottla.producer();

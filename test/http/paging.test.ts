@@ -85,6 +85,28 @@ test("a cursor outlasts deleted records and added partitions", async () => {
   expect(await readPage("changing", `page=newer&cursor=${next}`)).toEqual({ values: ["c", "d", "e"], next: null, previous: null });
 });
 
+test("with many partitions, a late record is on the next page, whose cursor may be in the body", async () => {
+  const partitions = 120;
+  await ottla.admin().createTopic({ name: "wide", partitions });
+  await using producer = ottla.producer();
+  const timestamp = Date.now();
+  await producer.sendAll(
+    "wide",
+    Array.from({ length: partitions }, (_, partition) => ({ partition, timestamp, value: `order ${partition}` })),
+  );
+  const { next } = await readPage("wide", "page=newer&limit=119");
+  await producer.send("wide", { partition: 0, timestamp: timestamp - 1000, value: "late" });
+  expect(await walk("wide", "page=newer", next)).toEqual(["late", "order 119"]);
+  expect(await walk("wide", "page=older", next)).not.toContain("late");
+
+  const post = async (body: unknown): Promise<string> =>
+    (await fetch(`${shown.url}/api/topics/wide/page?page=newer`, { method: "POST", body: JSON.stringify(body) })).text();
+  expect(await post({ cursor: next })).toBe(await get("wide", `page=newer&cursor=${next}`));
+  expect(await post(null)).toContain("The body must be");
+  const ofEarlierRelease = `t${timestamp.toString(36)}-${(119).toString(36)}`;
+  expect(await walk("wide", "page=newer", ofEarlierRelease)).toEqual(["order 119"]);
+});
+
 test("a page of large records ends early", async () => {
   await ottla.admin().createTopic({ name: "large", partitions: 1 });
   await using producer = ottla.producer();

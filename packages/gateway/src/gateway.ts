@@ -77,6 +77,9 @@ const BODY_TIMEOUT_MS = 60_000;
 const LOGIN_PATH = /^\/api\/log(in|out)$/;
 const ADMIN_PATH = /^\/api\/admin\/([^/]+)$/;
 const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
+const PAGE_PATH = /^\/api\/topics\/([^/]+)\/page$/;
+/** Enough for the cursor of 100,000 partitions. */
+const MAX_PAGE_BODY_BYTES = 1 << 20;
 
 /** Serves the web console and the HTTP API of a node: records as JSON, text or CSV, and every call of client.proto by its name. */
 export class Gateway {
@@ -178,6 +181,8 @@ export class Gateway {
     const { response, url, caller } = exchange;
     const topic = RECORDS_PATH.exec(url.pathname)?.[1];
     if (topic !== undefined) return this.#answerRecords(decodePathSegment(topic), exchange);
+    const pagedTopic = PAGE_PATH.exec(url.pathname)?.[1];
+    if (pagedTopic !== undefined) return this.#answerPage(decodePathSegment(pagedTopic), exchange);
     const method = ADMIN_PATH.exec(url.pathname)?.[1];
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
@@ -227,6 +232,17 @@ export class Gateway {
     this.#answers?.clear();
     if (failure === null) reply(response, 200, written);
     else fail(response, failure, written);
+  }
+
+  /** Takes the cursor in the body, because that of many partitions is longer than proxies allow a URL to be. */
+  async #answerPage(topic: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
+    if (request.method !== "POST") return refuseMethod(response, url.pathname, "POST");
+    caller.requirePermission("read", topic);
+    const { cursor }: { cursor?: unknown } = (await readJsonBody(request, signal, client.bodyMemory, MAX_PAGE_BODY_BYTES)) ?? {};
+    if (typeof cursor !== "string")
+      throw new ProtocolError("INVALID_REQUEST", 'The body must be {"cursor":"…"}, with the "next" or "previous" of a page');
+    const query = new URLSearchParams([...url.searchParams, ["cursor", cursor]]);
+    await readRecords({ client, clock: this.#options.host.clock, thread: this.#thread }, topic, request, response, query, signal);
   }
 
   /** @throws ProtocolError POLICY_VIOLATION */

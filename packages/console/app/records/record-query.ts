@@ -1,5 +1,4 @@
 // What the records view shows is all in its URL, so that a link, a reload and the back button lead to the same records.
-import { preference, setPreference } from "../preferences.ts";
 import { linkTo } from "../route.ts";
 
 export type Direction = "newer" | "older";
@@ -23,16 +22,12 @@ export interface RecordQuery extends Search {
   readonly cursor: string | null;
 }
 
-/** A longer cursor, which takes many partitions whose timestamps are out of order, is kept in the browser and not in the URL. */
-const MAX_CURSOR_LENGTH = 300;
-const MAX_KEPT_CURSORS = 50;
-const KEPT_CURSORS = "cursors";
-
 export function parseQuery(parameters: URLSearchParams): RecordQuery {
   const text = (name: string): string => parameters.get(name) ?? "";
   const search = { from: text("from"), find: text("find"), partition: text("partition"), isLive: parameters.has("live") };
   const direction = (["older", "newer"] as const).find((name) => text(name) !== "");
-  if (direction !== undefined) return { ...search, direction, cursor: expand(text(direction)) };
+  // Links of earlier releases may have a suffix after the cursor.
+  if (direction !== undefined) return { ...search, direction, cursor: text(direction).replace(/_.*/s, "") };
   return { ...search, direction: search.from === "" ? "older" : "newer", cursor: null };
 }
 
@@ -41,7 +36,7 @@ export function searchLink(topic: string, { from, find, partition, isLive }: Sea
 }
 
 export function pageLink(topic: string, direction: Direction, cursor: string): string {
-  return changedLink(topic, { older: "", newer: "", record: "", [direction]: shorten(cursor) });
+  return changedLink(topic, { older: "", newer: "", record: "", [direction]: cursor });
 }
 
 /** @param record its partition and offset, as `0/100`; null for none */
@@ -59,22 +54,4 @@ export function recordPageLink(topic: string, record: string): string | null {
 function changedLink(topic: string, changes: Readonly<Record<string, string>>): string {
   const current = new URLSearchParams(/\?(.*)$/s.exec(location.hash)?.[1]);
   return linkTo(["topics", topic, "records"], { ...Object.fromEntries(current), ...changes });
-}
-
-/** Pairs of a short name and its cursor, the latest last. */
-function keptCursors(): string[][] {
-  return (preference(KEPT_CURSORS) ?? "").split(" ").map((pair) => pair.split("="));
-}
-
-function shorten(cursor: string): string {
-  if (cursor.length <= MAX_CURSOR_LENGTH) return cursor;
-  const name = `${cursor.split(".", 1)[0]}_${Math.random().toString(36).slice(2, 8)}`;
-  const kept = [...keptCursors(), [name, cursor]].slice(-MAX_KEPT_CURSORS);
-  setPreference(KEPT_CURSORS, kept.map((pair) => pair.join("=")).join(" "));
-  return name;
-}
-
-/** Another browser has only the first part of a long cursor, which leads to a page at the same time. */
-function expand(name: string): string {
-  return name.includes("_") ? (keptCursors().find(([kept]) => kept === name)?.[1] ?? name.replace(/_.*/s, "")) : name;
 }

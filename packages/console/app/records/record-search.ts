@@ -3,7 +3,7 @@ import { messageOf } from "../api.ts";
 import { useTarget } from "../target.ts";
 import { followTopic } from "./record-follow.ts";
 import type { Direction, RecordQuery } from "./record-query.ts";
-import { type DisplayRecord, keepNewest, readRecords, type SearchProgress, SHOWN_MAX } from "./record-store.ts";
+import { type DisplayRecord, keepNewest, readRecords, type Report, type SearchProgress, SHOWN_MAX } from "./record-store.ts";
 import { searchParameters } from "./search-terms.ts";
 
 export interface SearchResult {
@@ -106,18 +106,23 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
   return [shown.key === key ? shown.result : { ...initialResult, records: shown.result.records }, () => stop.current()];
 }
 
+/** Proxies commonly limit a URL to 8 KB, and some to less. */
+const MAX_CURSOR_LENGTH_IN_URL = 1000;
+
 async function readPage(run: Run): Promise<void> {
   const { from, direction, cursor } = run.query;
-  const place = cursor === null ? { from: from === "" ? "end" : from } : { cursor };
+  const posted = cursor !== null && cursor.length > MAX_CURSOR_LENGTH_IN_URL ? { cursor } : undefined;
+  const path = posted ? run.path.replace(/records$/, "page") : run.path;
+  const place = cursor === null ? { from: from === "" ? "end" : from } : posted ? {} : { cursor };
   const parameters = new URLSearchParams([...Object.entries({ page: direction, ...place, progress: "true" }), ...run.selection]);
   const isReversed = (direction === "older") !== (from === "");
-  const found = readRecords(`${run.path}?${parameters.toString()}`, run.signal, ({ progress, page }) => {
+  const onReport = ({ progress, page }: Report): void => {
     if (progress !== undefined) run.change({ progress });
     if (page === undefined) return;
     const cursors = direction === "older" ? { older: page.next, newer: page.previous } : { older: page.previous, newer: page.next };
     run.change({ cursors, warning: page.warning ?? null });
-  });
-  for await (const more of found) {
+  };
+  for await (const more of readRecords(`${path}?${parameters.toString()}`, run.signal, onReport, posted)) {
     const records = isReversed ? [...more.toReversed(), ...run.result.records] : [...run.result.records, ...more];
     run.change({ records, matchCount: records.length });
   }

@@ -13,6 +13,8 @@ export interface SchemaLabel {
   readonly name: string | null;
   readonly subject?: string;
   readonly version?: number;
+  /** The branches of Avro unions that the JSON does not show. Encoding needs them back. */
+  readonly branches?: unknown;
 }
 
 /** A record as the HTTP API shows it. */
@@ -71,7 +73,7 @@ export interface SearchProgress {
 }
 
 /** A line that is not a record. */
-interface Report {
+export interface Report {
   readonly progress?: SearchProgress;
   /** Ends a page. */
   readonly page?: { readonly next: string | null; readonly previous: string | null; readonly warning?: string };
@@ -82,13 +84,16 @@ const REPORT = /^{"(?:progress|page)":/;
 const SHOWN_MAX_LENGTH = 8e6;
 
 /** Streams the records of an HTTP response as they arrive.
+ * @param posted makes the request a POST with this as JSON
  * @throws Error when the node refuses, or the connection breaks */
 export async function* readRecords(
   address: string,
   signal: AbortSignal,
   onReport: (report: Report) => void = () => {},
+  posted?: object,
 ): AsyncGenerator<DisplayRecord[]> {
-  const { body } = await request(address, { signal });
+  const post = posted && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(posted) };
+  const { body } = await request(address, { ...post, signal });
   if (body === null) return;
   const reader = body.getReader();
   const decoder = new TextDecoder();

@@ -6,7 +6,7 @@ import { compileFilter } from "../filter.ts";
 import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading.ts";
 import { writeCursor } from "./cursor.ts";
 import { type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
-import { baseLookup, type PagePlan } from "./page-plan.ts";
+import type { PagePlan } from "./page-plan.ts";
 
 const PAGE_BYTES = 4 << 20;
 /** The lines of the first matches are kept while scanning. Others are read again if they get on the page. */
@@ -26,8 +26,8 @@ interface PageCopy {
 
 /** Writes the records of a page as lines of JSON, each as soon as its place is certain, and then a line with the cursors. */
 export async function copyPage(copy: PageCopy): Promise<void> {
-  const { ottla, plan, decoder, output, signal } = copy;
-  const { topic, direction, logs, previous } = plan;
+  const { plan, decoder, output } = copy;
+  const { direction, logs, previous } = plan;
   const ranges = logs.map(({ partition, start, from, end }) => ({
     partition,
     ...(direction === "newer" ? { start: from, end } : { start, end: from }),
@@ -75,7 +75,7 @@ export async function copyPage(copy: PageCopy): Promise<void> {
     if (pieces.length > 0) await output.write(Buffer.concat(pieces));
   }
   const { next: end } = merge;
-  const next = end === null ? null : await writeCursor(end.boundaries, end.moment, direction, baseLookup(ottla, topic, logs, signal));
+  const next = end === null ? null : writeCursor(end);
   await output.write(`${JSON.stringify({ page: { next, previous, warning: decoder?.registryProblem ?? undefined } })}\n`);
 }
 

@@ -26,11 +26,10 @@ export interface ScannedPart {
   readonly matches: readonly Match[];
 }
 
-/** Where a page begins or ends in a partition. Every offset from `min` to `max` is as good, because no match lies between them. */
+/** Where a page begins or ends in a partition. */
 export interface Boundary {
   readonly partition: number;
-  readonly min: number;
-  readonly max: number;
+  readonly offset: number;
 }
 
 /** A place in the order of timestamps, and of partitions among equal timestamps. */
@@ -59,8 +58,6 @@ interface Lane {
   matches: Match[];
   /** The timestamp at which scanning has stopped, which stands in for that of the next match. Null before the first record. */
   reachedTimestamp: number | null;
-  /** The offset that separates the records on this and earlier pages from the rest. */
-  passed: number;
   windowSize: number;
 }
 
@@ -69,45 +66,36 @@ export class PageMerge {
   readonly #lanes: Lane[];
   readonly #isNewer: boolean;
   readonly #room: { records: number; bytes: number };
-  #furthest: Moment | null = null;
 
   /** @param ranges what lies in that direction, in the order of partitions */
   constructor(ranges: readonly OffsetRange[], direction: Direction, limits: PageLimits) {
     this.#isNewer = direction === "newer";
     this.#room = { ...limits };
     const windowSize = Math.min(FIRST_WINDOW.max, Math.max(FIRST_WINDOW.min, Math.ceil((2 * limits.records) / ranges.length)));
-    this.#lanes = ranges.map((range) => {
-      return { ...range, matches: [], reachedTimestamp: null, passed: this.#isNewer ? range.start : range.end, windowSize };
-    });
+    this.#lanes = ranges.map((range) => ({ ...range, matches: [], reachedTimestamp: null, windowSize }));
   }
 
   get isComplete(): boolean {
     return this.#isFull || !this.#lanes.some(hasMore);
   }
 
-  /** Where the next page begins, and about when. Null if nothing is left. */
-  get next(): { boundaries: Boundary[]; moment: Moment } | null {
-    if (this.#furthest === null || !this.#lanes.some(hasMore)) return null;
-    const boundaries = this.#lanes.map(({ partition, passed, start, end, matches: [match] }) =>
-      this.#isNewer
-        ? { partition, min: passed, max: match?.offset ?? start }
-        : { partition, min: match === undefined ? end : match.offset + 1, max: passed },
-    );
-    return { boundaries, moment: this.#furthest };
+  /** Where the next page begins, which is spared the offsets that are known not to match. Null if nothing is left. */
+  get next(): Boundary[] | null {
+    if (!this.#lanes.some(hasMore)) return null;
+    return this.#lanes.map(({ partition, start, end, matches: [match] }) => {
+      if (match === undefined) return { partition, offset: this.#isNewer ? start : end };
+      return { partition, offset: this.#isNewer ? match.offset : match.offset + 1 };
+    });
   }
 
   /** The next records of the page, as far as the scans so far decide them. */
   take(): Match[] {
     const taken: Match[] = [];
     while (!this.#isFull) {
-      const lane = this.#nextLane();
-      const match = lane?.matches.shift();
-      if (lane === undefined || match === undefined) break;
-      lane.passed = this.#isNewer ? match.offset + 1 : match.offset;
+      const match = this.#nextLane()?.matches.shift();
+      if (match === undefined) break;
       this.#room.records--;
       this.#room.bytes -= match.sizeBytes;
-      if (this.#furthest === null || this.#precedes(this.#furthest, match))
-        this.#furthest = { timestamp: match.timestamp, partition: match.partition };
       taken.push(match);
     }
     return taken;

@@ -3,7 +3,7 @@ import { assert } from "@ottla/protocol";
 import { findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
 import { compileFilter, type Filter } from "../filter.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading.ts";
-import { type BaseLookup, type CursorBase, parseCursor, timestampIn, writeCursor } from "./cursor.ts";
+import { type CursorBase, parseCursor, timestampIn, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
 
 const DEFAULT_RECORDS = 100;
@@ -48,45 +48,30 @@ export async function planPage(
     offsetsAt(admin, partitions, "latest", options),
   ]);
   const ranges = ends.map(({ partition, offset: end }, at) => ({ partition, start: Math.min(starts[at]?.offset ?? 0, end), end }));
-  const lookUp = baseLookup(ottla, topic, ranges, signal);
   let offsets: readonly number[];
   if ("base" in place) {
-    const offsetOf = await lookUp(place.base);
-    offsets = ranges.map(({ partition }) => place.offsets.get(partition) ?? offsetOf(partition));
+    const ofBase = await baseOffsets(ottla, topic, ranges, place.base, signal);
+    offsets = ranges.map(({ partition }, at) => place.offsets.get(partition) ?? ofBase[at] ?? 0);
   } else if (place.kind === "beginning" || place.kind === "end")
     offsets = ranges.map(({ start, end }) => (place.kind === "end" ? end : start));
   else offsets = await findStartOffsets(ottla, partitions, place, options, () => {});
   const logs = ranges.map((range, at) => ({ ...range, from: clamp(offsets[at] ?? 0, range) }));
-  const writePrevious = (): Promise<string> => {
-    const kind = "kind" in place ? place : null;
-    const base: CursorBase =
-      kind?.kind === "time" ? { timestamp: kind.timestamp, partition: 0 } : { offset: kind?.kind === "offset" ? kind.offset : 0 };
-    const boundaries = logs.map(({ partition, from }) => ({ partition, min: from, max: from }));
-    return writeCursor(boundaries, base, direction, lookUp);
-  };
   const hasPrevious = logs.some(({ start, from, end }) => (direction === "newer" ? start < from : from < end));
-  const previous = hasPrevious ? (cursor ?? (await writePrevious())) : null;
+  const previous = hasPrevious ? writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))) : null;
   return { topic, direction, logs, previous, filter, decode, limit, hasProgress: progress };
 }
 
-export function baseLookup(ottla: Ottla, topic: string, logs: readonly OffsetRange[], signal: AbortSignal): BaseLookup {
-  return async (base) => {
-    const listed =
-      "offset" in base
-        ? logs.map(() => base)
-        : await ottla.admin().listOffsets(
-            logs.map(({ partition }) => ({ topic, partition, at: timestampIn(partition, base) })),
-            { signal },
-          );
-    const offsets = new Map(
-      logs.map((log, at) => {
-        // A time after the last record is listed as -1.
-        const offset = listed[at]?.offset ?? -1;
-        return [log.partition, offset < 0 ? log.end : clamp(offset, log)];
-      }),
-    );
-    return (partition) => offsets.get(partition) ?? 0;
-  };
+async function baseOffsets(
+  ottla: Ottla,
+  topic: string,
+  logs: readonly OffsetRange[],
+  base: CursorBase,
+  signal: AbortSignal,
+): Promise<number[]> {
+  if ("offset" in base) return logs.map(() => base.offset);
+  const times = logs.map(({ partition }) => ({ topic, partition, at: timestampIn(partition, base) }));
+  // A time after the last record is listed as -1.
+  return (await ottla.admin().listOffsets(times, { signal })).map(({ offset }) => (offset < 0 ? Infinity : offset));
 }
 
 function clamp(offset: number, { start, end }: OffsetRange): number {

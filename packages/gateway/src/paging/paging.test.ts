@@ -1,9 +1,9 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
-import { type BaseLookup, parseCursor, timestampIn, writeCursor } from "./cursor.ts";
+import { assert, expect, test } from "vitest";
+import { parseCursor, writeCursor } from "./cursor.ts";
 import { type Direction, type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
 
-/** A `hidden` entry, such as a transaction marker, is seen only by a look-up by time. An `other` is a record that the filter rejects. */
+/** A `hidden` entry, such as a transaction marker, is never read. An `other` is a record that the filter rejects. */
 interface Entry extends Match {
   readonly kind: "match" | "other" | "hidden";
 }
@@ -11,20 +11,11 @@ interface Log extends OffsetRange {
   readonly entries: readonly Entry[];
 }
 
-function lookUpIn(logs: readonly Log[]): BaseLookup {
-  return (base) =>
-    Promise.resolve((partition) => {
-      if ("offset" in base) return base.offset;
-      const log = logs[partition];
-      return log?.entries.find(({ timestamp }) => timestamp >= timestampIn(partition, base))?.offset ?? log?.end ?? 0;
-    });
-}
-
 async function readPage(logs: readonly Log[], direction: Direction, cursor: string, records: number, bytes = Infinity) {
   const { base, offsets } = parseCursor(cursor);
-  const offsetOf = await lookUpIn(logs)(base);
+  assert("offset" in base);
   const ranges = logs.map(({ partition, start, end }) => {
-    const from = Math.min(end, Math.max(start, offsets.get(partition) ?? offsetOf(partition)));
+    const from = Math.min(end, Math.max(start, offsets.get(partition) ?? base.offset));
     return direction === "newer" ? { partition, start: from, end } : { partition, start, end: from };
   });
   async function* read(windows: readonly OffsetRange[]): AsyncGenerator<ScannedPart> {
@@ -43,7 +34,7 @@ async function readPage(logs: readonly Log[], direction: Direction, cursor: stri
     page.push(...merge.take());
   }
   const { next } = merge;
-  return { page, next: next === null ? null : await writeCursor(next.boundaries, next.moment, direction, lookUpIn(logs)) };
+  return { page, next: next === null ? null : writeCursor(next) };
 }
 
 /** All records from the cursor on, in the order of the pages, and the cursors between those. */
@@ -63,7 +54,7 @@ const [BEGINNING, END] = ["o0", "ozzzzzzzzzz"];
 const matchesOf = (logs: readonly Log[]): Match[] => logs.flatMap(({ entries }) => entries.filter(({ kind }) => kind === "match"));
 const byPartition = (found: readonly Match[]): Match[] => found.toSorted((one, other) => one.partition - other.partition);
 
-/** Logs with a removed beginning, gaps and any timestamps. Large offsets in many partitions make cursors use a time as their base. */
+/** Logs with a removed beginning, gaps and any timestamps. */
 const anyLogs = (minStep: number): fc.Arbitrary<Log[]> => {
   const step = fc.record({
     gap: fc.constantFrom(0, 0, 0, 1, 40),
@@ -110,21 +101,6 @@ test("if timestamps never fall within a partition, both directions sort by times
     }),
     runs,
   );
-});
-
-test.each([
-  ["rising", (partition: number, at: number) => 1.7e12 + at * 1000 + ((partition * 7919) % 1000)],
-  ["equal", () => 1.7e12],
-])("cursors stay short with 1,000 partitions and %s timestamps", async (_, timestampOf) => {
-  const logs = Array.from({ length: 1000 }, (_, partition) => {
-    const entries = [0, 1].map((at): Entry => {
-      return { partition, offset: 1e6 + at, timestamp: timestampOf(partition, at), kind: "match", sizeBytes: 1 };
-    });
-    return { partition, start: 1e6, end: 1e6 + 2, entries };
-  });
-  const { found, cursors } = await walk(logs, "older", END, 333);
-  expect(new Set(found).size).toBe(2000);
-  expect(Math.max(...cursors.map(({ length }) => length))).toBeLessThan(30);
 });
 
 test.each(["", "x1", "o1..2", "t5", "o1.-2", "ozzzzzzzzzzz"])("%j is not a cursor", (text) => {
