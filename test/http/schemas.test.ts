@@ -108,3 +108,34 @@ test("a line is written, or rejected, while the rest of the body has not arrived
   expect(await once(sent, "response")).toMatchObject([{ statusCode: 400 }]);
   sent.destroy();
 });
+
+test("a decoded record that is written again keeps the branches of its Avro unions, also if it is edited", async () => {
+  const fields = [
+    { name: "count", type: ["int", "long", "string"] },
+    { name: "parts", type: { type: "array", items: ["string", "bytes"] } },
+    { name: "rates", type: { type: "map", values: ["float", "double"] } },
+  ];
+  await register("unions-value", { type: "record", name: "Unions", fields });
+  await register("unions-key", ["int", "long"]);
+  const long = { $type: "long", value: 5 };
+  const value = {
+    count: long,
+    parts: ["AQID", { $type: "bytes", value: "BAUG" }],
+    rates: { ["__proto__"]: { $type: "float", value: 0.1 } },
+  };
+  expect(await post("unions", "encode&partition=0", JSON.stringify({ key: long, value }))).toMatchObject({ written: 1 });
+  const line = await get("unions", "decode");
+  expect(line).toContain('"key":5,"value":{"count":5,"parts":["AQID","BAUG"],"rates":{"__proto__":0.1}}');
+  await post("unions", "encode", line);
+  await post("unions", "value-schema=unions-value&key-schema=unions-key", line);
+  const stored = (await read("unions", "")) as object[];
+  expect(stored).toEqual([0, 1, 2].map((offset) => ({ ...stored[0], offset })));
+
+  await post("unions", "encode", line.replace('"count":5', '"count":6').replace("BAUG", "hello").replace(":0.1", ":0.123456789012"));
+  const edited = await get("unions", "decode&from=3&partition=0");
+  expect(edited).toContain('"branches":{"count":"long"}');
+  expect(edited).toContain('{"count":6,"parts":["AQID","hello"],"rates":{"__proto__":0.123456789012}}');
+  expect(await post("unions", "encode", line.replace('"count":5', '"count":"many"'))).toMatchObject({ written: 1 });
+  await register("no-unions", "int");
+  expect(await post("unions", "encode&key-schema=no-unions", line)).toMatchObject({ written: 1 });
+});

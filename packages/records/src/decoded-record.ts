@@ -1,5 +1,5 @@
 import type { RecordView } from "@ottla/protocol";
-import type { RecordSchema, RegistrySchema, SchemaId } from "@ottla/schemas";
+import type { RecordSchema, RegistrySchema, SchemaId, UnionBranches } from "@ottla/schemas";
 
 export type RecordPart = "key" | "value";
 
@@ -7,6 +7,8 @@ export type RecordPart = "key" | "value";
 export interface SchemaLabel extends RecordSchema {
   readonly subject?: string;
   readonly version?: number;
+  /** In the label and not beside it, because earlier releases reject a record with an unknown field. */
+  readonly branches?: UnionBranches;
 }
 
 /** A key or value that names a schema: its JSON in one line, or why it could not be decoded. */
@@ -34,6 +36,8 @@ export interface CapturedSchema extends RegistrySchema {
   readonly id: SchemaId;
   readonly subject: string;
   readonly version: number | null;
+  /** Where the records of the line's topic name it by this id. Missing for a schema that others refer to, and in earlier releases. */
+  readonly part?: RecordPart;
 }
 
 /** The headers that hold schema ids, if the bytes do not. They are repeated here so that the schema libraries need not be loaded. */

@@ -1,6 +1,7 @@
 import { stat } from "node:fs/promises";
 import type { OutgoingRecord } from "@ottla/client";
 import { limits } from "@ottla/protocol";
+import type { SchemaLabel } from "./decoded-record.ts";
 import { InputError } from "./errors.ts";
 import type { CsvInput, WriteCell } from "./csv-input.ts";
 import { lineReader } from "./line-input.ts";
@@ -45,7 +46,7 @@ export interface InputGuard {
  * How the input has written a key or value that is to be encoded: as text that may be JSON, as a JSON string, as an object of the cells of
  * a table, as bytes that no schema could decode, or as JSON with the label of the schema that has decoded it.
  */
-export type Notation = "text" | "string" | "cells" | "bytes" | { readonly id: number | string; readonly name: string | null };
+export type Notation = "text" | "string" | "cells" | "bytes" | Pick<SchemaLabel, "id" | "name" | "branches">;
 
 const CSV_NOTATION = { key: "text", value: "cells" } as const;
 

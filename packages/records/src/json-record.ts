@@ -1,6 +1,7 @@
 // A whole record as a JSON object: {"key": …, "value": …, "headers": …}. All functions take valid JSON.
 
 import { limits } from "@ottla/protocol";
+import type { UnionBranches } from "@ottla/schemas";
 import { InputError } from "./errors.ts";
 import type { Notation, ParsedRecord, ReaderOptions } from "./input.ts";
 import { inOneLine, jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
@@ -96,11 +97,11 @@ function fieldsOf(json: Buffer): { fields: Map<string, Buffer>; unknown: string 
 function notationOf(part: "key" | "value", fields: ReadonlyMap<string, Buffer>, place: string): Notation {
   const [content, label] = [fields.get(part), fields.get(`${part}Schema`)];
   if (label !== undefined) {
-    const { id, name }: { id?: unknown; name?: unknown } = JSON.parse(label.toString()) ?? {};
+    const { id, name, branches }: { id?: unknown; name?: unknown; branches?: UnionBranches } = JSON.parse(label.toString()) ?? {};
     const isId = typeof id === "number" && Number.isInteger(id) && id > 0;
     if (!isId && !(typeof id === "string" && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id)))
       throw new InputError(`${place}: "${part}Schema" is ${shown(label)}; expected an object with the id of a schema, such as {"id":1}`);
-    return { id, name: typeof name === "string" ? name : null };
+    return { id, name: typeof name === "string" ? name : null, ...(branches !== undefined && { branches }) };
   }
   if (fields.has(`${part}Error`)) return "bytes";
   return content !== undefined && jsonTypeOf(content) === "string" ? "string" : "text";

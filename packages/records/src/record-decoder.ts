@@ -147,7 +147,9 @@ export class RecordDecoder {
       const { id, type, name } = found.schema;
       const version =
         facts.versions.find(({ subject }) => subject === topicSubject || subject.endsWith(`:${topicSubject}`)) ?? facts.versions[0];
-      return { schema: { id, type, name, ...version }, json: compactJson(Buffer.from(found.json.trim())), encode: found.encode };
+      const { branches } = found;
+      const schema = { id, type, name, ...version, ...(branches !== undefined && { branches }) };
+      return { schema, json: compactJson(Buffer.from(found.json.trim())), encode: found.encode };
     } catch (error) {
       if (error instanceof this.#schemas.ValueError || error instanceof this.#schemas.SchemaError) return { error: error.message };
       throw error;

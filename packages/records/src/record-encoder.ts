@@ -119,7 +119,7 @@ export class RecordEncoder {
     let reason = "";
     for (const json of readings)
       try {
-        return encoder.encode(json);
+        return encoder.encode(json, typeof notation === "object" ? notation.branches : undefined);
       } catch (error) {
         if (!(error instanceof this.#schemas.ValueError)) throw error;
         if (json === text || !isValid) reason = error.message;

@@ -13,7 +13,7 @@ export type {
   SchemaType,
 } from "./formats/schema.ts";
 export { generateTypes, parseSchema } from "./formats/parse.ts";
-export type { GeneratedTypes, MessageIndexes } from "./formats/schema.ts";
+export type { GeneratedTypes, MessageIndexes, UnionBranches } from "./formats/schema.ts";
 export type { RegistryCodecOptions } from "./codecs/registry-codec.ts";
 export { type ChosenEncoder, type DecodedValue, type RecordSchema, type SchemaEncoder, SchemaRecords } from "./codecs/schema-records.ts";
 export type { SubjectNameStrategy } from "./codecs/subjects.ts";

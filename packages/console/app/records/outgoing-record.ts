@@ -67,7 +67,10 @@ function lineOf(record: OutgoingRecord): string {
   const membersFor = (part: "key" | "value"): string[] => {
     const [content, schema] = [record[part], record[`${part}Schema`]];
     if (schema !== undefined && typeof content === "string")
-      return [`"${part}Schema":${JSON.stringify({ id: schema.id, name: schema.name ?? undefined })}`, `"${part}":${compactJson(content)}`];
+      return [
+        `"${part}Schema":${JSON.stringify({ id: schema.id, name: schema.name ?? undefined, branches: schema.branches })}`,
+        `"${part}":${compactJson(content)}`,
+      ];
     const member = `"${part}":${part === "value" && isEmbeddableObject(content) ? content : JSON.stringify(content)}`;
     // Without an error, the topic's subject would encode this part too.
     return content !== null && needsEncoding(record) ? [`"${part}Error":"keep as is"`, member] : [member];

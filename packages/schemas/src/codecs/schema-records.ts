@@ -1,7 +1,7 @@
 import type { Header } from "@ottla/protocol";
 import { SchemaError } from "../formats/errors.ts";
 import { parseSchema } from "../formats/parse.ts";
-import type { MessageIndexes, ParsedSchema, SchemaField, SchemaType } from "../formats/schema.ts";
+import type { MessageIndexes, ParsedSchema, SchemaField, SchemaType, UnionBranches } from "../formats/schema.ts";
 import { SchemaCache } from "../registry/schema-cache.ts";
 import type { RegistryCallOptions, SchemaId, SchemaRegistry } from "../registry/schema-registry.ts";
 import { cellConverter } from "./table-cells.ts";
@@ -18,8 +18,9 @@ export interface RecordSchema {
 /** Writes JSON as the keys or values of one schema. */
 export interface SchemaEncoder {
   readonly schema: RecordSchema;
-  /** @throws ValueError */
-  encode(json: string): Uint8Array;
+  /** @param branches those of the {@link DecodedValue} that the JSON comes from
+   * @throws ValueError */
+  encode(json: string, branches?: UnionBranches): Uint8Array;
 }
 
 /** An encoder for a schema of the caller's choice. */
@@ -33,6 +34,8 @@ export interface ChosenEncoder extends SchemaEncoder {
 /** A key or value as JSON. `encode` writes other JSON in the same way, with the id where this record has it. */
 export interface DecodedValue extends SchemaEncoder {
   readonly json: string;
+  /** Missing if the JSON shows the branches of all its unions. */
+  readonly branches?: UnionBranches;
 }
 
 /** Converts between JSON and the records of any schema in a registry, for tools that do not know the schemas beforehand. */
@@ -77,10 +80,12 @@ export class SchemaRecords {
         ? readMessageIndexes(label, idLength(id), (found) => parsed.recordName(found) !== null)
         : { indexes: [], end: idLength(id) };
     const start = label === bytes ? end : 0;
+    const hidden: { branches?: UnionBranches } = {};
     return {
-      json: parsed.toJson(bytes.subarray(start), indexes),
+      json: parsed.toJson(bytes.subarray(start), indexes, (branches) => (hidden.branches = branches)),
       schema: { id, type: parsed.type, name: parsed.recordName(indexes) },
-      encode: (json) => Buffer.concat([bytes.subarray(0, start), parsed.fromJson(json, indexes)]),
+      encode: (json, branches = hidden.branches) => Buffer.concat([bytes.subarray(0, start), parsed.fromJson(json, indexes, branches)]),
+      ...hidden,
     };
   }
 
@@ -105,14 +110,14 @@ export class SchemaRecords {
     const fromCells: ChosenEncoder["fromCells"] = (cells) => (convert ??= cellConverter(fieldsOf(parsed, schema.name)))(cells);
     if (options.headerOf !== undefined) {
       const header = { key: schemaIdHeaders[options.headerOf], value: writeLabel(found.guid ?? found.id, indexes) };
-      return { schema, header, fromCells, encode: (json) => parsed.fromJson(json, indexes) };
+      return { schema, header, fromCells, encode: (json, branches) => parsed.fromJson(json, indexes, branches) };
     }
     const label = writeLabel(found.id, indexes);
     return {
       schema,
       header: null,
       fromCells,
-      encode: (json) => Buffer.concat([label, parsed.fromJson(json, indexes)]),
+      encode: (json, branches) => Buffer.concat([label, parsed.fromJson(json, indexes, branches)]),
     };
   }
 }

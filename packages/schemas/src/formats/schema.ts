@@ -64,13 +64,17 @@ export interface ParsedSchema {
   /** The full name of the record or message, or the title; null if there is none. */
   recordName(indexes: MessageIndexes): string | null;
   /** @param payload a key or value without the id and the message indexes
+   * @param onBranches called if the JSON hides the branch of a union
    * @returns plain JSON, in which 64-bit numbers keep their digits
    * @throws ValueError */
-  toJson(payload: Uint8Array, indexes: MessageIndexes): string;
+  toJson(payload: Uint8Array, indexes: MessageIndexes, onBranches?: (branches: UnionBranches) => void): string;
   /** The reverse of `toJson`.
    * @throws ValueError */
-  fromJson(json: string, indexes: MessageIndexes): Uint8Array;
+  fromJson(json: string, indexes: MessageIndexes, branches?: UnionBranches): Uint8Array;
 }
+
+/** The branches of Avro unions that plain JSON does not show, nested like the value: `{ count: "long", parts: { 1: "bytes" } }`. */
+export type UnionBranches = string | { readonly [fieldOrIndex: string]: UnionBranches };
 
 /** TypeScript for a schema, for `ottla schema pull`. */
 export interface GeneratedTypes {

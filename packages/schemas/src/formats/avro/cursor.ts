@@ -84,7 +84,7 @@ export interface ValueOptions {
   readonly notesBranches?: boolean;
   /** Called when a value without a note is written to a branch, and the process has read values that this would move. */
   readonly onGuessedBranch?: (union: UnionType) => void;
-  /** Called when JSON is read that would be written to another branch. */
+  /** Called for each value in JSON that would be written to another branch. It is read as a `ReadBranch`. */
   readonly onLostBranch?: (union: UnionType, branch: AvroType) => void;
 }
 

@@ -33,7 +33,7 @@ export function createDecoder<T>(reader: AvroType, writer: AvroType, options: Va
       const value = read(cursor);
       const left = bytes.length - cursor.pos;
       if (left > 0) throw new Misfit(`is followed by ${left} more byte${left === 1 ? "" : "s"}; was it written with another schema?`);
-      return (value instanceof ReadBranch ? value.value : value) as T;
+      return (value instanceof ReadBranch && !options.json ? value.value : value) as T;
     } catch (error) {
       throw Misfit.toError(error, "read");
     }
@@ -116,15 +116,13 @@ class Compiler {
   /** Scripts and searches rely on plain values, so only a fraction tells a double from a long. Any other loss of a branch is reported. */
   #asJson(read: Read, union: UnionType, branch: AvroType, choose: ChooseBranch): Read {
     const needsFraction = isFloat(branch) && ["int", "long"].includes(choose(0)?.kind ?? "");
-    let isReported = false;
+    const name = branchName(branch);
     return (cursor) => {
       const plain = read(cursor);
       const value = needsFraction && typeof plain === "number" && /^-?\d+$/.test(String(plain)) ? new WholeFloat(`${plain}.0`) : plain;
-      if (!isReported && choose(value) !== branch) {
-        isReported = true;
-        this.#options.onLostBranch?.(union, branch);
-      }
-      return value;
+      if (choose(value) === branch) return value;
+      this.#options.onLostBranch?.(union, branch);
+      return new ReadBranch(name, value);
     };
   }
 
@@ -254,7 +252,7 @@ class Compiler {
 }
 
 /** The float 0.1 is 0.10000000149011612 as a double. */
-function shortestFloat(value: number): number {
+export function shortestFloat(value: number): number {
   for (let digits = 6; digits < 10; digits++) {
     const short = Number(value.toPrecision(digits));
     if (Math.fround(short) === value) return short;

@@ -101,6 +101,13 @@ class Compiler {
   }
 
   #type(type: AvroType): Write {
+    const write = this.#writerOf(type);
+    if (!this.#options.json || type.kind === "union") return write;
+    // The branches that come with JSON may be those of another schema, which has a union here.
+    return (cursor, value) => write(cursor, value instanceof ReadBranch ? value.value : value);
+  }
+
+  #writerOf(type: AvroType): Write {
     switch (type.kind) {
       case "array":
         return this.#noted(type, arrayWriter(this.#type(type.items), type.items));

@@ -1,12 +1,13 @@
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
-import type { ParsedSchema, ParseOptions, SchemaField, SchemaSource } from "../schema.ts";
+import type { MessageIndexes, ParsedSchema, ParseOptions, SchemaField, SchemaSource, UnionBranches } from "../schema.ts";
 import { branchName } from "./branches.ts";
 import { incompatibilities } from "./compatibility.ts";
 import type { ValueOptions } from "./cursor.ts";
 import { createDecoder } from "./decoder.ts";
 import { createEncoder, rejectUnknownField } from "./encoder.ts";
 import { parseExactJson, stringifyExactJson } from "./exact-json.ts";
+import { takeBranches, withBranches } from "./json-branches.ts";
 import { abbreviate, type AvroType, describeType, fieldPath, itemsPath, type RecordType, shortName, type UnionType } from "./model.ts";
 import { isPlainBytes, withoutLength } from "./plain-bytes.ts";
 import { type AvroSchema, parseAvroSchema } from "./schema-parser.ts";
@@ -19,13 +20,16 @@ export function parseAvro(source: SchemaSource, options: ParseOptions = {}): Par
 }
 
 const warn = warnsOnce();
+const warnedUnions = new WeakSet<UnionType>();
 
 function warnOfLostBranch(union: UnionType, branch: AvroType): void {
+  if (warnedUnions.has(union)) return;
+  warnedUnions.add(union);
   const [branches, name] = [abbreviate(describeType(union)), abbreviate(branchName(branch))];
   warn(
     branches,
     () =>
-      `JSON does not show that a value of the Avro union ${branches} is its ${name}, so producing this JSON would change the branch. Copy such records without decoding them, or write the value as {"$type":"${name}","value":...}`,
+      `JSON does not show that a value of the Avro union ${branches} is its ${name}, so producing this JSON alone would change the branch. Copy whole records with their schema labels, or write the value as {"$type":"${name}","value":...}`,
   );
 }
 
@@ -34,7 +38,6 @@ const asJson: ValueOptions = {
   logicalTypes: true,
   longs: "auto",
   onUnknownField: rejectUnknownField,
-  onLostBranch: warnOfLostBranch,
 };
 
 class ParsedAvro implements ParsedSchema {
@@ -43,6 +46,8 @@ class ParsedAvro implements ParsedSchema {
   readonly #schema: AvroSchema;
   #decode: ReturnType<typeof createDecoder> | undefined;
   #encode: ReturnType<typeof createEncoder> | undefined;
+  /** How many values were read whose JSON hides their branch. Only a record that adds to it is searched for them. */
+  #hiddenBranches = 0;
 
   constructor(schema: AvroSchema) {
     this.#schema = schema;
@@ -67,18 +72,32 @@ class ParsedAvro implements ParsedSchema {
     return "name" in root ? root.name : null;
   }
 
-  toJson(payload: Uint8Array): string {
+  toJson(payload: Uint8Array, _: MessageIndexes, onBranches?: (branches: UnionBranches) => void): string {
     const { root } = this.#schema;
     if (isPlainBytes(root)) return JSON.stringify(Buffer.from(payload).toString("base64"));
-    this.#decode ??= createDecoder(root, root, asJson);
-    return stringifyExactJson(this.#decode(payload, 0));
+    this.#decode ??= createDecoder(root, root, {
+      ...asJson,
+      onLostBranch: (union, branch) => {
+        this.#hiddenBranches++;
+        warnOfLostBranch(union, branch);
+      },
+    });
+    const hiddenBefore = this.#hiddenBranches;
+    const read = { value: this.#decode(payload, 0) };
+    const branches = this.#hiddenBranches === hiddenBefore ? undefined : takeBranches(read)?.["value"];
+    if (branches !== undefined && onBranches !== undefined) {
+      // One byte can stand for the long name of a branch, so they have the same limit as the value.
+      stringifyExactJson(branches);
+      onBranches(branches);
+    }
+    return stringifyExactJson(read.value);
   }
 
-  fromJson(json: string): Uint8Array {
+  fromJson(json: string, _: MessageIndexes, branches?: UnionBranches): Uint8Array {
     const { root } = this.#schema;
     let value: unknown;
     try {
-      value = parseExactJson(json, { wholeFloats: true });
+      value = withBranches(parseExactJson(json, { wholeFloats: true }), branches);
     } catch (cause) {
       throw new ValueError(`Cannot write Avro: the value is not JSON (${(cause as Error).message})`, { cause });
     }
