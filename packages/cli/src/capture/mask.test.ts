@@ -26,7 +26,7 @@ test("equal values are replaced by equal ones, and nothing else changes", () => 
   expect(replaced).toMatch(/^masked-[0-9a-f]{12}$/);
   const age = /"age": (\d+)/.exec(textOf(value))?.[1];
   expect(age).not.toBe("41");
-  expect(textOf(value)).toBe(before.replaceAll("ann@example.com", replaced).replace("41", age ?? ""));
+  expect(textOf(value)).toBe(before.replaceAll("ann@example.com", replaced).replace('"age": 41', `"age": ${age}`));
 });
 
 test("another capture has other replacements", () => {
