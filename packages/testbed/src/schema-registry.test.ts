@@ -1,4 +1,7 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { BrokerCluster } from "./brokers/broker-cluster.ts";
 import { Calls } from "./calls.ts";
 import { registerCaptured } from "./operations/schemas.ts";
@@ -73,8 +76,49 @@ test("a topic that validates schemas accepts, after a reset, the ids that it has
 test("a schema with Debezium's names is registered, also from a capture", async () => {
   const text = record("shop-db.public.Row", "string");
   expect(await call("POST", "/subjects/rows-value/versions", { schema: text })).toMatchObject({ version: 1 });
-  const captured = { id: 900, subject: "captured-value", version: 1, type: "AVRO", references: [] } as const;
+  const captured = { topic: "captured", id: 900, subject: "captured-value", version: 1, type: "AVRO", references: [] } as const;
   await registerCaptured(cluster, [{ ...captured, text: record("shop-db.public.Other", "string") }]);
   expect(await call("GET", "/subjects/captured-value/versions")).toEqual([1]);
   expect(await call("POST", "/subjects/broken/versions", { schema: "{" })).toMatchObject({ error_code: 42201 });
+});
+
+/** Loads a record into each topic, whose key and value both name schema 1.
+ * @returns by topic, the names of the schemas that they name afterwards */
+async function loadWith(schemas: readonly object[], topics: readonly string[]): Promise<Record<string, string[]>> {
+  const content = { base64: Buffer.from([0, 0, 0, 0, 1, 0]).toString("base64") };
+  const lines = [...schemas, ...topics.map((topic) => ({ topic, key: content, value: content }))];
+  const directory = await mkdtemp(join(tmpdir(), "ottla-capture-"));
+  const path = join(directory, "capture.jsonl");
+  await writeFile(path, lines.map((line) => JSON.stringify(line)).join("\n"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await calls.load(path);
+  const nameOf = async (bytes: Uint8Array | null): Promise<string> =>
+    JSON.parse((await call("GET", `/schemas/ids/${Buffer.from(bytes ?? []).readInt32BE(1)}`)).schema).name;
+  const names: Record<string, string[]> = {};
+  await using consumer = cluster.ottla.consumer({ assign: [...topics], until: "end" });
+  for await (const { topic, key, value } of consumer) names[topic] = [await nameOf(key), await nameOf(value)];
+  return names;
+}
+
+const schemaLine = (topic: string, subject: string, name: string, more: object = {}): object => ({
+  topic,
+  capturedSchema: { id: 1, subject, version: 1, type: "AVRO", text: record(name, "int"), references: [], ...more },
+});
+
+test("captured records keep their schemas if one id means another in each context", async () => {
+  const references = [{ name: "Base", subject: ":.shared:base", version: 1 }];
+  const schemas = [
+    schemaLine("in", ":.a:Account", "Account", { part: "key" }),
+    schemaLine("in", ":.shared:base", "Base"),
+    schemaLine("in", ":.b:Deposit", "", { part: "value", text: record("Deposit", "Base"), references }),
+    schemaLine("out", ":.c:out-value", "Withdrawal", { part: "value" }),
+  ];
+  expect(await loadWith(schemas, ["in", "out"])).toEqual({ in: ["Account", "Deposit"], out: ["Withdrawal", "Withdrawal"] });
+  expect(await call("GET", "/subjects/out-value/versions")).toEqual([1]);
+});
+
+test("in a capture of an earlier release, topics and subjects tell such schemas apart, or else it is rejected", async () => {
+  const schemas = [schemaLine("a", "a-key", "Key"), schemaLine("a", "a-value", "Value"), schemaLine("b", "Other", "Other")];
+  expect(await loadWith(schemas, ["a", "b"])).toEqual({ a: ["Key", "Value"], b: ["Other", "Other"] });
+  await expect(loadWith(schemas, ["c"])).rejects.toThrow("several schemas with the id 1");
 });

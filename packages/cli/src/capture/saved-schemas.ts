@@ -18,9 +18,10 @@ export class SavedSchemas {
       const label = decoded?.[part]?.schema;
       if (label === undefined) continue;
       const { id, subject = `${topic}-${part}`, version = null } = label;
-      if (!this.#isNew(["id", id, subject])) continue;
+      // In a registry with contexts, an id can mean another schema in each topic, and in its keys and values.
+      if (!this.#isNew(["id", id, topic, part])) continue;
       const schema = await this.#registry.schema(id, { subject: `${topic}-${part}`, signal: this.#signal });
-      for await (const capturedSchema of this.#withReferences({ id, subject, version, ...schema }))
+      for await (const capturedSchema of this.#withReferences({ id, subject, version, part, ...schema }))
         yield `${JSON.stringify({ topic, capturedSchema })}\n`;
     }
   }

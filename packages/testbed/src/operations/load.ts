@@ -4,7 +4,7 @@ import type { Admin, OutgoingRecord } from "@ottla/client";
 import { partitionOfKey } from "@ottla/protocol";
 import { type CapturedSchema, type InputFormat, inputRecords, LineRanges, bomEncoding } from "@ottla/records";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
-import { registerCaptured } from "./schemas.ts";
+import { registerCaptured, type TopicSchema } from "./schemas.ts";
 
 /** How a capture file is parsed: one JSON record per line. */
 const format: InputFormat = {
@@ -52,7 +52,10 @@ export class CaptureLoader {
       for await (const { record } of inputRecords([source], format, new AbortController().signal, ignoreWarning)) records.push(record);
       await ensureTopic(ottla.admin(), topic, records);
       await this.#disableRetention(topic);
-      await producer.sendAll(topic, records.map(withLocalIds));
+      await producer.sendAll(
+        topic,
+        records.map((record) => withLocalIds(topic, record)),
+      );
       count += records.length;
     }
     return count;
@@ -87,9 +90,10 @@ async function readText(path: string): Promise<string> {
   }
 }
 
-function capturedSchemaOf(line: string): CapturedSchema[] {
-  const { capturedSchema }: { capturedSchema?: CapturedSchema } = line.includes('"capturedSchema"') ? JSON.parse(line) : {};
-  return capturedSchema === undefined ? [] : [capturedSchema];
+function capturedSchemaOf(line: string): TopicSchema[] {
+  if (!line.includes('"capturedSchema"')) return [];
+  const { topic, capturedSchema }: { topic: string; capturedSchema?: CapturedSchema } = JSON.parse(line);
+  return capturedSchema === undefined ? [] : [{ ...capturedSchema, topic }];
 }
 
 function topicOf(line: string, path: string, number: number): string {
