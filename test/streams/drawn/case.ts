@@ -88,6 +88,23 @@ export interface Case {
   readonly idles: boolean;
 }
 
+/** Whether a crash may make the program write records twice, to its output and to internal topics. */
+export function mayRepeat({ guarantee, restarts }: Case): boolean {
+  return guarantee === "at-least-once" && restarts.some(({ how }) => how !== "close");
+}
+
+/** Combines the values of a window, or those that wait for an alarm. */
+export type Total = (values: readonly number[]) => number;
+
+/**
+ * No reference can say which records a crash repeats. So where it may, the total is one that a repeated value does not change, but a lost
+ * one does. With stragglers, it must not depend on how values are grouped either: each input value is then one bit.
+ */
+export function totalOf(drawn: Case): Total {
+  if (!mayRepeat(drawn)) return sumOf;
+  return drawn.hasStragglers ? (values) => values.reduce((all, value) => all | value, 0) : (values) => sumOf([...new Set(values)]);
+}
+
 /** What a run has written, by topic: the records of a stream as sorted lines, and the final entries of a table likewise. */
 export type Results = Readonly<Record<string, readonly string[]>>;
 
@@ -96,7 +113,11 @@ export const tableTopic = (step: number): string => `table-${step}`;
 export const lateTopic = (step: number): string => `late-${step}`;
 
 const MODULUS = 1_000_000_007;
+/** A value of this many bits is below the modulus. */
+export const VALUE_BITS = 29;
 export const add = (one: number, other: number): number => (one + other) % MODULUS;
+export const subtract = (one: number, other: number): number => add(one, MODULUS - other);
+export const sumOf: Total = (values) => values.reduce(add, 0);
 export const isKept = (value: number): boolean => value % 3 !== 0;
 export const mapped = (value: number): number => add(value, 11);
 export const copies = (value: number): number[] => Array.from({ length: value % 3 }, (_, at) => value + at);
@@ -110,7 +131,7 @@ export const parityOf = (count: number): string => `k${count % 2}`;
 export interface AlarmMoment {
   readonly timestamp: number;
   readonly now: number;
-  state: number | null;
+  state: number[] | null;
   emit(value: number): void;
   wakeAt(timestamp: number): void;
 }
@@ -120,22 +141,23 @@ export interface AlarmFunctions {
   wake(moment: AlarmMoment): void;
 }
 
-export function alarmFunctions({ behavior, delayMs }: AlarmStep): AlarmFunctions {
+export function alarmFunctions({ behavior, delayMs }: AlarmStep, total: Total): AlarmFunctions {
   if (behavior === "batching")
     return {
       each(value, moment) {
         if (value % 2 === 1) return moment.emit(value);
-        moment.state = add(moment.state ?? 0, value);
+        moment.state = [...(moment.state ?? []), value];
         moment.wakeAt(moment.now + delayMs);
       },
       wake(moment) {
-        if (moment.state !== null) moment.emit(moment.state);
+        if (moment.state !== null) moment.emit(total(moment.state));
         moment.state = null;
       },
     };
   const mix = (value: number, moment: AlarmMoment): void => {
-    moment.state = add(31 * (moment.state ?? 0), value);
-    moment.emit(moment.state);
+    const mixed = add(31 * (moment.state?.[0] ?? 0), value);
+    moment.state = [mixed];
+    moment.emit(mixed);
   };
   return {
     each(value, moment) {

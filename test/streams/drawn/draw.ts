@@ -8,8 +8,10 @@ import {
   type InputRecord,
   KEYS,
   MAIN_TOPIC,
+  mayRepeat,
   type Operation,
   STATELESS_KINDS,
+  VALUE_BITS,
   type WindowStep,
 } from "./case.ts";
 
@@ -21,19 +23,31 @@ const MAX_STEPS = 4;
 export function drawCase(seed: number): Case {
   const basic = drawBasicCase(seed);
   const random = new SeededRandom(seed + 2 ** 31);
-  // The steps that are added here do not keep the sum of the values.
-  if (basic.hasStragglers) return basic;
+  // With stragglers, the sum is taken from the final entries of a window that emits updates, so it must stay the last step.
+  const last = basic.steps.at(-1);
+  const keepsLast = basic.hasStragglers && last?.kind === "window" && !last.onClose;
   const steps = [...basic.steps];
   for (let left = random.below(3); left > 0; left--) {
-    const at = random.below(steps.length + 1);
+    const at = random.below(steps.length + (keepsLast ? 0 : 1));
     const kinds = ["branch", "global lookup", "lookup by time", "lookup"] as const;
     const kind = steps.slice(0, at).every(keepsRecordsDistinct) && random.below(2) === 0 ? "foreign-key join" : pick(random, kinds);
     steps.splice(at, 0, { kind, keys: random.below(3) === 0 ? drawKeyCount(random) : null });
   }
   const drawn = { ...basic, steps: steps.map((step, at) => withOneResult(step, steps.slice(0, at))), idles: random.below(10) === 0 };
-  if (random.below(6) > 0) return drawn;
-  // A crash would repeat records, and no reference can say which.
-  return { ...drawn, guarantee: "at-least-once", restarts: drawn.restarts.map((restart) => ({ ...restart, how: "close" })) };
+  if (random.below(4) > 0) return drawn;
+  const atLeastOnce: Case = { ...drawn, guarantee: "at-least-once" };
+  return mayRepeat(atLeastOnce) ? withRepeatsIgnored(atLeastOnce) : atLeastOnce;
+}
+
+/** Makes the results independent of which records are repeated; see `totalOf`. */
+function withRepeatsIgnored(drawn: Case): Case {
+  const steps = drawn.steps.map((step): DrawnStep => (step.kind === "alarms" ? { ...step, behavior: "batching" } : step));
+  if (!drawn.hasStragglers) return { ...drawn, steps };
+  return {
+    ...drawn,
+    steps,
+    input: drawn.input.map((record, at) => ({ ...record, value: record.value > 0 && at < VALUE_BITS ? 2 ** at : 0 })),
+  };
 }
 
 /** A foreign-key join merges the updates of a row while its answer is under way, so each record must become a row of its own. */

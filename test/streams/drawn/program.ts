@@ -15,20 +15,26 @@ import {
 import {
   add,
   alarmFunctions,
+  type Case,
   copies,
   type DrawnStep,
+  factorOf,
   GLOBAL_TOPIC,
   isKept,
   lateTopic,
   MAIN_TOPIC,
   mapped,
+  mayRepeat,
   newKey,
   OUTPUT_TOPIC,
   paired,
   parityOf,
+  rateOf,
   RATES_TOPIC,
+  subtract,
   TABLE_TOPIC,
   tableTopic,
+  totalOf,
   type WindowStep,
 } from "./case.ts";
 
@@ -44,12 +50,20 @@ export class DrawnProgram {
   /** The topics that the program writes. */
   readonly outputs = [OUTPUT_TOPIC];
   readonly parts: ProgramPart[] = [];
+  /** In cases that may repeat records, called for each record that leaves a step. */
+  onRecord: () => void = () => {};
+  readonly #case: Case;
   readonly #wait: (ms: number) => Promise<void>;
 
   /** @param wait makes the calls of `mapAsync` take time */
-  constructor(steps: readonly DrawnStep[], wait: (ms: number) => Promise<void>) {
+  constructor(drawn: Case, wait: (ms: number) => Promise<void>) {
+    this.#case = drawn;
     this.#wait = wait;
-    const last = steps.reduce((input, step, at) => this.#apply(rekeyed(input, step.keys), step, at), this.#read(MAIN_TOPIC));
+    const watched = (records: Stream<number>): Stream<number> => (mayRepeat(drawn) ? records.peek(() => this.onRecord()) : records);
+    const last = drawn.steps.reduce(
+      (input, step, at) => watched(this.#apply(rekeyed(input, step.keys), step, at)),
+      watched(this.#read(MAIN_TOPIC)),
+    );
     this.parts.push(last.to(OUTPUT_TOPIC));
   }
 
@@ -71,25 +85,32 @@ export class DrawnProgram {
       case "merge":
         return input.merge(this.#read(step.topic));
       case "lookup":
-        return input.join(this.factors, paired);
+        return this.#keepingSum(input.join(this.factors, paired), factorOf);
       case "global lookup":
-        return input.join(this.globalFactors, (_, { key }) => key, paired);
+        return this.#keepingSum(
+          input.join(this.globalFactors, (_, { key }) => key, paired),
+          factorOf,
+        );
       case "lookup by time":
-        return input.join(this.rates, paired);
+        return this.#keepingSum(input.join(this.rates, paired), rateOf);
       case "branch": {
         const { kept, rest } = input.branch({ kept: isKept });
-        return kept.map(mapped).merge(rest);
+        return (this.#case.hasStragglers ? kept : kept.map(mapped)).merge(rest);
       }
       case "foreign-key join": {
-        const rows = input.groupBy((value, { key, timestamp }) => `${key} ${value} ${timestamp}`).reduce(add, { name });
+        const combine = mayRepeat(this.#case) ? (first: number) => first : add;
+        const rows = input.groupBy((value, { key, timestamp }) => `${key} ${value} ${timestamp}`).reduce(combine, { name });
         const keyOfRow = (row: string | null): string | null => row?.split(" ")[0] ?? null;
         const results = rows.join(this.factors, (_, row) => keyOfRow(row), paired, { name: `${name}-joined` });
-        return stream(results).keyBy((_, { key }) => keyOfRow(key));
+        return this.#keepingSum(
+          stream(results).keyBy((_, { key }) => keyOfRow(key)),
+          factorOf,
+        );
       }
       case "remember":
         return input.process<number, number>({ name, each: (value, moment) => moment.emit((moment.state = value)) });
       case "alarms":
-        return input.process<number, number>({ name, ...alarmFunctions(step) });
+        return input.process<number[], number>({ name, ...alarmFunctions(step, totalOf(this.#case)) });
       case "count":
         return ones(this.#written(input.group().count({ name }), at));
       case "regroup": {
@@ -108,12 +129,24 @@ export class DrawnProgram {
       }
       case "window": {
         this.outputs.push(lateTopic(at));
-        const sums = this.#written(windowSums(input, step, at), at);
+        const sums = this.#written(this.#windowTotals(input, step, at), at);
         const hasCertainUpdates = step.shape === "hopping" || step.shape === "calendar";
         const results = step.onClose ? stream(sums) : ones(sums).filter(() => hasCertainUpdates);
         return results.keyBy((_, { key }) => key?.key ?? null);
       }
     }
+  }
+
+  /** With stragglers, subtracts what a lookup should have added. The sum is then kept only if the lookup has found the right value. */
+  #keepingSum(pairs: Stream<number>, expected: (key: string, atMs: number) => number): Stream<number> {
+    if (!this.#case.hasStragglers) return pairs;
+    return pairs.map((value, { key, timestamp }) => subtract(value, paired(0, expected(key ?? "", timestamp))));
+  }
+
+  #windowTotals(input: Stream<number>, step: WindowStep, at: number): Table<number, Windowed<string>> {
+    if (!mayRepeat(this.#case)) return reducedInWindows(input, step, at, add);
+    const lists = input.map((value): number | number[] => value);
+    return reducedInWindows(lists, step, at, (one, other) => [one, other].flat()).map((all) => totalOf(this.#case)([all].flat()));
   }
 
   #read(topic: string): Stream<number> {
@@ -138,12 +171,12 @@ function ones<K>(updates: Table<number, K>): Stream<number, K> {
   return stream(updates).map(() => 1);
 }
 
-function windowSums(input: Stream<number>, step: WindowStep, at: number): Table<number, Windowed<string>> {
+function reducedInWindows<V>(input: Stream<V>, step: WindowStep, at: number, combine: (one: V, other: V) => V): Table<V, Windowed<string>> {
   const options = { grace: step.graceMs, emit: step.onClose ? "on-close" : "on-update", lateTopic: lateTopic(at) } as const;
   const name = `step-${at}`;
   const groups = input.group();
-  if (step.shape === "session") return groups.window(sessions(step.sizeMs, options)).reduce(add, { name });
-  if (step.shape === "sliding") return groups.window(sliding(step.sizeMs, options)).reduce(add, { name });
+  if (step.shape === "session") return groups.window(sessions(step.sizeMs, options)).reduce(combine, { name });
+  if (step.shape === "sliding") return groups.window(sliding(step.sizeMs, options)).reduce(combine, { name });
   const windows = step.shape === "calendar" ? calendar("day", options) : hopping(step.sizeMs, { ...options, every: step.everyMs });
-  return groups.window(windows).reduce(add, { name });
+  return groups.window(windows).reduce(combine, { name });
 }

@@ -1,5 +1,5 @@
 // The steps that depend on time, as plain loops over all records of one key. No engine code is used.
-import { add, alarmFunctions, type AlarmStep, type JoinStep, paired, type WindowStep } from "./case.ts";
+import { alarmFunctions, type AlarmStep, type JoinStep, paired, type Total, type WindowStep } from "./case.ts";
 
 export interface Item {
   readonly key: string;
@@ -20,8 +20,6 @@ export interface Window {
   readonly end: number;
   readonly members: readonly Arrival[];
 }
-
-export const sumOf = (items: readonly Pick<Item, "value">[]): number => items.reduce((sum, { value }) => add(sum, value), 0);
 
 /** The stream time from which a window with this end is closed. */
 export function closingOf({ shape, sizeMs, graceMs }: WindowStep, end: number): number {
@@ -109,11 +107,11 @@ function joinRetentionMs({ withinMs, graceMs }: JoinStep): number {
 }
 
 /** Runs the records and alarms of a key in the order of time, up to `nowMs`. */
-export function withAlarms(step: AlarmStep, records: readonly Arrival[], nowMs: number): Item[] {
-  const functions = alarmFunctions(step);
+export function withAlarms(step: AlarmStep, total: Total, records: readonly Arrival[], nowMs: number): Item[] {
+  const functions = alarmFunctions(step, total);
   const emitted: Item[] = [];
   const alarms = new Set<number>();
-  let state: number | null = null;
+  let state: number[] | null = null;
   let timeMs = 0;
   const call = (timestamp: number, value: number | null): void => {
     const moment = {

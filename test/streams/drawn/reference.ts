@@ -18,10 +18,12 @@ import {
   rateOf,
   type Results,
   STATELESS_KINDS,
+  sumOf,
   tableTopic,
+  totalOf,
   type WindowStep,
 } from "./case.ts";
-import { type Arrival, closingOf, earliestHeldMs, type Item, joined, sumOf, windowsOf, withAlarms } from "./reference-steps.ts";
+import { type Arrival, closingOf, earliestHeldMs, type Item, joined, windowsOf, withAlarms } from "./reference-steps.ts";
 
 type TimedStep = WindowStep | JoinStep | AlarmStep;
 
@@ -49,10 +51,8 @@ interface Flow {
  */
 const IDLE_ADVANCE_MS = 30_000;
 
-type ReferenceCase = Pick<Case, "steps" | "input" | "partitions" | "idles">;
-
 /** Computes what the program of a case must have written once it has read all its input. */
-export function expectedResults(drawn: ReferenceCase): Results {
+export function expectedResults(drawn: Case): Results {
   return new Reference(drawn).results();
 }
 
@@ -61,7 +61,7 @@ export const recordLine = ({ key, value, timestamp }: Pick<Item, "key" | "value"
 export const windowName = (key: string, start: number, end: number): string => `${key} from ${start} to ${end}`;
 
 class Reference {
-  readonly #case: ReferenceCase;
+  readonly #case: Case;
   readonly #partitions: readonly number[];
   /** The indexes of the steps whose input is repartitioned. */
   readonly #repartitions: readonly number[];
@@ -71,7 +71,7 @@ class Reference {
   readonly #idleMs: number;
   readonly #written: Record<string, string[]> = {};
 
-  constructor(drawn: ReferenceCase) {
+  constructor(drawn: Case) {
     const { steps, input, partitions } = drawn;
     this.#case = drawn;
     this.#idleMs = drawn.idles ? IDLE_ADVANCE_MS : 0;
@@ -154,13 +154,13 @@ class Reference {
         const counts = byKey(flow.items).map(([key, items]) => ({ key, value: items.length }));
         const groups = byKey(counts.map(({ value }) => ({ key: parityOf(value), value }))).map(([key, all]) => ({
           key,
-          value: sumOf(all),
+          value: sumOf(all.map(({ value }) => value)),
         }));
         this.#written[tableTopic(at)] = (step.kind === "count" ? counts : groups).map(({ key, value }) => `${key} = ${value}`);
         return withValues(() => [1]);
       }
       case "alarms":
-        return this.#timed(flow, step, at, (records, nowMs) => withAlarms(step, records, nowMs));
+        return this.#timed(flow, step, at, (records, nowMs) => withAlarms(step, totalOf(this.#case), records, nowMs));
       case "join": {
         const other = this.#otherOf(step);
         // Marks the right side, so that the sides can be told apart after they have shared the step's time.
@@ -177,16 +177,17 @@ class Reference {
 
   #windowed(flow: Flow, step: WindowStep, at: number): Flow {
     const [entries, lateLines]: [string[], string[]] = [[], []];
+    const total = (members: readonly Item[]): number => totalOf(this.#case)(members.map(({ value }) => value));
     const after = this.#timed(flow, step, at, (records, nowMs) => {
       const { windows, late } = windowsOf(step, records, nowMs);
       const emitted = windows.filter(({ end }) => !step.onClose || closingOf(step, end) <= nowMs);
       const hasInclusiveEnd = step.shape === "sliding" || step.shape === "session";
       const first = records[0] as Item;
       lateLines.push(...late.map(recordLine));
-      entries.push(...emitted.map(({ start, end, members }) => `${windowName(first.key, start, end)} = ${sumOf(members)}`));
+      entries.push(...emitted.map(({ start, end, members }) => `${windowName(first.key, start, end)} = ${total(members)}`));
       return emitted.flatMap(({ end, members }) => {
         const timestamp = hasInclusiveEnd ? end : end - 1;
-        if (step.onClose) return [{ ...first, value: sumOf(members), timestamp, sourceMs: timestamp }];
+        if (step.onClose) return [{ ...first, value: total(members), timestamp, sourceMs: timestamp }];
         return hasInclusiveEnd ? [] : members.map((member) => ({ ...member, value: 1 }));
       });
     });
@@ -246,7 +247,7 @@ function holdsResults(step: TimedStep): boolean {
 }
 
 /** Records are repartitioned before the first stateful step after they got new keys. A foreign-key join gives them new keys before and after it, and a window after it. */
-function repartitionsOf(steps: readonly DrawnStep[]): number[] {
+export function repartitionsOf(steps: readonly DrawnStep[]): number[] {
   let hasNewKeys = false;
   return steps.flatMap(({ kind, keys }, at) => {
     hasNewKeys ||= keys !== null || kind === "foreign-key join";

@@ -5,8 +5,10 @@ import { DrawnProgram } from "./program.ts";
 
 /** Runs a case with `testProgram`, in which every topic has one partition.
  * @returns how the results differ from the rule */
-export async function runLocally(drawn: Case): Promise<string[]> {
-  const program = new DrawnProgram(drawn.steps, () => Promise.resolve());
+export async function runLocally(onCluster: Case): Promise<string[]> {
+  const input = onCluster.input.map((record) => ({ ...record, partition: 0 }));
+  const drawn: Case = { ...onCluster, input, partitions: 1, idles: false, restarts: [] };
+  const program = new DrawnProgram(drawn, () => Promise.resolve());
   const test = testProgram(program.parts);
   for (const key of KEYS) {
     await test.send(program.factors, factorOf(key), { key });
@@ -15,5 +17,5 @@ export async function runLocally(drawn: Case): Promise<string[]> {
   }
   for (const { topic, key, value, timestamp } of drawn.input) await test.send(program.sourceOf(topic), value, { key, timestamp });
   const written = program.outputs.flatMap((topic) => test.received(topic).map((record) => ({ ...record, topic }) as Written));
-  return checkerOf({ ...drawn, partitions: 1, idles: false, input: drawn.input.map((record) => ({ ...record, partition: 0 })) })(written);
+  return checkerOf(drawn)(written);
 }

@@ -8,6 +8,7 @@ import {
   GLOBAL_TOPIC,
   type InputRecord,
   KEYS,
+  mayRepeat,
   RATE_TIMES_MS,
   rateOf,
   RATES_TOPIC,
@@ -54,7 +55,7 @@ export async function runOnCluster(drawn: Case, protocol: Protocol = "grpc"): Pr
 async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promise<string[]> {
   const { clock, random } = driver;
   await using ottla = new Ottla({ bootstrap: BOOTSTRAP, host: driver, logger: silentLogger });
-  const { sources, outputs } = new DrawnProgram(drawn.steps, () => Promise.resolve());
+  const { sources, outputs } = new DrawnProgram(drawn, () => Promise.resolve());
   const configs = { "retention.ms": "-1" };
   await ottla
     .admin()
@@ -132,6 +133,8 @@ class Process {
   readonly #protocol: Protocol;
   #host: MemoryHost;
   #app: App | null = null;
+  #networkDelayMs = 0;
+  #onRecord: () => void = () => {};
 
   constructor(drawn: Case, driver: MemoryHost, number: number, errors: string[], protocol: Protocol) {
     this.#protocol = protocol;
@@ -146,14 +149,16 @@ class Process {
     const host = this.#host;
     const { random } = this.#driver;
     const report = (error: unknown): void => void (host.crashed || this.#errors.push(`a process has ended: ${messageOf(error)}`));
-    host.network.setFault({ delayMs: [0, 1, 5, 20][random.below(4)] ?? 0 });
-    const { parts } = new DrawnProgram(this.#case.steps, (ms) => delay(host.clock, ms));
+    this.#networkDelayMs = [0, 1, 5, 20][random.below(4)] ?? 0;
+    host.network.setFault({ delayMs: this.#networkDelayMs });
+    const program = new DrawnProgram(this.#case, (ms) => delay(host.clock, ms));
+    program.onRecord = () => this.#onRecord();
     const options = { id: "drawn", stateDirectory: STATE_DIRECTORY, commitInterval: [1, 100, 300][random.below(3)] ?? 1 };
     const cluster =
       this.#protocol === "kafka" ? { bootstrap: KAFKA_BOOTSTRAP, sessionTimeoutMs: SESSION_TIMEOUT_MS } : { bootstrap: BOOTSTRAP };
     const { guarantee, idles } = this.#case;
     const modes = { guarantee, ...(idles && { idleAfter: IDLE_AFTER_MS }) };
-    const app = await run(parts, { ...options, ...cluster, ...modes, host, logger: silentLogger }).catch(report);
+    const app = await run(program.parts, { ...options, ...cluster, ...modes, host, logger: silentLogger }).catch(report);
     if (app === undefined || host.crashed) return;
     this.#app = app;
     app.finished.catch(report);
@@ -161,7 +166,7 @@ class Process {
 
   async restart({ afterMs, how, downMs }: Restart): Promise<void> {
     const { clock } = this.#driver;
-    await delay(clock, afterMs);
+    await (how !== "close" && mayRepeat(this.#case) ? this.#untilCommitting(afterMs) : delay(clock, afterMs));
     if (how === "close") await this.#app?.close();
     this.#app = null;
     this.#host.kill();
@@ -169,5 +174,13 @@ class Process {
     this.#host = this.#host.restart();
     if (how === "lose disk") await this.#host.disk.removeDirectory(STATE_DIRECTORY);
     void this.start();
+  }
+
+  /** Waits until the process is likely to be between sending results and committing, which a random time seldom is. */
+  async #untilCommitting(withinMs: number): Promise<void> {
+    const { clock, random } = this.#driver;
+    const working = new Promise<void>((resolve) => (this.#onRecord = () => void (random.below(12) === 0 && resolve())));
+    await Promise.race([working, delay(clock, 3 * withinMs)]);
+    await delay(clock, random.below(1 + 5 * this.#networkDelayMs));
   }
 }

@@ -8,11 +8,11 @@ import type { Job, Report } from "./worker.ts";
 /** Real time, on a busy machine. */
 const CASE_TIMEOUT_MS = 600_000;
 /** Bounds what cases can leave behind in the heap. A new process is slow until V8 has compiled its code again. */
-const CASES_PER_PROCESS = 250;
+const CASES_PER_PROCESS = 200;
 /** A case runs much code for a short time, so with the defaults V8 spends much of it on compilation and garbage collection. */
 const V8_OPTIONS = [
   "--max-semi-space-size=64",
-  "--initial-heap-size=512",
+  "--initial-heap-size=1024",
   "--single-threaded-gc",
   "--max-inlined-bytecode-size=120",
   "--max-inlined-bytecode-size-cumulative=250",
