@@ -17,6 +17,8 @@ export interface TopicUse {
   readonly isInternal: boolean;
   /** For an internal topic that repartitions a table: the name of the table's topic. */
   readonly copyOf?: string;
+  /** Whether an internal topic is written in the transaction of the state, even with the guarantee `at-least-once`. */
+  readonly isTransactional?: boolean;
 }
 
 /** Why a record was dropped. */

@@ -67,6 +67,8 @@ interface SentChanges {
   readonly end: Promise<number>;
 }
 
+type SendOutput = (topic: string, outputs: readonly Output[]) => Promise<unknown>;
+
 interface InputOffset extends TopicPartitionOffset {
   readonly metadata: string;
   readonly input: Input;
@@ -102,7 +104,9 @@ export class Committer {
     let offsets: readonly InputOffset[] = [];
     let workedUntilMs = 0;
     await delivery.commit(async (send, sendChanges) => {
-      const advanced = await this.#work(send, tasks, waitsForInputs);
+      const sendOutput: SendOutput = (topic, outputs) =>
+        !delivery.isAtomic && outputs[0]?.isTransactional === true ? sendChanges(topic, outputs) : send(topic, outputs);
+      const advanced = await this.#work(sendOutput, tasks, waitsForInputs);
       // With at-least-once delivery, wait until the output is acknowledged before sending the state changes. Those changes may mark the
       // result of a closed window as emitted, so if its send failed afterwards, the result would be lost.
       if (!delivery.isAtomic) await Promise.all(this.#sending);
@@ -133,7 +137,7 @@ export class Committer {
 
   /** Processes records and sends the output.
    * @returns the tasks whose stream time has advanced */
-  async #work(send: Send, tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<ReadonlySet<RunningTask>> {
+  async #work(send: SendOutput, tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<ReadonlySet<RunningTask>> {
     const { clock, commitMs } = this.#options;
     const untilMs = clock.monotonicMs() + Math.max(commitMs, this.#workMs);
     const isFull = (): boolean => tasks.reduce((sum, { task }) => sum + task.changedBytes, 0) >= MAX_CHANGED_BYTES;
@@ -188,7 +192,7 @@ export class Committer {
   }
 
   /** Sends the output of the tasks. Waits if too many calls are in flight. */
-  async #send(send: Send): Promise<void> {
+  async #send(send: SendOutput): Promise<void> {
     const { outbox, codecs } = this.#options;
     if (outbox.hasUnfinished) await outbox.finish((step, topic) => codecs.runInTransaction(step, topic));
     // At-least-once output cannot be aborted, so first check that this process still owns its partitions. With exactly-once this does

@@ -4,7 +4,7 @@ export type Send = (topic: string, records: readonly OutgoingRecord[]) => Promis
 
 /** The body of a transaction: processes records and sends the resulting output and state changes.
  * @param send sends output. It may resolve to placeholders instead of the records' real metadata
- * @param sendChanges sends changes of the state to the changelogs, and copies of the offsets
+ * @param sendChanges sends changes of the state to the changelogs, copies of the offsets, and output that must not be repeated
  * @returns the input offsets to commit */
 type Work = (send: Send, sendChanges: Send) => Promise<readonly TopicPartitionOffset[]>;
 

@@ -5,6 +5,8 @@ export interface Output extends OutgoingRecord {
   /** The name of the topic; for an internal topic without the program's id as prefix. */
   readonly topic: string;
   readonly isInternal: boolean;
+  /** See `TopicUse.isTransactional`. */
+  readonly isTransactional?: boolean | undefined;
   readonly key: Uint8Array | string | null;
   readonly timestamp: number;
   readonly headers?: readonly (readonly [name: string, value: Uint8Array | string | null])[];

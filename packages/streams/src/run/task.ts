@@ -338,6 +338,7 @@ export class Task implements Stores {
     const output = {
       topic: name,
       isInternal: topic.isInternal,
+      isTransactional: topic.isTransactional,
       key: key === null ? null : encoded(topic.key, key),
       value: value === null ? null : encoded(topic.value, value),
       timestamp,

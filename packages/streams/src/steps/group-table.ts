@@ -22,7 +22,14 @@ export function repartitionTable<V, K, N>(
     keys,
     values,
     repartition(resultName) {
-      const topic = { name: `${resultName}-input`, key: keys, value: changeCodec(withNonFiniteNumbers(values)), isInternal: true };
+      // A repeated change would remove a row from its group twice. The group could then count as empty, and lose its other rows for good.
+      const topic = {
+        name: `${resultName}-input`,
+        key: keys,
+        value: changeCodec(withNonFiniteNumbers(values)),
+        isInternal: true,
+        isTransactional: true,
+      };
       // A group must subtract exactly the value that it added. A join that `changesTwice` does not guarantee this: when one record changes
       // both of its sides, it emits an intermediate value that the table never really had. So the join's values are stored, and `before`
       // comes from that store.
