@@ -247,3 +247,22 @@ test("a window waits for records that return to their sub-topology to be joined 
   await s.wait(3_000);
   expect(await s.values("out")).toEqual([10, 10, 10, 10]);
 });
+
+test("after keyBy, an alarm fires although the window before it has nothing more to emit", async () => {
+  await using s = await scene(1);
+  const counts = stream("in", numbers)
+    .filter((value) => value > 0)
+    .keyBy(() => "all")
+    .group()
+    .window(tumbling("1m"))
+    .count({ name: "counts" });
+  const reminders = stream(counts).process<null, number>({
+    name: "reminders",
+    each: (_, moment) => moment.wakeAt(moment.timestamp + 10 * MINUTE),
+    wake: (moment) => moment.emit(-1),
+  });
+  await using _ = await s.start(reminders.to("out"));
+  await s.send("k", 0);
+  await s.send("k", 20, { value: 0 });
+  expect(await s.values("out")).toEqual([-1]);
+});

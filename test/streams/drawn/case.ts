@@ -64,6 +64,11 @@ export type DrawnStep = Operation & {
   readonly keys: number | null;
 };
 
+/** After a stateful step, records with the same source time may come in any order. */
+export function hasOneOrder(before: readonly DrawnStep[]): boolean {
+  return before.every(({ kind }) => STATELESS_KINDS.includes(kind));
+}
+
 export interface Restart {
   readonly process: number;
   readonly afterMs: number;

@@ -4,16 +4,17 @@ import {
   type Case,
   type DrawnStep,
   FIRST_MS,
+  hasOneOrder,
   HOUR_MS,
   type InputRecord,
   KEYS,
   MAIN_TOPIC,
   mayRepeat,
   type Operation,
-  STATELESS_KINDS,
   VALUE_BITS,
   type WindowStep,
 } from "./case.ts";
+import { hasSessionsDecidedByOrder } from "./reference.ts";
 
 /** Longer than the results of any chain of steps can be held. */
 const JUMP_MS = 400 * HOUR_MS;
@@ -34,9 +35,18 @@ export function drawCase(seed: number): Case {
     steps.splice(at, 0, { kind, keys: random.below(3) === 0 ? drawKeyCount(random) : null });
   }
   const drawn = { ...basic, steps: steps.map((step, at) => withOneResult(step, steps.slice(0, at))), idles: random.below(10) === 0 };
-  if (random.below(4) > 0) return drawn;
+  if (random.below(4) > 0) return withOneSessionResult(drawn);
   const atLeastOnce: Case = { ...drawn, guarantee: "at-least-once" };
-  return mayRepeat(atLeastOnce) ? withRepeatsIgnored(atLeastOnce) : atLeastOnce;
+  return withOneSessionResult(mayRepeat(atLeastOnce) ? withRepeatsIgnored(atLeastOnce) : atLeastOnce);
+}
+
+/** Lengthens the grace period of sessions until the order of records with the same source time does not decide which are late. */
+function withOneSessionResult(drawn: Case): Case {
+  if (drawn.hasStragglers || !hasSessionsDecidedByOrder(drawn)) return drawn;
+  const steps = drawn.steps.map((step) =>
+    step.kind === "window" && step.shape === "session" ? { ...step, graceMs: step.graceMs + HOUR_MS } : step,
+  );
+  return withOneSessionResult({ ...drawn, steps });
 }
 
 /** Makes the results independent of which records are repeated; see `totalOf`. */
@@ -55,11 +65,6 @@ function keepsRecordsDistinct(step: DrawnStep): boolean {
   // Windows that overlap can have equal sums.
   if (step.kind === "window") return step.onClose && step.shape !== "sliding" && step.sizeMs === step.everyMs;
   return !["count", "regroup", "join", "alarms"].includes(step.kind);
-}
-
-/** After a stateful step, records with the same source time may come in any order. */
-function hasOneOrder(before: readonly DrawnStep[]): boolean {
-  return before.every(({ kind }) => STATELESS_KINDS.includes(kind));
 }
 
 function withOneResult(step: DrawnStep, before: readonly DrawnStep[]): DrawnStep {

@@ -6,11 +6,13 @@ import {
   copies,
   type DrawnStep,
   factorOf,
+  hasOneOrder,
   isKept,
   type JoinStep,
   lateTopic,
   MAIN_TOPIC,
   mapped,
+  mayRepeat,
   newKey,
   OUTPUT_TOPIC,
   paired,
@@ -56,11 +58,19 @@ export function expectedResults(drawn: Case): Results {
   return new Reference(drawn).results();
 }
 
+/** Whether a record is late unless another with the same source time has extended a session first, and either may come first. */
+export function hasSessionsDecidedByOrder(drawn: Case): boolean {
+  const reference = new Reference(drawn);
+  reference.results();
+  return reference.hasSessionsDecidedByOrder;
+}
+
 export const recordLine = ({ key, value, timestamp }: Pick<Item, "key" | "value" | "timestamp">): string =>
   `${key} = ${value} at ${timestamp}`;
 export const windowName = (key: string, start: number, end: number): string => `${key} from ${start} to ${end}`;
 
 class Reference {
+  hasSessionsDecidedByOrder = false;
   readonly #case: Case;
   readonly #partitions: readonly number[];
   /** The indexes of the steps whose input is repartitioned. */
@@ -180,6 +190,13 @@ class Reference {
     const total = (members: readonly Item[]): number => totalOf(this.#case)(members.map(({ value }) => value));
     const after = this.#timed(flow, step, at, (records, nowMs) => {
       const { windows, late } = windowsOf(step, records, nowMs);
+      if (step.shape === "session" && (mayRepeat(this.#case) || !hasOneOrder(this.#case.steps.slice(0, at)))) {
+        const lateCount = (direction: number): number => {
+          const sorted = records.toSorted((one, other) => one.arrivalMs - other.arrivalMs || direction * (one.timestamp - other.timestamp));
+          return windowsOf(step, sorted, nowMs).late.length;
+        };
+        this.hasSessionsDecidedByOrder ||= lateCount(1) !== lateCount(-1);
+      }
       const emitted = windows.filter(({ end }) => !step.onClose || closingOf(step, end) <= nowMs);
       const hasInclusiveEnd = step.shape === "sliding" || step.shape === "session";
       const first = records[0] as Item;

@@ -180,7 +180,7 @@ class Process {
   async #untilCommitting(withinMs: number): Promise<void> {
     const { clock, random } = this.#driver;
     const working = new Promise<void>((resolve) => (this.#onRecord = () => void (random.below(12) === 0 && resolve())));
-    await Promise.race([working, delay(clock, 3 * withinMs)]);
+    await Promise.race([working, delay(clock, withinMs)]);
     await delay(clock, random.below(1 + 5 * this.#networkDelayMs));
   }
 }

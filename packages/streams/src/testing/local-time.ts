@@ -48,7 +48,7 @@ export class LocalTime {
       for (const { name } of inputs.filter((input) => writers.heldTopics.has(input.name))) {
         const { untilMs, isDone } = progressOfTopic(name, writers, known);
         const completeMs = task.time.completeUntilMs(name);
-        task.time.markCompleteUntil(name, untilMs, isDone);
+        task.time.markCompleteUntil(name, isDone ? Math.max(untilMs, task.time.latestMsOfReaders(name)) : untilMs);
         hasChanged ||= task.time.completeUntilMs(name) > completeMs;
       }
     }

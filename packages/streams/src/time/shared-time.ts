@@ -165,12 +165,11 @@ export class SharedTime implements AsyncDisposable {
           watermarks.shift();
           // A watermark that says that the writers are done is outdated if the input has moved past its offset: they have written more
           // since.
-          const isDone = next.isDone && next.offset === input.position;
-          const isOutdated = next.isDone && !isDone;
-          // Tell the task that it has all records of the topic up to `untilMs`. For an outdated watermark, make `exchange` request end
-          // offsets again.
-          if (!isOutdated) task.time.markCompleteUntil(name, next.untilMs, isDone);
-          else this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
+          const isOutdated = next.isDone && next.offset < input.position;
+          if (!isOutdated) task.time.markCompleteUntil(name, next.untilMs);
+          // Writers that are done publish no further notes, so nothing else would make `exchange` request end offsets again.
+          if (isOutdated || (next.isDone && task.time.latestMsOfReaders(name) > task.time.completeUntilMs(name)))
+            this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
         }
       }
   }
@@ -182,7 +181,12 @@ export class SharedTime implements AsyncDisposable {
       this.#others = await this.#findOthers(log);
     }
     const notes = new Map(log.notes);
-    const heldInputs = tasks.flatMap(({ inputs }) => inputs.filter(({ name }) => this.heldTopics.has(name)));
+    // `latestMs` is taken before the request. A record that arrives meanwhile may be newer than one that a writer has got meanwhile.
+    const heldInputs = tasks.flatMap(({ task, inputs }) =>
+      inputs
+        .filter(({ name }) => this.heldTopics.has(name))
+        .map(({ input, name }) => ({ input, name, latestMs: task.time.latestMsOfReaders(name) })),
+    );
     // `ends` show whether a task that had read all its input has got more since. `highWatermarks` show how far to read the held inputs to
     // have all records written before the notes. The last stable offset would not do for that: an open transaction may keep it below some
     // of those records.
@@ -195,8 +199,9 @@ export class SharedTime implements AsyncDisposable {
     ]);
     const known: KnownTasks = { notes, endOffsets: ends, stopped: this.#stopped };
     const progress = new Map([...this.heldTopics].map((topic) => [topic, progressOfTopic(topic, this.#writers, known)]));
-    for (const { input, name } of heldInputs) {
-      const { isDone, untilMs } = progress.get(name) as TopicProgress;
+    for (const { input, name, latestMs } of heldInputs) {
+      const { isDone, untilMs: writtenMs } = progress.get(name) as TopicProgress;
+      const untilMs = isDone ? Math.max(writtenMs, latestMs) : writtenMs;
       const offset = highWatermarks.get(partitionName(input));
       if (offset === undefined) continue;
       // Keep two watermarks: the oldest and the newest. If the newest replaced the oldest too, a slow task would never reach the offset of

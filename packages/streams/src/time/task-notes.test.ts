@@ -139,7 +139,7 @@ test("a task that has read everything is done only after it has emitted the wind
   const perHour = stream(perMinute).keyBy(String).group().window(tumbling("1h")).count();
   const { task, note } = await taskOf(perHour.to("out"), "counts-input", [10_000, 90_000], 2);
   expect(note().ends).toBeNull();
-  task.time.markCompleteUntil("counts-input", 0, true);
+  task.time.markCompleteUntil("counts-input", task.time.latestMsOfReaders("counts-input"));
   expect(note()).toEqual({ timeMs: 0, ends: null });
   await task.runDueWork();
   expect(note().ends).toEqual({ "counts-input-0": 2 });

@@ -119,8 +119,13 @@ export class TaskTime {
 
   /** Whether {@link runDueWork} would advance the time of a step. */
   get hasAdvanced(): boolean {
-    for (const timed of this.#steps.values())
-      if (timed.time.advancesAt(this.#limitOf(timed)) || this.#followedMs(timed) > timed.time.latest) return true;
+    // A step that has nothing to emit does not advance, but its new limit may let a later step do so.
+    const limits = new Map<TimedStep, number>();
+    for (const timed of this.#steps.values()) {
+      const limitMs = this.#limitOf(timed, limits);
+      if (timed.time.advancesAt(limitMs) || this.#followedMs(timed) > timed.time.latest) return true;
+      limits.set(timed, limitMs);
+    }
     return false;
   }
 
@@ -160,18 +165,21 @@ export class TaskTime {
     return this.#completeMs.get(topic) ?? Infinity;
   }
 
+  /** Called when a held topic is known to be complete up to the time `ms`. */
+  markCompleteUntil(topic: string, ms: number): void {
+    if (ms > this.completeUntilMs(topic)) this.#completeMs.set(topic, ms);
+  }
+
   /**
-   * Called when a held topic is known to be complete up to the time `ms`.
-   * @param isDone whether the tasks that write the topic have nothing more to write at present. Stream time then advances at least to the
-   *   latest record
+   * The latest time that has reached the steps which wait for a held topic, from any of their inputs. The topic is complete up to that time
+   * if its writers are afterwards found to have nothing more to write.
    */
-  markCompleteUntil(topic: string, ms: number, isDone = false): void {
+  latestMsOfReaders(topic: string): number {
     const readers = [...this.#steps.values()].filter(({ heldTopics }) => heldTopics.includes(topic));
     const { sourceSteps, timing } = this.#options.stage;
-    // The answers of a foreign-key join can have the time of the other table, which `ms` does not follow.
+    // The answers of a foreign-key join can have the time of the other table, which the writers do not follow.
     const carried = timing.outputsByTopic.size > 0 ? (sourceSteps.get(topic) ?? []).map((step) => this.sources.of(step)) : [];
-    const untilMs = isDone ? Math.max(ms, ...carried, ...readers.map(({ time }) => time.latest)) : ms;
-    if (untilMs > this.completeUntilMs(topic)) this.#completeMs.set(topic, untilMs);
+    return Math.max(0, ...carried, ...readers.map(({ time }) => time.latest));
   }
 
   /** Whether a step has seen records that are later than the time up to which its held topics are complete. */
@@ -206,10 +214,11 @@ export class TaskTime {
     return this.ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.completeUntilMs(topic)));
   }
 
-  #limitOf(timed: TimedStep): number {
+  /** @param newLimits limits of earlier steps that are not in force yet */
+  #limitOf(timed: TimedStep, newLimits?: ReadonlyMap<TimedStep, number>): number {
     let limitMs = this.#topicsLimitOf(timed);
     for (const other of timed.upstream) {
-      limitMs = Math.min(limitMs, other.time.limitMs);
+      limitMs = Math.min(limitMs, newLimits?.get(other) ?? other.time.limitMs);
       if (other.step.time === "holds results") limitMs = Math.min(limitMs, outputMsOf(other, timed.options.graceMs ?? 0));
     }
     return limitMs;
