@@ -1,5 +1,5 @@
 import { DiskError } from "@ottla/host";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { produce, ReplicationCluster } from "./replication.test.kit.ts";
 
 async function withRecords(count: number): Promise<ReplicationCluster> {
@@ -56,6 +56,28 @@ test("the timeout names a live replica that has not deleted the records; a repli
   cluster.change({ isr: [1, 2] });
   await cluster.until(() => again.outcome !== undefined);
   expect(again.outcome).toBe(3);
+});
+
+test("a follower catches up although all records that it was still to get are deleted", async () => {
+  const cluster = await withRecords(1);
+  cluster.change({ isr: [1, 2] });
+  // Without the follower's acknowledgements the leader soon stops sending to it.
+  const { network } = cluster.node(3).host;
+  network.setFault({ stalled: true }, "n1");
+  for (let count = 1; count < 40; count++) {
+    const sent = produce(cluster.partition(1), "deleted");
+    await cluster.until(() => sent.outcome === "acknowledged");
+  }
+  cluster.node(1).host.network.setFault({ delayMs: 200 }, "n3");
+  remove(cluster, 40, 10_000);
+  await cluster.until(() => cluster.partition(1).log.startOffset === 40);
+  // As if other partitions had pushed the records out of the cache.
+  vi.spyOn(cluster.partition(1).log, "readCached").mockReturnValue(null);
+  network.setFault({}, "n1");
+  // A leader that reads in a loop keeps the virtual time from passing.
+  let steps = 0;
+  await cluster.until(() => ++steps > 10_000 || cluster.partition(3).log.endOffset === 40);
+  expect(cluster.partition(3).log.endOffset).toBe(40);
 });
 
 test("a replica that may be elected counts also while it is not attached", async () => {

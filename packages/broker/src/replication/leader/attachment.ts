@@ -145,8 +145,8 @@ export class Attachment implements FollowerStream {
     // If `takePiece` has sent batches from the cache during the read, `nextOffset` has moved, and the result is discarded.
     if (this.nextOffset === from) {
       const [first] = batches.parts;
-      // A read passes over a gap whose loss was accepted. At the end of the log it then returns no batch.
-      if (first === undefined ? log.gapAt(from) !== null : this.#beginsElsewhere(first))
+      // A read passes over deleted records, and over a gap whose loss was accepted. At the end of the log it then returns no batch.
+      if (first === undefined ? read.nextOffset > from : this.#beginsElsewhere(first))
         throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is no longer in the leader's log`);
       if (first !== undefined) this.#staged = batches;
     }
