@@ -7,6 +7,8 @@ const ENTRIES_MAX = 4096;
 const REQUESTS_MAX = 48;
 /** How long a held blob cannot be evicted after it has arrived. Without this, downloads could evict each other before any is read. */
 const HOLD_MS = 5000;
+/** The same if nobody has asked for the blob within HOLD_MS: its reader is woken by the arrival, or has left and must not delay the queue. */
+const SHORT_HOLD_MS = 200;
 /** A blob that nobody has read for this long is taken to be abandoned. */
 const IDLE_MS = 30_000;
 const RETRY_ADMISSION_MS = 250;
@@ -190,8 +192,9 @@ export class BlobCache {
     try {
       entry.bytes = await this.#download(entry.blob);
       this.counts.downloadedBytes += entry.bytes.length;
+      const askedMs = entry.usedMs;
       this.#touch(entry);
-      entry.heldUntilMs = entry.usedMs + HOLD_MS;
+      entry.heldUntilMs = entry.usedMs + (entry.usedMs - askedMs > HOLD_MS ? SHORT_HOLD_MS : HOLD_MS);
       entry.resolve(entry.bytes);
     } catch (error) {
       this.counts.failedRequests++;

@@ -63,6 +63,7 @@ export class TieredReader {
     let [bytes, at] = [0, from];
     while (at < until && bytes < maxBytes) {
       const span = this.#spanAt(at);
+      if (span?.content) cache.touch(span.content.blob);
       if (span?.isReady !== true) {
         if (at === from) throw this.#miss(from);
         break;
@@ -74,7 +75,6 @@ export class TieredReader {
       if (span.content !== null) {
         for (const each of span.content.aborted)
           if (each.firstOffset < nextOffset && each.endOffset >= at) aborted.set(each.endOffset, each);
-        cache.touch(span.content.blob);
         if (nextOffset >= span.until || (isLookup && !span.hasReadAhead)) cache.release(span.content.blob);
       }
       if (!isLookup) this.#startReadAhead(span);

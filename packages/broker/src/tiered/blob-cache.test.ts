@@ -1,0 +1,32 @@
+import { delay, memoryHost } from "@ottla/host";
+import { pb } from "@ottla/protocol";
+import { expect, test } from "vitest";
+import { BlobCache } from "./blob-cache.ts";
+
+const blob = (key: string) => pb.BlobRef.create({ key, length: 1000 });
+
+/** A cache for one blob, with twenty downloads in its queue whose readers have left. */
+function crowded() {
+  const { clock } = memoryHost({ seed: 1 });
+  const cache = new BlobCache(clock, () => delay(clock, 100).then(() => new Uint8Array(1000)), 1024);
+  for (let count = 0; count < 20; count++) cache.hold(blob(`abandoned ${count}`));
+  return { clock, cache };
+}
+
+test("downloads whose readers have left do not each block the cache for seconds", async () => {
+  const { clock, cache } = crowded();
+  const wanted = cache.hold(blob("wanted"));
+  await clock.advance(20_000);
+  expect(wanted.bytes).toHaveLength(1000);
+});
+
+test("a download whose reader keeps asking stays for that reader", async () => {
+  const { clock, cache } = crowded();
+  const [wanted, next] = [cache.hold(blob("wanted")), cache.hold(blob("next"))];
+  while (wanted.bytes === null) {
+    cache.touch(blob("wanted"));
+    await clock.advance(500);
+  }
+  await clock.advance(3_000);
+  expect(next.bytes).toBe(null);
+});
