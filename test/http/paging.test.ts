@@ -85,6 +85,20 @@ test("a cursor outlasts deleted records and added partitions", async () => {
   expect(await readPage("changing", `page=newer&cursor=${next}`)).toEqual({ values: ["c", "d", "e"], next: null, previous: null });
 });
 
+test("a cursor is rejected once its topic was created again", async () => {
+  const create = async (): Promise<void> => {
+    await ottla.admin().createTopic({ name: "again", partitions: 1 });
+    await using producer = ottla.producer();
+    await producer.sendAll("again", [{ value: "a" }, { value: "b" }, { value: "c" }]);
+  };
+  await create();
+  const { next, previous } = await readPage("again", "page=newer&from=1&limit=1");
+  await ottla.admin().deleteTopics(["again"]);
+  await create();
+  for (const query of [`page=newer&cursor=${next}`, `page=older&cursor=${previous}`])
+    expect(await get("again", query)).toContain("deleted and created again");
+});
+
 test("with many partitions, a late record is on the next page, whose cursor may be in the body", async () => {
   const partitions = 120;
   await ottla.admin().createTopic({ name: "wide", partitions });

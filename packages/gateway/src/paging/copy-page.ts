@@ -4,7 +4,7 @@ import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla
 import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../copy-records.ts";
 import { compileFilter } from "../filter.ts";
 import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading.ts";
-import { writeCursor } from "./cursor.ts";
+import { withTopic, writeCursor } from "./cursor.ts";
 import { type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
 import type { PagePlan } from "./page-plan.ts";
 
@@ -75,7 +75,7 @@ export async function copyPage(copy: PageCopy): Promise<void> {
     if (pieces.length > 0) await output.write(Buffer.concat(pieces));
   }
   const { next: end } = merge;
-  const next = end === null ? null : writeCursor(end);
+  const next = end === null ? null : withTopic(writeCursor(end), plan.topicId);
   await output.write(`${JSON.stringify({ page: { next, previous, warning: decoder?.registryProblem ?? undefined } })}\n`);
 }
 

@@ -14,6 +14,8 @@ export interface Cursor {
 }
 
 const RADIX = 36;
+/** Precedes the mark of the topic. Earlier releases take it for a partition that does not exist, and ignore it. */
+const TOPIC_ENTRY = ".zzzzzz-";
 const BASE = /^(?:o([\da-z]{1,11})|t([\da-z]{1,11})-([\da-z]{1,6}))$/;
 /** How many partitions are left out before this one, if any, and its offset. */
 const ENTRY = /^(?:([\da-z]{1,6})-)?([\da-z]{1,11})$/;
@@ -31,6 +33,17 @@ export function writeCursor(boundaries: readonly Boundary[]): string {
     return `${skipped === 0 ? "" : `${digits(skipped)}-`}${digits(offset)}`;
   });
   return ["o0", ...entries].join(".");
+}
+
+/** Ties a cursor to its topic, because its offsets mean other records in a later topic of that name. */
+export function withTopic(cursor: string, topicId: string): string {
+  return `${cursor}${TOPIC_ENTRY}${digits(Buffer.from(topicId, "base64url").readUInt32BE(0))}`;
+}
+
+/** @throws UsageError if the cursor is tied to another topic */
+export function checkTopic(cursor: string, { name, id }: { readonly name: string; readonly id: string }): void {
+  if (cursor.includes(TOPIC_ENTRY) && !cursor.endsWith(withTopic("", id)))
+    throw new UsageError(`cursor is of another topic, or "${name}" was deleted and created again; start again at the first page`);
 }
 
 /** @throws UsageError */

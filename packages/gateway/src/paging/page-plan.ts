@@ -3,7 +3,7 @@ import { assert } from "@ottla/protocol";
 import { findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
 import { compileFilter, type Filter } from "../filter.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading.ts";
-import { type CursorBase, parseCursor, timestampIn, writeCursor } from "./cursor.ts";
+import { checkTopic, type CursorBase, parseCursor, timestampIn, withTopic, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
 
 const DEFAULT_RECORDS = 100;
@@ -12,6 +12,7 @@ const MAX_RECORDS = 1000;
 /** A request for a page, resolved to offsets. */
 export interface PagePlan {
   readonly topic: string;
+  readonly topicId: string;
   readonly direction: Direction;
   /** The offsets that each partition has, and the one at which the page begins. */
   readonly logs: readonly (OffsetRange & { readonly from: number })[];
@@ -41,6 +42,7 @@ export async function planPage(
   const admin = ottla.admin();
   const [described] = await admin.describeTopics([topic], { signal });
   assert(described !== undefined, `describeTopics neither returned nor rejected ${topic}`);
+  if (cursor !== undefined) checkTopic(cursor, described);
   const partitions = partitionsOf(described, wanted).toSorted((one, other) => one.partition - other.partition);
   const options = { signal, isolation: ISOLATION } as const;
   const [starts, ends] = await Promise.all([
@@ -57,8 +59,10 @@ export async function planPage(
   else offsets = await findStartOffsets(ottla, partitions, place, options, () => {});
   const logs = ranges.map((range, at) => ({ ...range, from: clamp(offsets[at] ?? 0, range) }));
   const hasPrevious = logs.some(({ start, from, end }) => (direction === "newer" ? start < from : from < end));
-  const previous = hasPrevious ? writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))) : null;
-  return { topic, direction, logs, previous, filter, decode, limit, hasProgress: progress };
+  const previous = hasPrevious
+    ? withTopic(writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))), described.id)
+    : null;
+  return { topic, topicId: described.id, direction, logs, previous, filter, decode, limit, hasProgress: progress };
 }
 
 async function baseOffsets(
