@@ -195,6 +195,56 @@ describe("redeliver", () => {
   });
 });
 
+describe("a manual commit in a run with retries", () => {
+  const options = { group: "g", topics: ["t"], autoCommit: false, until: "end" } as const;
+  const retry = { attempts: 2, backoffMs: 20_000 };
+  const committed = async (consumer: Consumer<unknown>) => (await consumer.committed()).find(({ partition }) => partition === 0)?.offset;
+
+  test.each(["commit", "transaction"])("includes the callback's own record (%s)", async (way) => {
+    await fill([0], 3);
+    const consumer = client.consumer(options);
+    const producer = client.producer({ transactionalId: "p" });
+    const eachRecord = () => (way === "commit" ? consumer.commit() : producer.transaction((tx) => tx.commitOffsets(consumer)));
+    await run(consumer.run({ retry, eachRecord }));
+    await pass(1_000);
+    expect([await run(committed(consumer)), errors]).toEqual([3, []]);
+  });
+
+  test("ends at a record that is redelivered", async () => {
+    await fill([0], 3);
+    const consumer = client.consumer(options);
+    const commits: unknown[] = [];
+    const eachBatch = async (): Promise<void> => {
+      if (commits.length === 0) consumer.redeliver({ ...at(0), offset: 1 });
+      await consumer.commit();
+      commits.push(await committed(consumer));
+    };
+    await run(consumer.run({ retry, eachBatch }));
+    expect(commits).toEqual([1, 3]);
+  });
+
+  test.each(["partition", "key"] as const)("leaves out a record that waits for its retry (order: %s)", async (order) => {
+    await fill([0, 1], 3);
+    const consumer = client.consumer(options);
+    const eachRecord = async ({ partition, offset }: ReceivedRecord): Promise<void> => {
+      if (partition === 0 && offset === 1) throw new Error("not now");
+      await consumer.commit();
+    };
+    void consumer.run({ retry, order, eachRecord });
+    await pass(8_000);
+    await run(consumer.commit());
+    expect(await run(committed(consumer))).toBe(1);
+  });
+
+  test("reports a transaction that cannot include its record", async () => {
+    await fill([0], 1);
+    const consumer = client.consumer(options);
+    const producer = client.producer({ transactionalId: "p" });
+    await run(consumer.run({ concurrency: 2, eachRecord: () => producer.transaction((tx) => tx.commitOffsets(consumer)) }));
+    expect(errors).toEqual([expect.stringContaining("runExactlyOnce")]);
+  });
+});
+
 describe("a stall", () => {
   const causes = (consumer: Consumer<unknown>) => consumer.stalls().map(({ partition, cause }) => `${partition} ${cause}`);
 

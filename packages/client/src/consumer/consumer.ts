@@ -97,6 +97,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       group,
       source: this.#source,
       count: this.#settings.count,
+      commitsManually: group !== null && !this.#settings.autoCommit,
       onDecodeError: this.#settings.onDecodeError,
       closing: this.#closing.signal,
       signal: options.signal,
@@ -326,6 +327,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "autoCommit",
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
+    if (offsets === undefined && this.#reader.isConcurrent)
+      this.#cluster.warnOnce(
+        { group: this.#settings.group },
+        'with concurrency or order: "key", tx.commitOffsets(consumer) commits only up to the first unfinished record, so the results of later ones are written again after a restart. Use runExactlyOnce, or remove these options',
+      );
     const offsetsToStore = await this.#offsetsToStore(offsets);
     return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
   }
@@ -342,10 +348,10 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     });
     const { lostPartition } = this.#reader;
     if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
-    // `position` is the next offset to deliver. In a parallel run, records before it may be unfinished, so commit `processed`, the first
-    // unfinished offset. Either is -1 while the offset at which reading starts is unknown.
-    const field = this.#reader.isParallel ? "processed" : "position";
-    return chosen ?? partitions.all.flatMap((each) => (each[field] < 0 ? [] : { partition: each, offset: each[field] }));
+    return (
+      chosen ??
+      partitions.all.map((partition) => ({ partition, offset: this.#reader.offsetToCommit(partition) })).filter(({ offset }) => offset >= 0)
+    );
   }
 
   /** Stops delivering records of these partitions (all by default) until {@link resume}, also if a partition goes to another consumer

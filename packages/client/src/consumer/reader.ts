@@ -12,6 +12,7 @@ import { LoopIterator } from "./loop-iterator.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
 import { attemptFunction, TaskRetrier } from "./run/attempts.ts";
+import { CallingTask } from "./run/calling-task.ts";
 import { DeadLetterWriter } from "./run/dead-letters.ts";
 import { ExactlyOnceRun } from "./run/exactly-once.ts";
 import { ParallelRun } from "./run/parallel-run.ts";
@@ -24,6 +25,7 @@ export interface ReaderOptions {
   readonly source: PartitionSource;
   /** The maximum number of records to deliver. */
   readonly count: number;
+  readonly commitsManually: boolean;
   readonly onDecodeError: OnDecodeError | null;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
@@ -45,7 +47,7 @@ export class Reader<R> {
   readonly #delivery: DeliveryTracker;
   readonly #badRecords: BadRecords | null;
   #reading = false;
-  #parallel = false;
+  #parallel: { readonly run: ParallelRun; readonly caller: CallingTask | null; readonly isConcurrent: boolean } | null = null;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: ReaderOptions) {
@@ -71,12 +73,15 @@ export class Reader<R> {
     return this.#delivery.lostPartition;
   }
 
-  /**
-   * Whether a {@link run} processes several records at the same time, so that an earlier record may still be unfinished when a later one is
-   * delivered.
-   */
-  get isParallel(): boolean {
-    return this.#parallel;
+  /** Whether a {@link run} may process a record while others are unfinished, so that a commit may leave out the caller's record. */
+  get isConcurrent(): boolean {
+    return this.#parallel?.isConcurrent === true;
+  }
+
+  /** What a commit without offsets stores; -1 while the offset at which reading starts is unknown. */
+  offsetToCommit(partition: Partition): number {
+    const parallel = this.#parallel;
+    return parallel === null ? partition.position : parallel.run.offsetToCommit(partition, parallel.caller?.current);
   }
 
   records(): AsyncIterator<R> {
@@ -156,8 +161,9 @@ export class Reader<R> {
   async #runInParallel(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { cluster, group, closing, source } = this.#options;
     const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, settings.deadLetterTopic, group);
+    const caller = this.#options.commitsManually && settings.concurrency === 1 ? new CallingTask() : null;
     // Runs the callback with retries, and passes records that keep failing to the dead-letter topic, if there is one.
-    const attempts = new TaskRetrier(cluster, settings, group, deadLetters, this.#badRecords);
+    const attempts = new TaskRetrier(cluster, settings, group, deadLetters, this.#badRecords, caller);
     const run = new ParallelRun({
       source,
       settings,
@@ -165,11 +171,12 @@ export class Reader<R> {
       signals: signal === undefined ? [closing] : [closing, signal],
       process: (task, runEnding, pause) => cluster.callbacks.run(() => attempts.process(task, runEnding, pause)),
     });
-    this.#parallel = true;
+    this.#parallel = { run, caller, isConcurrent: settings.concurrency > 1 || settings.order === "key" };
     try {
       await run.run();
     } finally {
-      this.#parallel = false;
+      this.#parallel = null;
+      caller?.close();
       await deadLetters?.close();
     }
   }

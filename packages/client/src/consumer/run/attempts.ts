@@ -5,6 +5,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";
 import type { Delivered } from "../../telemetry/telemetry.ts";
 import type { BadRecords } from "../bad-records.ts";
+import type { CallingTask } from "./calling-task.ts";
 import type { DeadLetterWriter } from "./dead-letters.ts";
 import type { Pause } from "./parallel-run.ts";
 import { backoffAfter, FAILED_WHILE_STALLED, isCausedByClose, withTimeout } from "./retry.ts";
@@ -55,6 +56,7 @@ export class TaskRetrier {
   readonly #settings: RunSettings;
   readonly #deadLetters: DeadLetterWriter | null;
   readonly #badRecords: BadRecords | null;
+  readonly #caller: CallingTask | null;
   readonly #attempt: AttemptFunction;
 
   /** @param deadLetters null: a record that fails every time ends the run
@@ -65,11 +67,13 @@ export class TaskRetrier {
     group: string | null,
     deadLetters: DeadLetterWriter | null,
     badRecords: BadRecords | null,
+    caller: CallingTask | null,
   ) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#deadLetters = deadLetters;
     this.#badRecords = badRecords;
+    this.#caller = caller;
     this.#attempt = attemptFunction(cluster, settings, group);
   }
 
@@ -96,7 +100,7 @@ export class TaskRetrier {
       const { mark } = stalledSends;
       if (this.#settings.each === "batch") openBatchOf(task);
       try {
-        await this.#attempt(decoded, attempt);
+        await (this.#caller === null ? this.#attempt(decoded, attempt) : this.#caller.run(task, () => this.#attempt(decoded, attempt)));
         return true;
       } catch (error) {
         const { topic, partition, offset } = task.records[0];

@@ -83,6 +83,17 @@ export class ParallelRun {
     if (this.#failure !== null) throw this.#failure.error;
   }
 
+  /** The first unfinished offset of the partition, if the caller's task counts as finished. */
+  offsetToCommit(partition: Partition, caller: Task | undefined): number {
+    if (caller?.partition !== partition || caller.generation !== partition.generation) return partition.processed;
+    let offset = partition.processed;
+    for (const task of this.#unfinished.get(partition) ?? []) {
+      if (task !== caller && !task.done) break;
+      offset = Math.max(offset, task.nextOffset);
+    }
+    return partition.openBatch.redeliverFrom ?? offset;
+  }
+
   async #takeRecords(): Promise<void> {
     const { source, settings, budget } = this.#options;
     for (;;) {
