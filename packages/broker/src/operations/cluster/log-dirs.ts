@@ -29,7 +29,7 @@ export async function describeLogDirs(
 
 /** @param ids caches the binary form of topic ids */
 function describe(components: Components<"image" | "nodeId">, partition: Partition, ids: Map<Uuid, Uint8Array>): pb.LogDirPartition {
-  const { topicId, index, log, highWatermark, whyNotFollowing } = partition;
+  const { topicId, index, log, highWatermark, whyNotFollowing, whyNotLeading } = partition;
   let idBytes = ids.get(topicId);
   if (idBytes === undefined) ids.set(topicId, (idBytes = uuidToBytes(topicId)));
   return {
@@ -40,8 +40,8 @@ function describe(components: Components<"image" | "nodeId">, partition: Partiti
     highWatermark,
     logEndOffset: log.endOffset,
     damaged: log.unreadableRanges.map(({ from, until }) => ({ from, until })),
-    // What keeps this replica from catching up with its leader; empty if nothing does.
-    hindered: whyNotFollowing ?? describeThrottle(components, topicId, index) ?? "",
+    // What keeps this replica from leading, or from catching up with its leader; empty if nothing does.
+    hindered: whyNotLeading ?? whyNotFollowing ?? describeThrottle(components, topicId, index) ?? "",
   };
 }
 
