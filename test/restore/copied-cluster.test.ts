@@ -1,4 +1,6 @@
+import { listOwnership } from "@ottla/remote";
 import { expect, test, vi } from "vitest";
+import { SOURCE } from "./machines.test.kit.ts";
 import { Operated, records, RETENTION_MS, STAGING, TIERED } from "./operated.test.kit.ts";
 
 const OTHER = "memory://other";
@@ -160,6 +162,31 @@ test("a directory that is put back takes the store over, and the later restore p
   expect([await at.read("archive"), await at.newest()]).toMatchObject([records(60), { problems: [] }]);
 });
 
+test.each([
+  ["other records at the same offsets", 10, needsConsent],
+  ["no records", 0, working],
+])("a take-over by a cluster that is ahead, after its copy has uploaded %s", async (_, count, expected) => {
+  const settings = { "remote.backup.retention.ms": 60_000 };
+  await using at = await Operated.with({ archive: TIERED }, settings);
+  await at.stop(1);
+  const earlier = await at.copy(1);
+  await at.startNode(1, settings);
+  await at.send("archive", 20);
+  await at.pass(1000);
+  await at.stop(1);
+  const later = await at.copy(1);
+  await at.replace(1, earlier);
+  await at.startNode(1, settings);
+  await at.after(at.admin().takeOverBackup({ acceptLoss: true }));
+  await at.send("archive", count);
+  await at.pass(1000);
+  await at.replace(1, later);
+  await at.startNode(1, settings);
+  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(expected);
+  expect(await at.after(at.admin().takeOverBackup({ acceptLoss: true }))).toMatchObject(working);
+  expect(await at.read("archive")).toEqual(records(80));
+});
+
 test.each(["damaged", "deleted"])("a take-over needs consent although the other copy's newest restore point is %s", async (fate) => {
   await using at = await copied();
   await at.startNode(1);
@@ -252,3 +279,33 @@ test("a broker that has a copy of the controllers' store uploads nothing, and th
   expect((await at.status()).problems).toMatchObject([{ reason: expect.stringContaining("give all nodes the same remote.storage.url") }]);
   expect(at.bucket(OTHER).keys("logs/")).toEqual([]);
 });
+
+test("an old directory with a later copy of the store says which records it leaves out", async () => {
+  await using at = await copied();
+  await at.startNode(1);
+  await at.send("archive", 10);
+  await at.pass(1000);
+  at.copyStore(OTHER);
+  await at.replace(1, at.directory);
+  await at.startNode(1, { "remote.storage.url": OTHER });
+  await at.pass(1000);
+  expect(at.warnings).toContainEqual(expect.stringMatching(/the records of archive-0.*ottla restore/));
+});
+
+test.each(["busy", "idle"])(
+  "a cluster that is %s repairs a store that was put back to a snapshot, before the regular check",
+  async (kind) => {
+    const settings = { "remote.backup.retention.ms": 20_000 };
+    await using at = await Operated.with({ orders: {}, other: {} }, settings);
+    const snapshot = dataKeys(at);
+    await at.send("orders", 10);
+    await at.pass(1000);
+    // An idle cluster lists only its claims.
+    const owners = kind === "idle" ? (await listOwnership(at.stores.open(SOURCE), new AbortController().signal)).owners : [];
+    for (const key of [...dataKeys(at), ...owners.map((owner) => owner.key)]) if (!snapshot.includes(key)) at.bucket().delete(key);
+    if (kind === "busy") await at.send("other", 2);
+    await at.pass(7000);
+    expect([await at.status(), await at.newest()]).toMatchObject([working, { problems: [] }]);
+    expect((await at.objectsOf("orders")).extents.at(-1)?.until).toBe(70);
+  },
+);

@@ -1,7 +1,21 @@
 import type { Codecs, ObjectStore } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { cutOf, type ListedPoint, listPoints, readPoint, topicsOf, unlessLost } from "@ottla/remote";
+import {
+  type BlobReader,
+  blobReader,
+  cutOf,
+  extentsFrom,
+  forEachConcurrently,
+  type ListedPoint,
+  listPoints,
+  readManifest,
+  readPoint,
+  topicsOf,
+  unlessLost,
+} from "@ottla/remote";
 import type { State } from "../state/state.ts";
+
+const PARTITIONS_AT_ONCE = 16;
 
 /** Finds the records that a take-over would give up: those of the store's newest restore point that this cluster has not uploaded (B15). */
 export class ForeignRecords {
@@ -9,6 +23,8 @@ export class ForeignRecords {
   readonly #codecs: Codecs;
   /** A cluster that gives way asks again every few seconds. */
   #newest: pb.RestorePoint | null = null;
+  /** The results of {@link continues} for that point. They last, because the cluster uploads nothing meanwhile. */
+  readonly #isContinued = new WeakMap<pb.RemoteUpload, boolean>();
 
   constructor(store: ObjectStore, codecs: Codecs) {
     this.#store = store;
@@ -24,9 +40,24 @@ export class ForeignRecords {
     // An earlier point cannot prove that this one had no more.
     if (this.#newest === null)
       return `any records that only the other has, which are unknown because restore point ${name.barrier} cannot be read`;
-    const [first, ...others] = partitionsAhead(this.#newest, state);
+    const partitions = partitionsOf(this.#newest, state);
+    const ahead = partitions.filter(({ endOffset, own }) => endOffset > (own?.endOffset ?? 0));
+    const isOwnPoint = name.barrier === state.backup?.point && name.timeMs === state.backup.pointMs;
+    const diverged = isOwnPoint ? [] : await this.#diverged(partitions, signal);
+    const [first, ...others] = [...ahead, ...diverged];
     if (first === undefined) return null;
-    return `the records of ${first}${others.length > 0 ? ` and ${others.length} more partitions` : ""} that only the other has`;
+    const more = others.length > 0 ? ` and ${others.length} more partitions` : "";
+    return `the records of ${first.name}${more} that only the other ${ahead.length > 0 ? "has" : "may have"}`;
+  }
+
+  /** The partitions in which this cluster has uploaded the same offsets, but perhaps other records. */
+  async #diverged(partitions: readonly Compared[], signal: AbortSignal): Promise<Compared[]> {
+    const read = blobReader(this.#store, signal);
+    await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ endOffset, own, theirs }) => {
+      if (own === undefined || endOffset > own.endOffset || this.#isContinued.has(theirs)) return;
+      this.#isContinued.set(theirs, (await unlessLost(continues(read, own, theirs))) === true);
+    });
+    return partitions.filter(({ theirs }) => this.#isContinued.get(theirs) === false);
   }
 
   async #newestName(signal: AbortSignal): Promise<ListedPoint | undefined> {
@@ -35,13 +66,36 @@ export class ForeignRecords {
   }
 }
 
-function partitionsAhead(point: pb.RestorePoint, { remoteLogs }: State): string[] {
+/** A partition that has records in a restore point. */
+interface Compared {
+  readonly name: string;
+  readonly endOffset: number;
+  readonly theirs: pb.RemoteUpload;
+  readonly own: pb.RemoteUpload | undefined;
+}
+
+function partitionsOf(point: pb.RestorePoint, { remoteLogs }: State): Compared[] {
   return topicsOf(point).flatMap(({ name, partitions }) =>
     partitions.flatMap(({ stored }) => {
-      if (stored === undefined) return [];
+      if (stored?.upload === undefined) return [];
       const { topicId, partition, startOffset, endOffset } = cutOf(stored);
-      const uploadedTo = remoteLogs.get(uuidFromBytes(topicId), partition)?.upload?.endOffset ?? 0;
-      return endOffset > Math.max(startOffset, uploadedTo) ? `${name}-${partition}` : [];
+      const own = remoteLogs.get(uuidFromBytes(topicId), partition)?.upload;
+      return endOffset > startOffset ? { name: `${name}-${partition}`, endOffset, theirs: stored.upload, own } : [];
     }),
   );
+}
+
+/**
+ * Whether one upload has the last extent of another. Leader epochs would prove nothing, because two copies can choose the same. An extent
+ * that was merged or compacted since counts as different.
+ */
+async function continues(read: BlobReader, own: pb.RemoteUpload, theirs: pb.RemoteUpload): Promise<boolean> {
+  if (own.manifest?.key === theirs.manifest?.key) return true;
+  const blobAtEnd = async (upload: pb.RemoteUpload): Promise<pb.BlobRef | undefined> => {
+    const { log } = await readManifest(read, upload);
+    for await (const { blob } of extentsFrom(read, log.extents, theirs.endOffset - 1)) return blob;
+    return undefined;
+  };
+  const [one, other] = await Promise.all([blobAtEnd(own), blobAtEnd(theirs)]);
+  return one !== undefined && one.length === other?.length && one.crc === other.crc;
 }

@@ -47,6 +47,8 @@ export class StoreClaim {
   /** The monotonic time from which deleting is allowed; null until this leadership has an owner object. */
   #deletesFromMs: number | null = null;
   #hasRival = false;
+  /** A newest restore point of this cluster that a listing lacked. The store may have been put back to a snapshot, and lack more. */
+  #missingPoint = { barrier: 0, isReported: true };
   /** The store's clock minus the monotonic one; null if it agreed with the wall clock. */
   #storeClockOffsetMs: number | null = null;
 
@@ -93,13 +95,14 @@ export class StoreClaim {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
       if (found.store !== "same" || found.hasForeignOwner || (withPoints && (await this.#hasLaterPoints()))) return false;
+      if (!this.#missingPoint.isReported) return false;
       const { state } = this.#options.replica;
       return !hasStoreChecks(state) || (this.#deletesFromMs !== null && this.#ownOwnerIn(listed) !== undefined);
     });
   }
 
   /** Claims the store unless this cluster has.
-   * @returns whether the store is another one than before, or was taken over
+   * @returns whether the store needs a check: it is another one than before, was taken over, or has lost objects
    * @throws StoreConflictError, ObjectStoreError */
   acquire(takeOver: TakeOver): Promise<boolean> {
     return this.#oneAtATime.run(async () => {
@@ -112,18 +115,23 @@ export class StoreClaim {
         const foreign = await this.#foreignRecords.describe(replica.state, signal);
         if (!takesOver || foreign !== null) throw await this.#giveWay(listed, foreign);
       }
+      const leftOut = isForeign && found.store === "copy" ? await this.#foreignRecords.describe(replica.state, signal) : null;
+      const hasLostOwner = this.#deletesFromMs !== null && this.#ownOwnerIn(listed) === undefined;
       const adopts = takesOver || found.store !== "same";
       if (adopts) {
         this.#deletesFromMs = null;
         const own = { place: this.#place, watchMs: this.watchMs };
         this.#ownPointsTo = await this.#adoption.adopt({ listed, found, ...own, takesOver, isForeign });
+        if (leftOut !== null) await this.#warnOfLaterCopy(leftOut);
         ({ listed, found } = await this.#look());
       }
       if (hasStoreChecks(replica.state) && (this.#deletesFromMs === null || this.#ownOwnerIn(listed) === undefined))
         await this.#writeOwner(listed, found);
       if (backupOf(replica.state).suspended)
         await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: false })));
-      return adopts;
+      const hasLostPoint = !this.#missingPoint.isReported;
+      this.#missingPoint.isReported = true;
+      return adopts || hasLostOwner || hasLostPoint;
     });
   }
 
@@ -191,6 +199,14 @@ export class StoreClaim {
     );
   }
 
+  /** Nothing tells a staging copy from production that has moved with an outdated data directory. */
+  async #warnOfLaterCopy(leftOut: string): Promise<void> {
+    const { logger, store, replica, signal } = this.#options;
+    const text = `${store.url} was copied from another state of this cluster than its data directory, so it continues without ${leftOut}. That is normal for a staging copy. Otherwise keep the original store, and get them back with ottla restore from there into an empty directory`;
+    logger.warn({}, text);
+    await commit(replica.proposer, signal, (entry) => writeEvent(entry, "backup", {}, text));
+  }
+
   /** This cluster can have several claims, if a former active controller was writing one too. */
   async #look(): Promise<{ readonly listed: Ownership; readonly found: Survey }> {
     const { logger, store, replica, signal } = this.#options;
@@ -213,8 +229,10 @@ export class StoreClaim {
   }
 
   async #hasLaterPoints(): Promise<boolean> {
-    const { store, signal } = this.#options;
-    const listed = await listPoints(store, signal, this.#ownPointsTo);
+    const { store, replica, signal } = this.#options;
+    const point = replica.state.backup?.point ?? 0;
+    const listed = await listPoints(store, signal, point === 0 ? this.#ownPointsTo : point - 1);
+    if (point > this.#missingPoint.barrier && listed[0]?.barrier !== point) this.#missingPoint = { barrier: point, isReported: false };
     // A point may have been written during the listing.
     return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }

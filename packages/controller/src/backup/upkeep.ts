@@ -60,12 +60,11 @@ export class Upkeep {
     this.#checker.request(true);
   }
 
-  /** @param isNew whether it is another store than before, or was taken over */
-  onAcquired(isNew: boolean): void {
+  onAcquired(needsCheck: boolean): void {
     const { host, claim } = this.#options;
     this.#watchDueMs = host.clock.monotonicMs() + claim.watchMs;
     this.#watchFailure = null;
-    if (isNew) this.#checker.request(false);
+    if (needsCheck) this.#checker.request(false);
   }
 
   onCommitted(changes: readonly Change[]): void {
