@@ -19,12 +19,16 @@ export function kafkaJars(version: string): string {
 /** Downloads a release with Maven, unless it is there.
  * @returns the directory with its jars */
 export function fetchKafka(version: string): string {
-  const jars = kafkaJars(version);
+  return fetchJars(fileURLToPath(new URL("pom.xml", import.meta.url)), version, kafkaJars(version));
+}
+
+/** Downloads the dependencies of a POM for a release of Kafka into the directory `jars`, unless that exists.
+ * @returns the directory */
+export function fetchJars(pom: string, version: string, jars: string): string {
   if (existsSync(jars)) return jars;
   mkdirSync(downloads, { recursive: true });
   const partial = mkdtempSync(`${jars}-partial-`);
   try {
-    const pom = fileURLToPath(new URL("pom.xml", import.meta.url));
     const args = ["-q", "-B", "-f", pom, "dependency:copy-dependencies", `-Dkafka.version=${version}`, `-DoutputDirectory=${partial}`];
     const { status, stdout, error } = spawnSync("mvn", args, { encoding: "utf8", timeout: DOWNLOAD_TIMEOUT_MS });
     if (status !== 0)

@@ -3,7 +3,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { type KafkaOptions, KafkaProcess, randomClusterId } from "./kafka-process.ts";
 import { untilTrue } from "../wait.ts";
 
-interface NodeOptions extends Pick<KafkaOptions, "jvm" | "ports"> {
+interface NodeOptions extends Pick<KafkaOptions, "jvm" | "ports" | "siteOf"> {
   readonly settingsOf?: (nodeId: number) => Readonly<Record<string, string>>;
 }
 
@@ -59,6 +59,12 @@ export class KafkaCluster implements AsyncDisposable {
     const node = this.#node(nodeId);
     this.#running.delete(nodeId);
     await node.kill();
+  }
+
+  async stopNode(nodeId: number): Promise<void> {
+    const node = this.#node(nodeId);
+    this.#running.delete(nodeId);
+    await node.stop();
   }
 
   /** Freezes the node's process, or lets it continue. */

@@ -1,9 +1,12 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { mkdir, rm, writeFile } from "node:fs/promises";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { canConnect, untilTrue } from "../wait.ts";
+import type { Site } from "../cluster-processes.ts";
+import { untilTrue } from "../wait.ts";
 
 const firstPort = 19_692;
 /** What Kafka's own start script uses. */
@@ -26,6 +29,8 @@ export interface KafkaOptions {
   readonly jvm?: readonly string[];
   /** The client port and the controller port of node 1, then those of node 2, and so on. Fixed ports by default. */
   readonly ports?: readonly number[];
+  /** Where each node runs; by default on the loopback interface. */
+  readonly siteOf?: (nodeId: number) => Pick<Site, "host" | "through">;
   /** Further settings, by their names. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -48,28 +53,43 @@ export class KafkaProcess implements AsyncDisposable {
   static async start(
     libs: string,
     directory: string,
-    { fresh, nodeId = 1, nodes = 1, clusterId, secured, jvm = PRODUCTION_JVM, ports = [], settings = {} }: KafkaOptions,
+    {
+      fresh,
+      nodeId = 1,
+      nodes = 1,
+      clusterId,
+      secured,
+      jvm = PRODUCTION_JVM,
+      ports = [],
+      settings = {},
+      siteOf = () => ({ host: "127.0.0.1" }),
+    }: KafkaOptions,
   ): Promise<KafkaProcess> {
     const config = join(directory, "node.properties");
     if (fresh) {
       await rm(directory, { recursive: true, force: true });
       await mkdir(directory, { recursive: true });
       const further = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-      await writeFile(config, [...properties(nodeId, nodes, ports, join(directory, "data"), secured), ...further].join("\n"));
+      await writeFile(
+        config,
+        [...properties(nodeId, nodes, ports, (id) => siteOf(id).host, join(directory, "data"), secured), ...further].join("\n"),
+      );
       const format = ["kafka.tools.StorageTool", "format", "-t", clusterId ?? randomClusterId(), "-c", config];
       await promisify(execFile)("java", [...SMALL_JVM, "-cp", `${libs}/*`, ...format]);
     }
     const startedMs = performance.now();
-    const child = spawn("java", [...jvm, "-cp", `${libs}/*`, "kafka.Kafka", config], { stdio: "ignore" });
+    const { host, through = [] } = siteOf(nodeId);
+    const [program, ...args] = [...through, "java", ...jvm, "-cp", `${libs}/*`, "kafka.Kafka", config];
+    const child = spawn(program, args, { stdio: "ignore" });
     const gone = new Promise((resolve) => child.once("exit", resolve));
     const { port } = portsOf(nodeId, ports);
     try {
-      await untilTrue(() => canConnect(port), 120_000, `the port of Kafka's node ${nodeId}`);
+      await untilTrue(() => isListening(host, port), 120_000, `the port of Kafka's node ${nodeId}`);
     } catch (error) {
       child.kill("SIGKILL");
       throw error;
     }
-    return new KafkaProcess(child, gone, `127.0.0.1:${port}`, performance.now() - startedMs);
+    return new KafkaProcess(child, gone, `${host}:${port}`, performance.now() - startedMs);
   }
 
   get pid(): number {
@@ -98,21 +118,39 @@ export function randomClusterId(): string {
   return randomBytes(16).toString("base64url").replace(/^-/, "A");
 }
 
+function isListening(host: string, port: number): Promise<boolean> {
+  const socket = connect(port, host);
+  return once(socket, "connect")
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
+}
+
 function portsOf(nodeId: number, ports: readonly number[]): { port: number; controllerPort: number } {
   const fixed = firstPort + 10 * (nodeId - 1);
   const [port = fixed, controllerPort = fixed + 1] = ports.slice(2 * (nodeId - 1));
   return { port, controllerPort };
 }
 
-function properties(nodeId: number, nodes: number, ports: readonly number[], dataDirectory: string, secured: string | undefined): string[] {
+function properties(
+  nodeId: number,
+  nodes: number,
+  ports: readonly number[],
+  hostOf: (nodeId: number) => string,
+  dataDirectory: string,
+  secured: string | undefined,
+): string[] {
   const { port, controllerPort } = portsOf(nodeId, ports);
-  const voters = Array.from({ length: nodes }, (_, at) => `${at + 1}@127.0.0.1:${portsOf(at + 1, ports).controllerPort}`);
+  const host = hostOf(nodeId);
+  const voters = Array.from({ length: nodes }, (_, at) => `${at + 1}@${hostOf(at + 1)}:${portsOf(at + 1, ports).controllerPort}`);
   const majority = Math.floor(nodes / 2) + 1;
   return [
     "process.roles=broker,controller",
     `node.id=${nodeId}`,
     `controller.quorum.voters=${voters.join(",")}`,
-    `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}${secured === undefined ? "" : `,SSL://${secured}`}`,
+    `listeners=PLAINTEXT://${host}:${port},CONTROLLER://${host}:${controllerPort}${secured === undefined ? "" : `,SSL://${secured}`}`,
     "controller.listener.names=CONTROLLER",
     "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL",
     `log.dirs=${dataDirectory}`,

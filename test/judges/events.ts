@@ -1,0 +1,75 @@
+// The JSON lines that Kafka's verifiable clients print, and the comparisons that its Python harness makes of them.
+
+export interface PrintedRecord {
+  readonly partition: number;
+  readonly offset: number;
+  readonly value: string;
+}
+
+type Partitions<Fields = unknown> = readonly ({ readonly partition: number } & Fields)[];
+
+export type ClientEvent = { readonly timestamp: number } & (
+  | ({ readonly name: "producer_send_success" | "record_data" } & PrintedRecord)
+  | { readonly name: "partitions_assigned"; readonly partitions: Partitions }
+  | { readonly name: "offsets_committed"; readonly success: boolean; readonly offsets: Partitions<{ offset: number }> }
+  | { readonly name: "offsets_acknowledged"; readonly success: boolean; readonly partitions: Partitions<{ offsets: number[] }> }
+);
+
+/** Returns a listener for a program's lines, which adds its events to the list. */
+export function collectInto(events: ClientEvent[]): (line: string) => void {
+  return (line) => {
+    if (line.startsWith('{"')) events.push(JSON.parse(line));
+  };
+}
+
+export function recordsOf(events: readonly ClientEvent[]): PrintedRecord[] {
+  return events.flatMap((event) => (event.name === "record_data" || event.name === "producer_send_success" ? [event] : []));
+}
+
+export function placeOf({ partition, offset }: Omit<PrintedRecord, "value">): string {
+  return `partition ${partition} offset ${offset}`;
+}
+
+export function checkNoneLost(acknowledged: readonly PrintedRecord[], read: readonly PrintedRecord[]): void {
+  const values = new Set(read.map(({ value }) => value));
+  const lost = acknowledged.filter(({ value }) => !values.has(value));
+  if (lost[0]) throw new Error(`${lost.length} of ${acknowledged.length} acknowledged records are lost, first value ${lost[0].value}`);
+}
+
+/** The producer counts upward, so values must rise with the offsets. The same offset may be delivered again, with the same value. */
+export function checkStoredOnceInOrder(read: readonly PrintedRecord[]): void {
+  const previousOf = new Map<number, PrintedRecord>();
+  for (const record of read.toSorted((one, other) => one.offset - other.offset)) {
+    const previous = previousOf.get(record.partition);
+    previousOf.set(record.partition, record);
+    if (previous === undefined) continue;
+    if (previous.offset === record.offset) {
+      if (previous.value !== record.value) throw new Error(`Both ${previous.value} and ${record.value} were read at ${placeOf(record)}`);
+    } else if (Number(record.value) <= Number(previous.value))
+      throw new Error(`Value ${record.value} at ${placeOf(record)} is a duplicate or out of order: it follows ${previous.value}`);
+  }
+}
+
+/** A member reads consecutive offsets, and a new owner of a partition does not start below what the group had committed.
+ * @param members the events of each member of a group */
+export function checkPositions(members: readonly (readonly ClientEvent[])[]): void {
+  const history = members.flatMap((events) => {
+    const positions = new Map<number, { next: number } | { atLeast: number }>();
+    return events.map((event) => ({ event, positions }));
+  });
+  const committed = new Map<number, number>();
+  for (const { event, positions } of history.sort((one, other) => one.event.timestamp - other.event.timestamp)) {
+    if (event.name === "partitions_assigned")
+      for (const { partition } of event.partitions) positions.set(partition, { atLeast: committed.get(partition) ?? 0 });
+    if (event.name === "offsets_committed" && event.success)
+      for (const { partition, offset } of event.offsets) committed.set(partition, offset);
+    if (event.name !== "record_data") continue;
+    const position = positions.get(event.partition);
+    if (position === undefined) throw new Error(`A member read ${placeOf(event)} without an assignment`);
+    if ("next" in position && event.offset !== position.next)
+      throw new Error(`A member at position ${position.next} read ${placeOf(event)}`);
+    if ("atLeast" in position && event.offset < position.atLeast)
+      throw new Error(`A member started at ${placeOf(event)}, below the committed offset ${position.atLeast}`);
+    positions.set(event.partition, { next: event.offset + 1 });
+  }
+}
