@@ -7,6 +7,7 @@ import { createTopics, type Judge, PARTITIONS, type Setup, type Trial } from "./
 /** A driver waits up to ten minutes for the right results before it reports a failure. */
 const VERDICT_WITHIN_MS = 780_000;
 const WORKLOAD_WITHIN_MS = 1_800_000;
+const START_WITHIN_MS = 600_000;
 const DAY_MS = 86_400_000;
 const MIDNIGHT_MARGIN_MS = 300_000;
 const SMOKE_TOPICS = "data fk echo max min min-suppressed min-raw dif sum sws-raw sws-suppressed cnt avg tagg".split(" ");
@@ -80,7 +81,7 @@ async function startSmokeTest({ java, ottla }: Setup, { main, applicationArgs, d
     onExit: "fail",
     onLine: (line) => (isRunning ||= line.includes("State transition from REBALANCING to RUNNING")),
   });
-  await java.until("the application to start", () => isRunning);
+  await java.until("the application to start", () => isRunning, START_WITHIN_MS);
   const driver = java.start({
     name: "driver",
     main,
