@@ -6,8 +6,6 @@ import { BOOTSTRAP, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 /** Far below the 30 s after which `close` stops waiting for a callback. */
 const PROMPTLY_MS = 10_000;
-/** Kubernetes kills a process 30 s after SIGTERM. */
-const GRACE_PERIOD_MS = 28_000;
 
 let cluster: Awaited<ReturnType<typeof startCluster>>;
 /** The client that is closed. */
@@ -64,7 +62,7 @@ async function deliveriesToNextProcess(start: Start): Promise<number> {
 }
 
 /** Starts a callback that calls `close` and then uses the client in every way. */
-async function closeDuringCallback(start: Start, close: () => unknown, withinMs = PROMPTLY_MS): Promise<void> {
+async function closeDuringCallback(start: Start, close: () => unknown): Promise<void> {
   const producer = client.producer();
   const running = start(client, async () => {
     await close();
@@ -73,8 +71,8 @@ async function closeDuringCallback(start: Start, close: () => unknown, withinMs 
     await client.producer().send("out", { value: "own producer" });
     await client.admin().listTopics();
   });
-  await cluster.clock.run(running, withinMs);
-  await cluster.clock.run(client.close(), withinMs);
+  await run(running);
+  await run(client.close());
   expect(await run(valuesOf("out"))).toEqual(["shared producer", "own producer"]);
   expect(await run(valuesOf("failed"))).toEqual([]);
   expect(() => client.producer()).toThrow(expect.objectContaining({ name: "ClosedError" }));
@@ -184,136 +182,40 @@ test("on a silent network the client closes within the grace period of Kubernete
   cluster.program.network.setFault({});
 });
 
-const silentCalls: [string, () => Promise<unknown>][] = [
-  ["a send", () => client.producer().send("out", { value: "a" })],
-  ["an admin call", () => client.admin().listTopics()],
-];
-
-describe.each(silentCalls)("when %s waits on a silent network", (_, call) => {
-  test.each([...recordCallbacks, ...otherCallbacks])("in %s, it rejects and the client closes in time", async (_, start) => {
-    const errors = recordErrors();
-    let outcome = "not started";
-    start(client, async () => {
-      cluster.program.network.setFault({ stalled: true });
-      outcome = "waiting";
-      await call().catch((error: unknown) => {
-        outcome = "rejected";
-        throw error;
-      });
-    }).catch(() => {});
-    await cluster.clock.runUntil(() => outcome === "waiting");
-    await cluster.clock.run(client.close(), 25_000).finally(() => cluster.program.network.setFault({}));
-    expect(outcome).toBe("rejected");
-    expect(errors).not.toContainEqual(expect.stringContaining("dead-letter"));
-  });
-});
-
-grpcTest("a job that reads a topic on a silent network fails, and is still waited for", async () => {
-  const events: string[] = [];
-  void startJob(client, async () => {
-    void client.close();
-    const eachRecord = (): void => {
-      cluster.program.network.setFault({ stalled: true });
-      events.push("read");
-    };
-    await client
-      .consumer({ assign: ["in"], offsetReset: "earliest" })
-      .run({ eachRecord })
-      .catch(() => events.push("failed"));
-    await delay(cluster.clock, 15_000);
-    events.push("finished");
-  });
-  await cluster.clock.runUntil(() => events.length > 0);
-  await cluster.clock.run(client.close(), 45_000).finally(() => cluster.program.network.setFault({}));
-  expect(events).toEqual(["read", "failed", "finished"]);
-});
-
-test("a producer's own timeout for closing outlasts a silent network", async () => {
-  const producer = client.producer();
-  await run(producer.send("out", { value: "a" }));
-  cluster.program.network.setFault({ stalled: true });
-  const closed = Promise.all([producer.send("out", { value: "b" }), producer.close({ timeoutMs: 60_000 }), client.close()]);
-  await cluster.clock.advance(25_000);
-  cluster.program.network.setFault({});
-  await cluster.clock.run(closed);
-  expect(await run(valuesOf("out"))).toEqual(["a", "b"]);
-});
-
-test("a callback that needs no broker for long is not taken for a silent network", async () => {
-  client = new Ottla({ bootstrap: ["nowhere:1", BOOTSTRAP].flat(), host: cluster.program, logger: false });
-  const start: Start = (ottla, eachRecord) => ottla.consumer({ assign: ["in"], offsetReset: "earliest" }).run({ eachRecord });
-  await closeDuringCallback(start, () => (void client.close(), delay(cluster.clock, 23_000)), GRACE_PERIOD_MS);
-});
-
-/** No stack trace leads through this promise. */
-const wrappedClose = (): Promise<void> => new Promise((resolve) => void client.close().then(() => resolve()));
-
-/** Replaces the client with one whose logged errors are returned. */
-function recordErrors(): string[] {
-  const errors: string[] = [];
-  const logger = { ...silentLogger, error: (_: unknown, text?: string) => void errors.push(String(text)) };
-  client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
-  return errors;
-}
-
 describe.each([...recordCallbacks, ...otherCallbacks])("%s", (_, start) => {
-  test("can await close later, beside another listener that waits for the end", async () => {
-    const events: string[] = [];
-    await closeDuringCallback(start, async () => {
+  test("can await close later", () =>
+    closeDuringCallback(start, async () => {
       const closed = client.close();
-      void closed.then(() => events.push("closed"));
       await delay(cluster.clock, 200);
       await closed;
-      await delay(cluster.clock, 200);
-      events.push("continued");
+    }));
+});
+
+describe.each([0, 1])("a callback that calls close after %i pauses", (pauses) => {
+  const start = recordCallbacks[0]?.[1];
+
+  /** @param close gets a promise that ends the callback in any case */
+  async function errorsWhile(close: (end: Promise<void>) => Promise<unknown>): Promise<string[]> {
+    const errors: string[] = [];
+    const logger = { ...silentLogger, error: (_: unknown, text?: string) => void errors.push(String(text)) };
+    client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
+    const running = start?.(client, async () => {
+      if (pauses > 0) await delay(cluster.clock, 1);
+      await close(delay(cluster.clock, 2_000));
     });
-    expect(events).toEqual(["continued", "closed"]);
+    await run(Promise.resolve(running));
+    await run(client.close());
+    return errors;
+  }
+
+  test("is told if it waits in a way that the client cannot recognize", async () => {
+    const errors = await errorsWhile(
+      (end) => new Promise((resolve) => [client.close(), end].map((each) => each.then(() => resolve(null)))),
+    );
+    expect(errors).toEqual([expect.stringContaining("void ottla.close()")]);
   });
 
-  test("finishes, and is told the fix, if it waits for close through a wrapper", async () => {
-    const errors = recordErrors();
-    await closeDuringCallback(start, wrappedClose, GRACE_PERIOD_MS);
-    expect(errors).toContainEqual(expect.stringContaining("void ottla.close()"));
+  test("is told nothing if it ignores the promise", async () => {
+    expect(await errorsWhile((end) => (void client.close(), end))).toEqual([]);
   });
-});
-
-const startJob: Start = (ottla, eachRecord) => ottla.consumer(jobs).run({ concurrency: 2, eachRecord });
-
-grpcTest("a job finishes if it shares a shutdown function with another listener", async () => {
-  const shutDown = (): Promise<void> => {
-    const done = delay(cluster.clock, 10).then(() => client.close());
-    done.catch(() => {});
-    return done;
-  };
-  await closeDuringCallback(startJob, shutDown, GRACE_PERIOD_MS);
-  expect(await deliveriesToNextProcess(startJob)).toBe(0);
-});
-
-grpcTest("a job can await the disposal of its worker", async () => {
-  const worker = client.consumer(jobs);
-  await run(worker.run({ eachRecord: () => worker[Symbol.asyncDispose]() }));
-  await run(client.close());
-  expect(await deliveriesToNextProcess(startJob)).toBe(0);
-});
-
-grpcTest("a long job is waited for by a close from outside, and by that of a job that has ended", async () => {
-  await run(cluster.ottla.producer().send("in", { value: "second job" }));
-  const events: string[] = [];
-  const close = (): Promise<unknown> => client.close().then(() => events.push("closed"));
-  let started = 0;
-  void startJob(client, async () => {
-    if (++started === 2) return void close();
-    await delay(cluster.clock, 40_000);
-    events.push("finished");
-  });
-  await cluster.clock.runUntil(() => started === 2);
-  await cluster.clock.run(close());
-  expect(events).toEqual(["finished", "closed", "closed"]);
-});
-
-test("a long callback that ignores the promise of close is told nothing", async () => {
-  const errors = recordErrors();
-  const start: Start = (ottla, eachRecord) => ottla.consumer(group).run({ eachRecord });
-  await closeDuringCallback(start, () => (void client.close(), delay(cluster.clock, 22_000)), GRACE_PERIOD_MS);
-  expect(errors).toEqual([]);
 });

@@ -48,21 +48,13 @@ describe("after a restore", () => {
     expect(values).toEqual(named("new", count));
   });
 
-  const billing = { group: "billing", autoCommit: false, offsetReset: "earliest" } as const;
-  test.each([
-    ["topics", "with"],
-    ["topics", "without"],
-    ["assign", "with"],
-    ["assign", "without"],
-  ])(
-    "a consumer with %s continues at the group's offset, %s a commit in flight, although its topic has lost nothing",
-    async (option, flight) => {
+  test.each(["with", "without"])(
+    "a member continues at the group's offset, %s a commit in flight, although its topic has lost nothing",
+    async (flight) => {
       await using cluster = await restorable();
       await cluster.create("orders");
       await cluster.send("orders", records("old", 3));
-      const ottla = cluster.client();
-      const consumer =
-        option === "topics" ? ottla.consumer({ ...billing, topics: ["orders"] }) : ottla.consumer({ ...billing, assign: ["orders"] });
+      const consumer = cluster.client().consumer({ group: "billing", topics: ["orders"], autoCommit: false });
       const values = collect(consumer);
       const commit = (offset: number) => consumer.commit([{ topic: "orders", partition: 0, offset }]);
       await cluster.clock.runUntil(() => values.length === 3);
@@ -75,24 +67,8 @@ describe("after a restore", () => {
       await cluster.clock.advance(15_000);
       await committing;
       expect(values).toEqual(["old 0", "old 1", "old 2", "old 1", "old 2"]);
-      expect(await cluster.clock.run(consumer.committed())).toMatchObject([{ offset: 1 }]);
     },
   );
-
-  test("a consumer with a start offset of its own ignores the group's offset", async () => {
-    await using cluster = await restorable();
-    await cluster.create("orders");
-    await cluster.send("orders", records("old", 3));
-    const consumer = cluster.client().consumer({ ...billing, assign: [{ topic: "orders", partition: 0, offset: 0 }] });
-    const values = collect(consumer);
-    await cluster.clock.runUntil(() => values.length === 3);
-    await cluster.clock.run(consumer.commit([{ topic: "orders", partition: 0, offset: 1 }]));
-    const backup = await cluster.backUp();
-    await cluster.clock.run(consumer.commit());
-    await cluster.restore(backup);
-    await cluster.clock.advance(15_000);
-    expect(values).toEqual(named("old", 3));
-  });
 
   grpcTest("a worker of a share group gets each new job", async () => {
     await using cluster = await restorable();
@@ -219,15 +195,11 @@ test("restarts without a restore make no consumer read a record again", async ()
   await cluster.send("orders", records("old", 3));
   const member = collect(cluster.client().consumer({ group: "billing", topics: ["orders"], autoCommitIntervalMs: 200 }));
   const atEnd = collect(cluster.client().consumer({ assign: ["orders"] }));
-  const assigned = collect(
-    cluster.client().consumer({ group: "audit", assign: ["orders"], offsetReset: "earliest", autoCommitIntervalMs: 200 }),
-  );
   for (let restart = 0; restart < 2; restart++) {
     await cluster.clock.advance(5_000);
     await cluster.backUp();
   }
   await cluster.send("orders", records("new", 3));
   await cluster.clock.advance(10_000);
-  expect(assigned).toEqual(member);
   expect([member, atEnd]).toEqual([[...named("old", 3), ...named("new", 3)], named("new", 3)]);
 });

@@ -6,7 +6,6 @@ import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
 import { canDetectProtocol } from "./connection/own-network.ts";
 import { parseSecurity, securityOptionNames, type SecurityOptions } from "./connection/security.ts";
-import { limitSilence, SILENCE } from "./connection/silence-limit.ts";
 import type { Protocol } from "./connection/transport.ts";
 import type { Assignable, RecordOf } from "./consumer/api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
@@ -213,7 +212,7 @@ export class Ottla implements AsyncDisposable {
   /**
    * Closes the consumers, which finish their running callbacks and commit; then the producers, which flush; then the connections. Callbacks
    * can use the client and its producers until they have finished. Running jobs are waited for however long they take, other callbacks for
-   * 30 s. Once no broker has responded for 20 s, all sends and calls reject. A process does not exit while it has an open client.
+   * 30 s. The flush ends early once no broker has responded for 20 s. A process does not exit while it has an open client.
    *
    * If one of those callbacks awaits `close`, it resolves immediately, and the client closes when the callback has finished.
    */
@@ -227,11 +226,7 @@ export class Ottla implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    using _ = limitSilence(
-      this.#cluster,
-      () => this.#giveUp(),
-      () => this.#cluster.flushesWithOwnTimeout === 0,
-    );
+    this.#cluster.shutdownSinceMs = this.#host.clock.monotonicMs();
     if (this.#consumers.size > 0) await closeAll(this.#consumers);
     this.#acceptsConsumers = false;
     // Those that callbacks have created meanwhile.
@@ -242,13 +237,6 @@ export class Ottla implements AsyncDisposable {
     await Promise.all([closeAll(this.#transactionalProducers), closeAll(this.#producers)]);
     this.#cluster.close();
     if (this.#ownsHost) await this.#host.network.close();
-  }
-
-  /** Fails everything that waits for a broker, so that the callbacks can finish. */
-  #giveUp(): void {
-    this.#acceptsConsumers = false;
-    this.#isOpen = false;
-    this.#cluster.close(new ClosedError("continue", "this client", `closed, because ${SILENCE} of its shutdown`));
   }
 
   #checkOpen(action: string): void {
@@ -264,7 +252,7 @@ function addTo<T extends AsyncDisposable>(parts: Set<AsyncDisposable>, part: T):
 async function closeAll(parts: Set<AsyncDisposable>): Promise<void> {
   const open = [...parts];
   parts.clear();
-  await Promise.all(open.map((part) => (part instanceof ShareConsumer ? part.closeAndWait() : part[Symbol.asyncDispose]())));
+  await Promise.all(open.map((part) => part[Symbol.asyncDispose]()));
 }
 
 /** The options for a client in another thread. They cannot be cloned if they contain functions, such as one that gets tokens. */

@@ -140,14 +140,9 @@ export class BrokerConnections {
     return failures.some((failure) => failure === null || !isWholeClusterError(failure.error));
   }
 
-  /** The monotonic time of the last frame from any broker. */
-  get heardMs(): number {
-    return Math.max(...this.#all.map(({ heardMs }) => heardMs));
-  }
-
-  /** Whether a broker seems to be down. */
-  get isAnySuspect(): boolean {
-    return this.#all.some(({ suspect }) => suspect);
+  /** The monotonic time of the last frame from any broker, if one of them seems to be down; otherwise null. */
+  get silentSinceMs(): number | null {
+    return this.#all.some(({ suspect }) => suspect) ? Math.max(...this.#all.map(({ heardMs }) => heardMs)) : null;
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */

@@ -84,8 +84,8 @@ export class Cluster {
   readonly topicCodecs: TopicCodecs;
   /** Used only if the protocol is `kafka`. */
   readonly kafka: KafkaCluster;
-  /** How many producers are closing with a timeout that the application has chosen, which a silent network does not shorten. */
-  flushesWithOwnTimeout = 0;
+  /** The monotonic time at which the client began to close its consumers and producers; null before that. */
+  shutdownSinceMs: number | null = null;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();
@@ -272,14 +272,9 @@ export class Cluster {
     }
   }
 
-  /** The monotonic time of the last frame from any broker. */
-  get heardMs(): number {
-    return this.#connections.heardMs;
-  }
-
-  /** Whether a broker seems to be down. */
-  get isAnySuspect(): boolean {
-    return this.#connections.isAnySuspect;
+  /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */
+  get silentSinceMs(): number | null {
+    return this.#connections.silentSinceMs;
   }
 
   /** The reasons why brokers cannot be reached; null if there are none. */
@@ -287,9 +282,9 @@ export class Cluster {
     return this.#connections.connectionErrors;
   }
 
-  close(reason: ClosedError = new ClosedError("continue", "this client")): void {
+  close(): void {
     this.#failureDetector.close();
-    this.#closing.abort(reason);
+    this.#closing.abort(new ClosedError("continue", "this client"));
     this.#connections.close();
   }
 

@@ -22,7 +22,6 @@ export class AssignedPartitions implements PartitionSource {
   readonly #earlyPauseCalls: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
   readonly #missing: MissingTopics;
   #started: Promise<void> | null = null;
-  #isCheckingOffsets = false;
 
   constructor(options: AssignmentOptions) {
     this.#options = options;
@@ -85,7 +84,7 @@ export class AssignedPartitions implements PartitionSource {
       this.#topics.unwatch();
       throw error;
     }
-    this.#startReading(found);
+    this.partitions.start(found);
     this.hasStarted = true;
   }
 
@@ -94,34 +93,13 @@ export class AssignedPartitions implements PartitionSource {
     if (deleted !== null) this.partitions.setFailure(deleted);
     else if (!this.#options.settings.untilEnd) for (const added of this.#topics.newPartitions(this.partitions.all)) void this.#add(added);
     this.partitions.leadersMayHaveMoved();
-    void this.#checkOffsets();
-  }
-
-  /** After a restore from a backup, the consumer continues where a restart of its program would. */
-  #startReading(partitions: readonly Partition[]): void {
-    const { commits, settings } = this.#options;
-    const followsGroup = ({ topic, partition }: Partition): boolean => {
-      const entryFor = (number: number | null) =>
-        settings.assignments.find((each) => each.name === topic.name && each.partition === number);
-      return (entryFor(partition) ?? entryFor(null))?.start === null;
-    };
-    commits?.watchForRollback(partitions.filter(followsGroup), (partition) => this.partitions.returnToCommitted(partition));
-    this.partitions.start(partitions);
-  }
-
-  async #checkOffsets(): Promise<void> {
-    const { commits, signal } = this.#options;
-    if (commits === null || this.#isCheckingOffsets) return;
-    this.#isCheckingOffsets = true;
-    await commits.checkForRollback({ signal }).catch(() => {}); // the next refresh of the metadata, or the next commit, checks again
-    this.#isCheckingOffsets = false;
   }
 
   async #add(added: readonly Partition[]): Promise<void> {
     this.partitions.add(added);
     try {
       await setStartOfAddedPartitions(this.#options, added);
-      this.#startReading(added);
+      this.partitions.start(added);
     } catch (error) {
       // A ConsumeError keeps its own code; any other error is reported as REQUEST_TIMED_OUT.
       for (const partition of added) this.partitions.failPartition(partition, "REQUEST_TIMED_OUT", error);

@@ -53,8 +53,6 @@ export class Commits {
   /** null for a consumer that is not a member of the group. */
   #committer: Committer | null = null;
   readonly #rollback: OffsetRollback;
-  /** Describes the last offset that has gone back, for a consumer that is not a member. Commits that began before it fail with it. */
-  #lastRollback: ProtocolError | null = null;
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
   /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
@@ -78,23 +76,6 @@ export class Commits {
     member.afterHeartbeat = (limits) => this.#rollback.check(limits);
   }
 
-  /** For a consumer that is not a member: calls `goBack` when the group's offset for one of these partitions has gone back. */
-  watchForRollback(partitions: readonly Partition[], goBack: (partition: Partition) => void): void {
-    for (const partition of partitions) this.#rollback.onCommitted(partition, partition.committed);
-    this.#rollback.onRolledBack = (partition, { offset, leaderEpoch }, error) => {
-      this.#cluster.logger.warn({ group: this.#group }, `${error.message}; continuing at the group's offset`);
-      this.#lastRollback = error;
-      this.#noteCommitted(partition, offset, leaderEpoch);
-      goBack(partition);
-    };
-  }
-
-  /** Every commit does this too.
-   * @throws ProtocolError */
-  checkForRollback(limits: CallLimits): Promise<void> {
-    return this.#rollback.check(limits);
-  }
-
   /** Called when the member has given up partitions. Commits that still wait must not overwrite the offsets of their next owner. */
   onReleased(partitions: readonly Partition[]): void {
     for (const partition of partitions) this.#released.add(partition);
@@ -105,11 +86,7 @@ export class Commits {
   commitOffsets(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
     const earlier = this.#lastCommit;
     const withEpochs = offsets.map(withEpoch);
-    const rollbackAtStart = this.#lastRollback;
-    const stored = abortable(earlier, limits.signal).then(() => {
-      this.#throwIfRolledBackSince(rollbackAtStart);
-      return this.#store(withEpochs, limits);
-    });
+    const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
     // If this commit is aborted before its turn, `earlier` may still be running, so the next commit must wait for `earlier` instead.
     this.#lastCommit = stored.catch(() => earlier); // the caller gets the error through `stored`
     return stored;
@@ -253,11 +230,8 @@ export class Commits {
 
   #noteCommitted(partition: Partition, offset: number, leaderEpoch: number): void {
     partition.noteCommitted(offset, leaderEpoch);
-    if (this.#committer !== null || this.#rollback.isChecked(partition)) this.#rollback.onCommitted(partition, offset);
-  }
-
-  #throwIfRolledBackSince(known: ProtocolError | null): void {
-    if (this.#lastRollback !== null && this.#lastRollback !== known) throw this.#lastRollback;
+    // Only a member has its partitions to itself. The offsets of other consumers may be reset while they run.
+    if (this.#committer !== null) this.#rollback.onCommitted(partition, offset);
   }
 
   async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
@@ -310,7 +284,6 @@ export class Commits {
   ): Promise<pb.CommitOffsetsAnswer> {
     const committer = this.#committer;
     const removalsAtStart = committer?.removalCount;
-    const rollbackAtStart = this.#lastRollback;
     const throwIfRemoved = (): void => {
       if (committer?.removalCount !== removalsAtStart)
         throw new ProtocolError("UNKNOWN_MEMBER_ID", `Group "${this.#group}" removed this consumer before its offsets were committed`);
@@ -325,13 +298,12 @@ export class Commits {
       const commit = nextCommit();
       const isStale = (error: ErrorName): boolean => committer?.isStale(error) === true;
       try {
-        const answer = await this.#rollback.guard(limits, (guarded) => {
-          this.#throwIfRolledBackSince(rollbackAtStart);
-          return (
+        const answer = await this.#rollback.guard(
+          limits,
+          (guarded) =>
             transaction?.commitOffsets(this.#cluster, { ...commit, member }, { ...guarded, onUnanswered }) ??
-            this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded)
-          );
-        });
+            this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded),
+        );
         // A classic member that rejoins may keep its generation. The group then accepts these offsets, although the member has already
         // started its partitions again at older ones.
         if (transaction !== undefined) throwIfRemoved();

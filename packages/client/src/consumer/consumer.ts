@@ -424,10 +424,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     try {
       await abortable(this.#callbacksEnded(), limit.signal);
     } catch (error) {
-      logger.error(
-        { error: messageOf(error) },
-        "the consumer was closed while its callback was still running, so its record is delivered again. If the callback itself waits for close(), call close() there without waiting for it",
-      );
+      logger.warn({ error: messageOf(error) }, "the consumer was closed while its callback was still running");
     } finally {
       limit.cancel();
     }

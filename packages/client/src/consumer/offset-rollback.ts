@@ -6,8 +6,8 @@ import type { Partition } from "./partition.ts";
 type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
 
 /**
- * Notices that the committed offsets of a consumer have gone back, as they do when the cluster is restored from a backup. Whatever the
- * consumer has written to the cluster since then is lost too, so it must continue from the group's offsets, even where the logs that it reads
+ * Notices that the committed offsets of a group member have gone back, as they do when the cluster is restored from a backup. Whatever the
+ * member has written to the cluster since then is lost too, so it must continue from the group's offsets, even where the logs that it reads
  * have lost nothing.
  */
 export class OffsetRollback implements RestoreCheck {
@@ -18,10 +18,6 @@ export class OffsetRollback implements RestoreCheck {
   readonly #lowest = new Map<Partition, number>();
   /** The metadata's `invalidationCount` at the last successful check. */
   #checkedAt: number;
-  /** Called for each offset that has gone back. By default it throws, which makes a member give up its partitions and join again. */
-  onRolledBack: (partition: Partition, found: pb.FetchedOffset, error: ProtocolError) => void = (_partition, _found, error) => {
-    throw error;
-  };
 
   constructor(cluster: Cluster, group: string, fetchOffsets: FetchOffsets) {
     this.#cluster = cluster;
@@ -38,33 +34,27 @@ export class OffsetRollback implements RestoreCheck {
     this.#lowest.set(partition, offset);
   }
 
-  isChecked(partition: Partition): boolean {
-    return this.#lowest.has(partition);
-  }
-
   /** Called before a commit, which may lower the offset even if it seems to fail. */
   onCommitting(partition: Partition, offset: number): void {
     if (offset < (this.#lowest.get(partition) ?? -1)) this.#lowest.set(partition, offset);
   }
 
-  /** Compares the group's offsets with those that the consumer has committed, if the cluster may have restarted since the last check.
-   * @throws ProtocolError, also from {@link onRolledBack} */
+  /** Compares the group's offsets with those that the member has committed, if the cluster may have restarted since the last check.
+   * @throws ProtocolError FENCED_MEMBER_EPOCH if they have gone back, which makes the member give up its partitions and join again */
   async check(limits: CallLimits): Promise<void> {
     if (!this.isDue) return;
     // Commits go on meanwhile, so only what holds both before and after the request is certain.
     const before = new Map(this.#lowest);
-    for (const [partition, found] of await this.#fetchOffsets([...before.keys()], limits)) {
-      const { offset, pending } = found;
+    for (const [partition, { offset, pending }] of await this.#fetchOffsets([...before.keys()], limits)) {
       // Kafka confirms the commit of a transaction while its offsets are still pending.
       if (pending && this.#cluster.knownProtocol === "kafka") continue;
       const expected = Math.min(before.get(partition) ?? -1, this.#lowest.get(partition) ?? -1);
       // A missing offset proves nothing: it is deleted with its topic.
       if (offset < 0 || offset >= expected) continue;
-      const error = new ProtocolError(
+      throw new ProtocolError(
         "FENCED_MEMBER_EPOCH",
         `Group "${this.#group}" has offset ${offset} for ${partition.label}, although ${expected} was committed, as after a restore from a backup`,
       );
-      this.onRolledBack(partition, found, error);
     }
     this.#checkedAt = this.#cluster.metadata.invalidationCount;
   }

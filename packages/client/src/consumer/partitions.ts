@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { abortable, onAbort } from "../connection/abortable.ts";
+import { abortable } from "../connection/abortable.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "./api.ts";
 import { Fetcher } from "./fetcher.ts";
@@ -58,11 +58,12 @@ export class Partitions {
       onLogChanged: (partition, change, logStartOffset) => this.#onLogChanged(partition, change, logStartOffset),
       onFailed: (partition, error) => this.#fail(partition, error),
     });
-    this.#ready = new ReadyPartitions(options, this.#fetcher, (partition) => this.markReady(partition));
-    // A consumer that a callback has created during the shutdown is still open when the client gives up on a silent network.
-    const stopListening = onAbort(cluster.closing, () => this.setFailure(cluster.closing.reason));
+    this.#ready = new ReadyPartitions(
+      options,
+      this.#fetcher,
+      (partition) => this.markReady(partition),
+    );
     const close = (): void => {
-      stopListening();
       this.#fetcher.close();
       for (const partition of this.#all) partition.codecWait?.cancel();
       this.#wake();
@@ -175,14 +176,6 @@ export class Partitions {
   /** Delivers the records of the partition again from `offset` on, because the reader did not process them. */
   rewind(partition: Partition, offset: number): void {
     this.#fetcher.onBufferFreed(partition.rewind(offset));
-  }
-
-  /** Delivers the records from the group's offset on again. A failed partition keeps its error. */
-  returnToCommitted(partition: Partition): void {
-    if (partition.failure !== null) return;
-    // Records before the group's offset may be unfinished after a seek.
-    this.#fetcher.onBufferFreed(partition.seek(Math.min(partition.committed, partition.processed)));
-    this.#wake();
   }
 
   /** Called when the partition may have records to deliver. */

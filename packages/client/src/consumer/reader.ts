@@ -123,7 +123,7 @@ export class Reader<R> {
     const { cluster, closing, finishClose } = this.#options;
     try {
       // A sequential run awaits its callbacks itself, so they need not be tracked one by one.
-      await cluster.callbacks.run(run);
+      await cluster.callbacks.track(run());
     } finally {
       this.#end();
       if (closing.aborted) await finishClose();
@@ -169,7 +169,7 @@ export class Reader<R> {
       settings,
       budget: this.#budget,
       signals: signal === undefined ? [closing] : [closing, signal],
-      process: (task, runEnding, pause) => cluster.callbacks.run(() => attempts.process(task, runEnding, pause)),
+      process: (task, runEnding, pause) => cluster.callbacks.track(attempts.process(task, runEnding, pause)),
     });
     this.#parallel = { run, caller, isConcurrent: settings.concurrency > 1 || settings.order === "key" };
     try {

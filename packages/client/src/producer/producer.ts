@@ -1,6 +1,5 @@
 import { deadline, messageOf, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
-import { limitSilence, SILENCE } from "../connection/silence-limit.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";
 import { wholeNumberOption } from "../options.ts";
@@ -30,6 +29,7 @@ import {
 } from "./unsent-errors.ts";
 import { SendAllCall, SingleSendCall, type SendCall, remainingBytes } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
+import { limitSilence } from "./silence-limit.ts";
 import { TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
 import { TransactionalId } from "./transactions/transactional-id.ts";
@@ -65,11 +65,7 @@ export class Producer implements AsyncDisposable {
   constructor(cluster: Cluster, options: ProducerOptions, onClosed: (producer: Producer) => void) {
     this.#cluster = cluster;
     this.#settings = producerSettings(options);
-    const stopListening = onAbort(cluster.closing, () => void this.close());
-    this.#onClosed = () => {
-      stopListening();
-      onClosed(this);
-    };
+    this.#onClosed = () => onClosed(this);
     const { transactionalId: name, transactionTimeoutMs, deliveryTimeoutMs: timeoutMs } = this.#settings;
     const id = name === null ? null : new TransactionalId({ cluster, name, transactionTimeoutMs, timeoutMs });
     this.#transactions = id === null ? null : new Transactions({ cluster, id, timeoutMs, recordSender: this.#recordSender() });
@@ -217,11 +213,10 @@ export class Producer implements AsyncDisposable {
 
   async #close(timeoutMs: number, { endsAtSilence }: { endsAtSilence: boolean }): Promise<void> {
     const silence = new AbortController();
-    using _ = endsAtSilence ? limitSilence(this.#cluster, () => silence.abort(new Error(SILENCE))) : null;
+    using _ = endsAtSilence ? limitSilence(this.#cluster, (reason) => silence.abort(reason)) : null;
     // A child signal, which aborts when the whole client is closed.
     using closing = createChildSignal(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
-    if (!endsAtSilence) this.#cluster.flushesWithOwnTimeout++;
     try {
       const signal = AbortSignal.any([limit.signal, silence.signal]);
       await this.#transactions?.close(signal);
@@ -229,13 +224,11 @@ export class Producer implements AsyncDisposable {
     } catch (error) {
       this.#cluster.logger.warn({ error: messageOf(error) }, "the producer was closed before all records were acknowledged");
     } finally {
-      if (!endsAtSilence) this.#cluster.flushesWithOwnTimeout--;
       limit.cancel();
       this.#timeoutCheck?.cancel();
       for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
-      const when = silence.signal.aborted ? `when ${SILENCE}` : `after ${timeoutMs} ms of flushing`;
-      const why = closing.signal?.aborted ? messageOf(closing.signal.reason) : `the producer was closed ${when}`;
-      this.#pipeline.close(this.#topicQueues.partitionQueues(), why);
+      const when = silence.signal.aborted ? `when ${messageOf(silence.signal.reason)}` : `after ${timeoutMs} ms of flushing`;
+      this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
       this.#topicQueues.close();
       this.#onClosed();
     }

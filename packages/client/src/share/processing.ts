@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/runtime";
+import { isThenable, messageOf } from "@ottla/runtime";
 import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import { onAbort } from "../connection/abortable.ts";
@@ -159,13 +159,15 @@ export class RecordProcessor {
     if (!held.isLost) void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true });
   }
 
-  #call(decoded: unknown, held: HeldRecord): Promise<void> {
+  #call(decoded: unknown, held: HeldRecord): Promise<void> | void {
     const { callback, timeoutMs } = this.#work;
-    const run = (): Promise<void> => this.#callbacks.runJob(() => callback(decoded, held));
-    if (timeoutMs === null) return run();
+    if (timeoutMs === null) {
+      const result = callback(decoded, held);
+      return isThenable(result) ? this.#callbacks.track(result) : undefined;
+    }
     return withTimeout(this.#cluster.host.clock, timeoutMs, (timeout) => {
       onAbort(timeout, () => held.abort(timeout.reason));
-      return run();
+      return this.#callbacks.track(callback(decoded, held));
     });
   }
 
@@ -200,7 +202,7 @@ export class RecordProcessor {
     const { logger } = this.#cluster;
     // This consumer has lost the record's lock, so it can no longer acknowledge the record.
     if (held.isLost) return;
-    if (this.#ending.aborted && (this.#cluster.closing.aborted || isCausedByClose(error))) {
+    if (this.#ending.aborted && isCausedByClose(error)) {
       logger.warn({ topic, partition, offset, error: messageOf(error) }, "the shutdown has interrupted a job; this attempt does not count");
       return this.#releaseUntouched(held);
     }

@@ -42,10 +42,7 @@ export class GroupCallbacks {
     const limit = deadline(host.clock, rebalanceTimeoutMs / 3, name);
     try {
       const named = partitions.map(({ topic, partition }) => ({ topic: topic.name, partition }));
-      await abortable(
-        this.#scope.run(() => callbacks[name]?.(named, this.#consumer)),
-        limit.signal,
-      );
+      await abortable(this.#scope.track(callbacks[name]?.(named, this.#consumer)), limit.signal);
     } catch (error) {
       logger.error({ group, error: messageOf(error) }, `${name} of group "${group}" failed: ${messageOf(error)}`);
     } finally {

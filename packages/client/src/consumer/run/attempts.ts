@@ -24,7 +24,7 @@ export function attemptFunction(cluster: Cluster, settings: RunSettings, group: 
 
 function untracedAttemptFunction({ host, callbacks }: Cluster, { callback, timeoutMs }: RunSettings): AttemptFunction {
   if (timeoutMs !== null)
-    return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.run(() => callback(next, { attempt, signal })));
+    return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.track(callback(next, { attempt, signal })));
   // A function such as `console.log`, or one with a default for its second parameter, must get only the record.
   if (callback.length < 2) return (next) => callback(next);
   return (next, attempt) => callback(next, new AttemptWithoutTimeout(attempt));
@@ -104,7 +104,7 @@ export class TaskRetrier {
         return true;
       } catch (error) {
         const { topic, partition, offset } = task.records[0];
-        if (signal.aborted && (this.#cluster.closing.aborted || isCausedByClose(error))) return false;
+        if (signal.aborted && isCausedByClose(error)) return false;
         if (!isUnrecoverable(error) && stalledSends.anySince(mark)) {
           logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
           if (await pauseFor((ended) => stalledSends.waitUntilNone(ended))) continue;

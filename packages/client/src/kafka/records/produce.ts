@@ -56,10 +56,6 @@ export class KafkaProduceChannel implements ProduceChannel {
     return this.#stream.connect();
   }
 
-  probeIfIdle(): Promise<void> | null {
-    return this.#stream.probeIfIdle();
-  }
-
   async request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse> {
     const { topics, unknown } = byTopic(this.#cluster.topicIds, request.partitions);
     const { minVersion, maxVersion } = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;

@@ -105,7 +105,7 @@ export class Transactions {
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;
     try {
-      result = await cluster.callbacks.run(() => callback(transaction));
+      result = await cluster.callbacks.track(callback(transaction));
       // Waits until everything in the transaction is acknowledged.
       await transaction.complete();
     } catch (error) {
