@@ -224,9 +224,10 @@ export class SharePartition implements WaitingFetch {
 
   async #scan(wanted: number): Promise<void> {
     const { downloadsEnded } = this.partition;
-    this.#awaitedDownload = null;
     try {
       await this.#search.findUntil(wanted, () => this.requireOpen());
+      // Not before the scan: concurrent fetches would keep each other from waiting, and block the event loop.
+      this.#awaitedDownload = null;
     } catch (error) {
       if (!(error instanceof DownloadPendingError)) throw error;
       this.#awaitedDownload = downloadsEnded + 1;
