@@ -84,6 +84,7 @@ test.each([
   await elect(at);
   expect((await at.status()).problems).toContainEqual(expect.objectContaining({ topic: "t", offsets: { from: 0, until: 60 } }));
   await expect(at.run(at.client().producer({ deliveryTimeoutMs: 1000 }).send("t", { value: "early" }))).rejects.toThrow("does not lead");
+  expect(await at.run(at.admin().describeHealth())).toMatchObject({ healthy: false, offline: 1 });
   expect(await at.run(at.admin().describeLogDirs({ nodes: [2] }))).toMatchObject([
     { partitions: [{ hindered: expect.stringContaining("from the object store") }] },
   ]);

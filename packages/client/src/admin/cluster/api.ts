@@ -61,7 +61,7 @@ export interface LogDirPartition {
   readonly logEndOffset: number;
   /** Damaged offsets, which cannot be read: from `from` up to `until`, exclusive. */
   readonly damaged: readonly { readonly from: number; readonly until: number }[];
-  /** Why this replica cannot follow its leader at present; empty if it follows or leads. */
+  /** Why this replica cannot follow its leader at present, or lead although it is elected; empty if it follows or leads. */
   readonly hindered: string;
 }
 

@@ -21,7 +21,15 @@ export function summarizeCluster(
 ): ClusterSummary {
   const silent = mayDescribeNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
-  const troubleCounts = countTroubles(partitions);
+  const hindered = new Set(
+    directories.flatMap(({ nodeId, partitions: logs }) =>
+      logs.flatMap((log) => (log.hindered ? `${nodeId} ${log.topic} ${log.partition}` : [])),
+    ),
+  );
+  const unready = new Set(
+    topics.flatMap((topic) => topic.partitions.filter((one) => hindered.has(`${one.leader} ${topic.name} ${one.partition}`))),
+  );
+  const troubleCounts = countTroubles(partitions.filter((one) => !unready.has(one)));
   const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);
   // Before version 4.0, Kafka does not list a fenced broker, but partitions still name it as a replica.
@@ -36,6 +44,11 @@ export function summarizeCluster(
     // Kafka with ZooKeeper, and some managed services, never describe a quorum.
     ...(quorum === null && mayDescribeNodes && !isKafka ? ["no controller leads, or none answers"] : []),
     ...troubleTexts(troubleCounts),
+    ...partitionCountTexts(
+      unready.size,
+      "has a leader that is not ready (see backup status)",
+      "have leaders that are not ready (see backup status)",
+    ),
     ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
     ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
     ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
@@ -53,7 +66,7 @@ export function summarizeCluster(
     headline: headlineOf(healthy, longTransactions.length > 0 || backup?.behind === true || (backup?.warnings.length ?? 0) > 0),
     topics: topics.length,
     partitions: partitions.length,
-    offline: troubleCounts.offline,
+    offline: troubleCounts.offline + unready.size,
     belowMinIsr: troubleCounts["below-min-isr"],
     underReplicated: troubleCounts["under-replicated"],
     reassigning,
