@@ -156,6 +156,7 @@ describe("a transaction that stays open", () => {
       backup: async () => (backup = await cluster.backUp()),
       restore: () => cluster.restore(backup),
       "restore-while-committing": () => (cluster.clock.after(1_000, end), cluster.restore(backup)),
+      "delete-debit": () => cluster.fresh((other) => other.admin().deleteRecords([{ topic: "debits", partition: 0, before: 1 }])),
       "other-debit": () => cluster.send("debits", [{ value: "other" }]),
     };
     return Object.assign(cluster, {
@@ -182,6 +183,11 @@ describe("a transaction that stays open", () => {
       await using cluster = await begin();
       expect(await cluster.play(script)).toEqual(["TRANSACTION_ABORTABLE aborted", "next"]);
     });
+
+  grpcTest("commits although one of its records was deleted on purpose", async () => {
+    await using cluster = await begin();
+    expect(await cluster.play("debit delete-debit backup credit")).toEqual(["committed", "credit", "next"]);
+  });
 
   test("commits if the restored cluster has all of it", async () => {
     await using cluster = await begin();

@@ -59,7 +59,8 @@ export class OpenBatch {
     const batch = this.#batch;
     if (batch !== null && batch.generation !== partition.generation) return false;
     if (!this.#contains(offset)) {
-      const why = batch === null ? "no batch of it is being processed" : `the batch has offsets ${batch.firstOffset} to ${batch.lastOffset}`;
+      const why =
+        batch === null ? "no batch of it is being processed" : `the batch has offsets ${batch.firstOffset} to ${batch.lastOffset}`;
       throw new OptionError("offset", `Cannot redeliver ${partition.label} from offset ${offset}: ${why}; use seek for other records`);
     }
     const from = Math.min(offset, this.#redeliverFrom ?? offset);

@@ -58,11 +58,7 @@ export class Partitions {
       onLogChanged: (partition, change, logStartOffset) => this.#onLogChanged(partition, change, logStartOffset),
       onFailed: (partition, error) => this.#fail(partition, error),
     });
-    this.#ready = new ReadyPartitions(
-      options,
-      this.#fetcher,
-      (partition) => this.markReady(partition),
-    );
+    this.#ready = new ReadyPartitions(options, this.#fetcher, (partition) => this.markReady(partition));
     const close = (): void => {
       this.#fetcher.close();
       for (const partition of this.#all) partition.codecWait?.cancel();

@@ -26,11 +26,7 @@ export class ReadyPartitions {
   decodesLazily = false;
 
   /** @param onDecodable called when a partition no longer waits for a codec */
-  constructor(
-    { cluster, settings, signal }: ReadyPartitionsOptions,
-    fetcher: Fetcher,
-    onDecodable: (partition: Partition) => void,
-  ) {
+  constructor({ cluster, settings, signal }: ReadyPartitionsOptions, fetcher: Fetcher, onDecodable: (partition: Partition) => void) {
     this.#cluster = cluster;
     this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes);
     this.#closing = signal;

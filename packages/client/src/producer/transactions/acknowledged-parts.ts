@@ -1,6 +1,6 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
 import type { RestoreCheck } from "../../connection/restore-check.ts";
 import type { RecordMetadata } from "../api.ts";
 
@@ -76,12 +76,16 @@ export class AcknowledgedParts implements RestoreCheck {
         record,
       }));
     });
-    for (const [{ record }, found] of await listOffsets(this.#cluster, requests, 0, limits)) {
+    for (const [{ topic, partition, record }, found] of await listOffsets(this.#cluster, requests, 0, limits)) {
       if (found instanceof ProtocolError && found.retriable && this.#cluster.metadata.topicError(record.topic) === null) throw found;
       // A topic may be deleted during a transaction, and so may its oldest records.
-      if (found instanceof ProtocolError || found.offset > record.offset) continue;
-      if (found.offset < record.offset || found.timestamp !== record.timestamp)
-        return `its record at offset ${record.offset} of ${record.topic}-${record.partition}`;
+      if (found instanceof ProtocolError || (found.offset === record.offset && found.timestamp === record.timestamp)) continue;
+      // An older broker ignores `atOffset`, and responds with the end of the log.
+      if (found.offset > record.offset && found.timestamp === -1) continue;
+      const [start] = (await listOffsets(this.#cluster, [{ topic, partition, timestamp: EARLIEST_TIMESTAMP }], 0, limits)).values();
+      if (start instanceof ProtocolError) throw start;
+      if (start === undefined || start.offset <= record.offset)
+        return `its record at offset ${record.offset} of ${record.topic}-${partition}`;
     }
     return null;
   }
