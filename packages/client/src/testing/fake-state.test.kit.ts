@@ -55,9 +55,10 @@ export class FakeState {
       return { case: call.case, value: { groups: call.value.groups.map((id) => this.membership.describe(id)) } };
     if (call.case === "describeTransactions") {
       const transactions = call.value.transactionalIds.flatMap((transactionalId) => {
-        const { producerId, producerEpoch } = this.transactions.byId.get(transactionalId) ?? {};
+        const { producerId, producerEpoch, offsets = [] } = this.transactions.byId.get(transactionalId) ?? {};
         if (producerId === undefined || producerEpoch === undefined) return [];
-        return pb.TransactionDescription.create({ transactionalId, producerId, producerEpoch });
+        const groups = offsets.map(({ group }) => group);
+        return pb.TransactionDescription.create({ transactionalId, producerId, producerEpoch, groups });
       });
       return { case: call.case, value: pb.DescribeTransactionsAnswer.create({ transactions }) };
     }
