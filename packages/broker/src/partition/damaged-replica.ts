@@ -17,6 +17,7 @@ export function damagedReplica({ topicId, index, log }: Partition, unclean: bool
   if (kind === null) return null;
   // Only the part before the damage counts when the controllers compare replicas.
   const endOffset = Math.max(log.startOffset, Math.min(log.endOffset, log.damagedRanges[0]?.from ?? Infinity));
-  const lastEpoch = endOffset > log.startOffset ? (log.epochAt(endOffset - 1) ?? -1) : -1;
+  // A log that has deleted all its records keeps the epoch at its start.
+  const lastEpoch = endOffset > 0 ? (log.epochAt(Math.max(log.startOffset, endOffset - 1)) ?? -1) : -1;
   return { topicId: uuidToBytes(topicId), partition: index, kind, lastEpoch, endOffset };
 }

@@ -158,6 +158,27 @@ test("a leader that was dead when it was elected, and has a damaged log, is not 
   expect(events(decisions, "unclean").at(-1)).toContain(`that of broker ${other} has the most; its log ends at offset 38 of epoch 0`);
 });
 
+test.each([
+  { otherEnd: 13, winner: "emptied" },
+  { otherEnd: 16, winner: "other" },
+] as const)(
+  "a candidate that has deleted all its 15 records, and a log that ends at $otherEnd: the $winner one is elected",
+  ({ otherEnd, winner }) => {
+    const decisions = cluster(3);
+    const topicId = decisions.topicId("t");
+    const [a = 0, b = 0, c = 0] = only(decisions).replicas;
+    const left = (lastEpoch: number, endOffset: number) => ({ damaged: [{ topicId, partition: 0, kind: 2, lastEpoch, endOffset }] });
+    fenceNode(decisions, a);
+    const emptied = only(decisions).leader;
+    const other = emptied === b ? c : b;
+    startAgain(decisions, other, 71, left(0, otherEnd));
+    unfenceNode(decisions, other);
+    startAgain(decisions, emptied, 72, left(-1, 15));
+    unfenceNode(decisions, emptied);
+    expect(only(decisions).leader).toBe({ emptied, other }[winner]);
+  },
+);
+
 test("the report of an unclean replica is dropped once a leader acts, because the replica follows that leader's log", () => {
   const decisions = cluster(3);
   const topicId = decisions.topicId("t");

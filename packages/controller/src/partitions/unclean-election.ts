@@ -39,7 +39,7 @@ export function electLongestLog(
   const stage = recoveryStage(state, environment, partition);
   if (stage === "too few" || (stage === "enough" && !isWaitOver)) return null;
   const isLive = ({ nodeId }: pb.ReplicaReport): boolean => state.brokers.isActive(nodeId);
-  const [longest] = partition.reports.filter((report) => !isWaitOver || isLive(report)).sort(longestLogFirst);
+  const longest = longestLog(partition, (report) => !isWaitOver || isLive(report));
   if (!longest || !isLive(longest)) return null;
   const change = changePartition(entry, environment, partition, { forced: longest.nodeId });
   if (change)
@@ -78,7 +78,7 @@ export function electUnclean(
   why: string,
 ): PartitionChange | null {
   const live = liveReplicas(entry.state, partition);
-  const [longest] = partition.reports.filter(({ nodeId }) => live.includes(nodeId)).sort(longestLogFirst);
+  const longest = longestLog(partition, ({ nodeId }) => live.includes(nodeId));
   const elected = longest?.nodeId ?? live.find((nodeId) => !partition.adding.includes(nodeId)) ?? live[0];
   if (elected === undefined) return null;
   const change = changePartition(entry, environment, partition, { forced: elected });
@@ -100,8 +100,14 @@ function liveReplicas({ brokers }: State, { replicas }: pb.PartitionRecord): num
   return replicas.filter((nodeId) => brokers.isActive(nodeId));
 }
 
-function longestLogFirst(a: pb.ReplicaReport, b: pb.ReplicaReport): number {
-  return b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset;
+function longestLog(partition: pb.PartitionRecord, counts: (report: pb.ReplicaReport) => boolean): pb.ReplicaReport | undefined {
+  const reports = partition.reports.filter(counts);
+  // A log whose records are all deleted or tiered may know no epoch. They were committed, so a log that ends earlier would reuse offsets.
+  const emptied = reports.filter(({ nodeId, lastEpoch }) => lastEpoch < 0 && partition.lastEligible.includes(nodeId));
+  const committedTo = Math.max(0, ...emptied.map(({ endOffset }) => endOffset));
+  return reports
+    .filter(({ endOffset }) => endOffset >= committedTo)
+    .sort((a, b) => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset)[0];
 }
 
 function writeLossEvent(entry: PendingEntry, { before, after }: PartitionChange, why: string, report: pb.ReplicaReport | undefined): void {
