@@ -51,6 +51,8 @@ export class Healing {
    * For each log that {@link awaitReaders} still waits for, the offset that a reader has to reach. A log is named `<topic id>-<partition>`.
    */
   readonly #unread = new Map<string, number>();
+  /** The highest offset of each of those logs that a reader has received meanwhile. */
+  readonly #readTo = new Map<string, number>();
 
   constructor(context: HealingContext) {
     this.#context = context;
@@ -105,18 +107,24 @@ export class Healing {
   }
 
   /** Waits until, for each of these partitions, a reader has received a record at or after the current high watermark.
+   * @param takeTurns whether readers wait for each other, so that the limit starts again whenever one gets further
    * @throws Violation when that takes too long */
-  async awaitReaders(names: readonly string[]): Promise<void> {
+  async awaitReaders(names: readonly string[], { takeTurns }: { readonly takeTurns: boolean }): Promise<void> {
     const { health, invariants } = this.#context;
     for (const name of names) {
       const log = invariants.logOf(name);
       this.#unread.set(log, invariants.committedLogs.get(log)?.highWatermark ?? 0);
     }
-    await health.until("L11", HEALED_WITHIN_MS, "healing", () => this.#unread.size === 0, "the readers have not reached new records");
+    await health.untilCaughtUp("L11", HEALED_WITHIN_MS, {
+      isReached: () => this.#unread.size === 0,
+      progress: () => (takeTurns ? [...this.#readTo.values()].reduce((sum, offset) => sum + offset, 0) : 0),
+      missing: () => "the readers have not reached new records",
+    });
   }
 
   /** Called when a reader has received a record. */
   onRecordRead(log: string, offset: number): void {
+    if (this.#unread.has(log)) this.#readTo.set(log, Math.max(offset, this.#readTo.get(log) ?? 0));
     if (offset >= (this.#unread.get(log) ?? Infinity)) this.#unread.delete(log);
   }
 }

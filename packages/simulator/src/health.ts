@@ -91,6 +91,18 @@ export class Health {
     return this.#clock.monotonicMs() - beganMs;
   }
 
+  /** Like {@link until} after healing, but the limit starts again whenever `progress` has risen. */
+  async untilCaughtUp(
+    invariant: string,
+    limitMs: number,
+    { isReached, progress, missing }: { isReached: () => boolean; progress: () => number; missing: () => string },
+  ): Promise<void> {
+    for (let since = "healing"; !isReached(); since = "the last progress") {
+      const before = progress();
+      await this.until(invariant, limitMs, since, () => isReached() || progress() > before, missing);
+    }
+  }
+
   /**
    * Whether each running controller's voter set has one voter per machine, and lists every running controller but `except` with its current
    * directory id. The id matters because a machine whose disk was replaced has a new one, and votes again only after the voter set was

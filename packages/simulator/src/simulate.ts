@@ -289,7 +289,8 @@ class Simulation {
     if (damage !== null && remoteRecovery !== undefined) await remoteRecovery;
     if (damage !== null) await this.#healing.damageAllReplicas(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
     this.#streams?.endFaults();
-    await this.#healing.awaitReaders(Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`));
+    const names = Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`);
+    await this.#healing.awaitReaders(names, { takeTurns: this.#readersTakeTurns });
     if (this.#workers.length > 0) await this.#awaitWorkers();
     if (this.#sharers.length > 0) await this.#awaitSharers();
     await delay(clock, 2_000);
@@ -361,11 +362,11 @@ class Simulation {
    * @param progress a number that rises as the group gets closer to its target
    */
   async #untilCaughtUp(invariant: string, isReached: () => boolean, progress: () => number, missing: () => string): Promise<void> {
-    const takesTurns = this.#readersTakeTurns;
-    for (let since = "healing"; !isReached(); since = "its last progress") {
-      const before = progress();
-      await this.#health.until(invariant, SHARED_WITHIN_MS, since, () => isReached() || (takesTurns && progress() > before), missing);
-    }
+    await this.#health.untilCaughtUp(invariant, SHARED_WITHIN_MS, {
+      isReached,
+      progress: this.#readersTakeTurns ? progress : () => 0,
+      missing,
+    });
   }
 
   /**

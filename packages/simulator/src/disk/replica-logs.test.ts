@@ -37,6 +37,16 @@ async function write(disk: Disk, path: string, bytes: Uint8Array): Promise<void>
   await file.close();
 }
 
+test("a sync that overtakes an earlier one of the same file makes its own batches durable", () => {
+  const { logs } = observed();
+  const [slow, quick] = [{}, {}];
+  logs.syncBegun(segment(2), slow);
+  logs.wrote(segment(2), batch(2).length, [batch(3)]);
+  logs.syncBegun(segment(2), quick);
+  logs.synced(segment(2), quick);
+  expect(logs.logs.get(NAME)?.batches.map(({ durable }) => durable)).toEqual([false, false, true, true]);
+});
+
 test("a compacted segment replaces the former ones at once, although their files are removed one by one", () => {
   const { logs, heard, ranges } = observed();
   const compacted = `${segment(0)}.cleaned`;

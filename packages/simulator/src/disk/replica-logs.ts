@@ -52,8 +52,8 @@ export class ReplicaLogs implements DiskObserver {
   readonly #observer: LogObserver;
   /** The `.cleaned` files that compaction writes, until each is renamed to replace the segments that it was made from. */
   readonly #compacted = new CompactedFiles();
-  /** For each file, its syncs in progress, the oldest first. Each is the list of batches that it will make durable. */
-  readonly #syncing = new Map<string, WrittenBatch[][]>();
+  /** The batches that each sync in progress will make durable. Two syncs of one file can end in either order. */
+  readonly #syncing = new Map<object, WrittenBatch[]>();
   readonly #failedSyncs = new Set<string>();
   /** Whether the identity file that was written last has a version that builds without the write journal reject. */
   #isMarkedAsJournaled = false;
@@ -98,10 +98,7 @@ export class ReplicaLogs implements DiskObserver {
   syncBegun(path: string, sync: object = this): void {
     if (isJournalFile(path)) return this.journal.onSyncBegun(path, sync);
     const name = logOf(path);
-    if (name === null) return;
-    const syncing = this.#syncing.get(path) ?? [];
-    syncing.push(this.#log(name).unsyncedBatches(path));
-    this.#syncing.set(path, syncing);
+    if (name !== null) this.#syncing.set(sync, this.#log(name).unsyncedBatches(path));
   }
 
   synced(path: string, sync: object = this): void {
@@ -114,7 +111,8 @@ export class ReplicaLogs implements DiskObserver {
     const compacted = this.#compacted.onSync(path);
     if (compacted !== null) return this.#reportCompacted(compacted);
     const name = logOf(path);
-    const batches = this.#syncing.get(path)?.shift();
+    const batches = this.#syncing.get(sync);
+    this.#syncing.delete(sync);
     if (name !== null && this.#failedSyncs.has(path)) this.#observer.syncedAfterFailure(name, path);
     if (name === null || batches === undefined || batches.length === 0) return;
     for (const batch of batches) [batch.durable, batch.isOnlyInJournal] = [true, false];
@@ -122,7 +120,6 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   syncFailed(path: string): void {
-    this.#syncing.get(path)?.shift();
     this.#failedSyncs.add(path);
   }
 

@@ -56,13 +56,10 @@ export class Elections {
     const { observed } = this.#ledger;
     const committed = this.#ledger.committedLog(log);
     const { highWatermark } = committed;
-    // The offset up to which the new leader's disk has the committed records.
-    const endOffset = committed.agreesUpTo(observed.replicaLog(record.leader, log));
+    const endOffset = this.#completeTo(record.leader, log);
     if (endOffset >= highWatermark) return;
     const candidates = [...new Set(eligible)];
-    const lacking = candidates.filter(
-      (nodeId) => observed.gone(nodeId) || committed.agreesUpTo(observed.replicaLog(nodeId, log)) < highWatermark,
-    );
+    const lacking = candidates.filter((nodeId) => observed.gone(nodeId) || this.#completeTo(nodeId, log) < highWatermark);
     const needed = Math.min(Math.floor(record.replicas.length / 2) + 1, candidates.length);
     if (lacking.length < needed)
       throw new Violation(
@@ -76,5 +73,12 @@ export class Elections {
     if (keptTo >= highWatermark) return;
     this.losses.push({ log, historyLength: this.#eventCount(), fromOffset: keptTo, untilOffset: highWatermark });
     committed.loseFrom(keptTo, record.leaderEpoch);
+  }
+
+  /** The offset up to which a node has the committed records, or has deleted them. Its files do not show where an empty log ends. */
+  #completeTo(nodeId: number, log: string): number {
+    const ledger = this.#ledger;
+    const { startOffset = 0 } = ledger.node(nodeId)?.replicas.find((replica) => replica.log === log) ?? {};
+    return Math.max(startOffset, ledger.committedLog(log).agreesUpTo(ledger.observed.replicaLog(nodeId, log)));
   }
 }
