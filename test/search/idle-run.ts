@@ -38,6 +38,7 @@ export async function runIdle(command: string, { folder, logPath, timeoutMs, sig
   const stop = (): void => signalGroup(group, "SIGTERM");
   const timeout = setTimeout(() => signalGroup(group, "SIGKILL"), timeoutMs);
   signal?.addEventListener("abort", stop);
+  if (signal?.aborted === true) stop();
   await once(child, "exit");
   clearTimeout(timeout);
   signal?.removeEventListener("abort", stop);

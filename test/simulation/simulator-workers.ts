@@ -1,10 +1,10 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { getPriority } from "node:os";
+import { readFileSync } from "node:fs";
 import type { SimulationReport } from "@ottla/simulator";
 import type { Job } from "./simulator-worker.ts";
 
-/** Real time that one seed may take on a busy machine. Under `nice` it may get no processor for as long as other work runs. */
-const SEED_TIMEOUT_MS = getPriority() > 0 ? 7_200_000 : 240_000;
+/** Real time that one seed may take, apart from its waits for a processor. Under `nice` those last for as long as other work runs. */
+const SEED_TIMEOUT_MS = 600_000;
 
 /**
  * A process is replaced after this many seeds. Its heap grows with each, and after some hundred it spends most of its time collecting
@@ -45,9 +45,11 @@ export class Workers implements Disposable {
   run(job: Job, alone = false): Promise<SimulationReport | string> {
     const child = (alone ? undefined : this.#idle.pop()) ?? this.#start();
     return new Promise((resolve) => {
-      const timeout = setTimeout(() => child.kill("SIGKILL"), SEED_TIMEOUT_MS);
+      const ownMs = (): number => performance.now() - waitedForProcessorMs(child);
+      const deadlineMs = ownMs() + SEED_TIMEOUT_MS;
+      const watch = setInterval(() => ownMs() > deadlineMs && child.kill("SIGKILL"), 10_000);
       const end = (result: SimulationReport | string): void => {
-        clearTimeout(timeout);
+        clearInterval(watch);
         child.off("message", onMessage);
         child.off("exit", onExit);
         resolve(result);
@@ -78,5 +80,14 @@ export class Workers implements Disposable {
     this.#all.add(child);
     child.once("exit", () => this.#all.delete(child));
     return child;
+  }
+}
+
+function waitedForProcessorMs({ pid }: ChildProcess): number {
+  try {
+    return Number(readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ")[1]) / 1e6;
+  } catch {
+    // Only Linux counts it.
+    return 0;
   }
 }
