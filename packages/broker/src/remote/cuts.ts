@@ -29,6 +29,8 @@ export class Cuts {
   readonly #cuts = new Map<Leader, pb.PartitionCut>();
   /** Deletions that wait for an upload. */
   readonly #waiting = new Set<() => void>();
+  /** The partitions of which a deletion has had to wait. Their uploads go first, or regular deletions could prevent every restore point. */
+  readonly urgent = new Set<Leader>();
   #timer: Timer | null = null;
 
   /** Must be called in the turn in which the barrier is applied, before any marker that was decided after it is written (B3). */
@@ -96,6 +98,7 @@ export class Cuts {
       return goal !== undefined && !isReached(goal) && offset > Math.max(goal.startOffset, goal.remote?.upload?.endOffset ?? 0);
     };
     if (!isNeeded()) return;
+    this.urgent.add(leader);
     await new Promise<void>((resolve) => {
       const timer = this.#options.clock.after(waitMs, () =>
         this.giveUp(obstacle(leader.replica, "its records had to be deleted before they were uploaded")),
@@ -120,6 +123,7 @@ export class Cuts {
     this.#timer?.cancel();
     this.#timer = null;
     this.#cuts.clear();
+    this.urgent.clear();
     for (const check of [...this.#waiting]) check();
   }
 

@@ -139,7 +139,10 @@ export class RemoteStorage implements BackupHolds {
       void this.#report({ barrier: backup.barrier, report: { case: "changed", value: true } });
     }
     const due = goals.filter((goal) => hasWork(goal, config.remoteStorageObjectBytes));
-    const found = due.length === 0 ? null : await this.#upload(due, backup);
+    const urgent = due.filter((goal) => cuts?.urgent.has(goal.leader) === true && !isReached(goal));
+    const urgentBefore = cuts?.urgent.size ?? 0;
+    const endsEarly = (): boolean => urgent.length === 0 && (this.#cuts?.urgent.size ?? 0) > urgentBefore;
+    const found = due.length === 0 ? null : await this.#upload(urgent.length > 0 ? urgent : due, backup, endsEarly);
     // A barrier may have come during the upload. Its cuts have not been tried yet.
     if (found !== null) cuts?.giveUp(found);
     await this.#cuts?.review();
@@ -163,9 +166,9 @@ export class RemoteStorage implements BackupHolds {
   }
 
   /** @returns what has failed, if anything */
-  async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord): Promise<pb.BackupObstacle | null> {
+  async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord, endsEarly: () => boolean): Promise<pb.BackupObstacle | null> {
     const { nodeId, logger, store } = this.#options;
-    const failures = await this.#uploader.runRound(goals, backup).catch((error: unknown) => [{ goal: null, error }]);
+    const failures = await this.#uploader.runRound(goals, backup, endsEarly).catch((error: unknown) => [{ goal: null, error }]);
     const failure = failures.find(({ goal }) => goal === null || !this.#isOutdated(goal));
     if (failure === undefined) {
       if (this.#isFailing) logger.info({}, `Uploads to ${store.url} work again`);

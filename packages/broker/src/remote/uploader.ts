@@ -51,9 +51,14 @@ export class Uploader {
     return this.#manifests.get(leader)?.manifest.replacement !== undefined;
   }
 
-  /** @returns the partitions that have failed on their own
+  /** @param endsEarly whether to leave the partitions that have not begun to a later round
+   * @returns the partitions that have failed on their own
    * @throws when the store or the controllers fail */
-  async runRound(wanted: readonly UploadGoal[], { storeId, barrier: generation, ownership }: pb.BackupRecord): Promise<UploadFailure[]> {
+  async runRound(
+    wanted: readonly UploadGoal[],
+    { storeId, barrier: generation, ownership }: pb.BackupRecord,
+    endsEarly = (): boolean => false,
+  ): Promise<UploadFailure[]> {
     const { store, clock, random, codecs, objectBytes, signal, commit } = this.#options;
     // A copy of the store has the same claim, so only the URL tells the two apart.
     if (ownership !== undefined && ownership.place !== this.#options.place) throw otherStoreError(store);
@@ -76,7 +81,7 @@ export class Uploader {
       try {
         const manifest = await manifestSlots.run(async () => (outage === null ? this.#manifestOf(goal) : null));
         await uploadSlots.run(async () => {
-          if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes) return;
+          if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes || endsEarly()) return;
           this.#turns.set(leader, this.#round);
           const done = await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read, earlier });
           if (done.manifest === null) failures.push({ goal, error: lostManifestError(goal) });
