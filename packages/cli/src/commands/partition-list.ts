@@ -1,4 +1,5 @@
-import { needsPreferredElection, troubleOf } from "@ottla/client";
+import { needsPreferredElection, type Ottla, troubleOf } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
 import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts";
 import { describedTopics } from "../described-topics.ts";
@@ -29,10 +30,16 @@ export function partitionListCommand(context: CommandContext): Command {
         // says so.
         if (topics.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
         else if (names.length === 0) await noteHiddenTopics(admin, context);
+        const hindered = options.unhealthy ? await hinderedReplicas(ottla, context.signal) : new Set();
         const rows = topics
           .toSorted((one, other) => (one.name < other.name ? -1 : 1))
           .flatMap(({ name: topic, partitions }) =>
-            partitions.map((one) => ({ topic, ...one, trouble: troubleOf(one), away: needsPreferredElection(one) })),
+            partitions.map((one) => ({
+              topic,
+              ...one,
+              trouble: hindered.has(`${one.leader} ${topic} ${one.partition}`) ? "offline" : troubleOf(one),
+              away: needsPreferredElection(one),
+            })),
           )
           .filter((one) => !options.unhealthy || one.trouble !== null)
           .filter((one) => !options.moving || one.adding.length + one.removing.length > 0)
@@ -49,4 +56,21 @@ export function partitionListCommand(context: CommandContext): Command {
         });
       });
     });
+}
+
+/** Only its broker knows that an elected leader cannot lead yet, as while it copies lost records back from the object store. */
+async function hinderedReplicas(ottla: Ottla, signal: AbortSignal): Promise<Set<string>> {
+  const directories = await ottla
+    .admin()
+    .describeLogDirs({ signal })
+    .catch((error: unknown) => {
+      // The list needs no permission on the cluster, and managed services reject this request.
+      if (error instanceof ProtocolError) return [];
+      throw error;
+    });
+  return new Set(
+    directories.flatMap(({ nodeId, partitions }) =>
+      partitions.flatMap((log) => (log.hindered ? `${nodeId} ${log.topic} ${log.partition}` : [])),
+    ),
+  );
 }
