@@ -46,8 +46,8 @@ export async function restorable(size = 1) {
   const log = (_: object, text: string): void => void logged.push(text);
   const logger: Logger = { ...silentLogger, warn: log, error: log };
   const clients: Ottla[] = [];
-  const client = (machine: MemoryHost = host): Ottla => {
-    const ottla = new Ottla({ bootstrap, host: machine, logger });
+  const client = (machine: MemoryHost = host, ownLogger = logger): Ottla => {
+    const ottla = new Ottla({ bootstrap, host: machine, logger: ownLogger });
     clients.push(ottla);
     return ottla;
   };

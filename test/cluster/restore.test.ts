@@ -1,4 +1,5 @@
 import type { Consumer, ReceivedRecord, Transaction } from "@ottla/client";
+import { silentLogger } from "@ottla/host";
 import { describe, expect, test } from "vitest";
 import { grpcTest } from "./protocol.test.kit.ts";
 import { restorable } from "./restorable.test.kit.ts";
@@ -69,6 +70,24 @@ describe("after a restore", () => {
       expect(values).toEqual(["old 0", "old 1", "old 2", "old 1", "old 2"]);
     },
   );
+
+  test("a consumer with assign logs the offset that the group went back to, before its commit overwrites that", async () => {
+    await using cluster = await restorable();
+    await cluster.create("orders");
+    await cluster.send("orders", records("old", 3));
+    const errors: string[] = [];
+    const ottla = cluster.client(undefined, { ...silentLogger, error: (_, text) => void errors.push(text) });
+    const consumer = ottla.consumer({ group: "billing", assign: ["orders"], offsetReset: "earliest", autoCommit: false });
+    const values = collect(consumer);
+    const commit = (offset: number) => cluster.clock.run(consumer.commit([{ topic: "orders", partition: 0, offset }]));
+    await cluster.clock.runUntil(() => values.length === 3);
+    await commit(1);
+    const backup = await cluster.backUp();
+    await commit(2);
+    await cluster.restore(backup);
+    await commit(3);
+    expect(errors.filter((text) => text.includes("billing"))).toEqual([expect.stringContaining("has offset 1 for orders-0, although 2")]);
+  });
 
   grpcTest("a worker of a share group gets each new job", async () => {
     await using cluster = await restorable();
@@ -151,8 +170,10 @@ describe("a transaction that stays open", () => {
     let backup: Awaited<ReturnType<typeof cluster.backUp>>;
     const steps = {
       debit: () => cluster.clock.run(tx.send("debits", { value: "debit" })),
-      credit: () => cluster.clock.run(tx.sendAll("credits", [{ value: "credit" }])),
+      credit: () => cluster.clock.run(tx.sendAll("credits", [{ value: "credit" }], { ignoresMetadata: true })),
       offsets: () => cluster.clock.run(tx.commitOffsets(consumer, [{ topic: "orders", partition: 0, offset: 1 }])),
+      "first-offsets": () => cluster.clock.run(tx.commitOffsets(consumer, [{ topic: "orders", partition: 0, offset: 0 }])),
+      "recreate-debits": () => cluster.fresh((other) => other.admin().deleteTopics(["debits"])).then(() => cluster.create("debits")),
       backup: async () => (backup = await cluster.backUp()),
       restore: () => cluster.restore(backup),
       "restore-while-committing": () => (cluster.clock.after(1_000, end), cluster.restore(backup)),
@@ -160,6 +181,7 @@ describe("a transaction that stays open", () => {
       "other-debit": () => cluster.send("debits", [{ value: "other" }]),
     };
     return Object.assign(cluster, {
+      committed: () => cluster.clock.run(consumer.committed()),
       async play(script: string) {
         for (const step of script.split(" ")) await steps[step as keyof typeof steps]();
         end();
@@ -187,6 +209,17 @@ describe("a transaction that stays open", () => {
   grpcTest("commits although one of its records was deleted on purpose", async () => {
     await using cluster = await begin();
     expect(await cluster.play("debit delete-debit backup credit")).toEqual(["committed", "credit", "next"]);
+  });
+
+  grpcTest("commits although one of its topics was created again", async () => {
+    await using cluster = await begin();
+    expect(await cluster.play("debit recreate-debits backup credit")).toEqual(["committed", "credit", "next"]);
+  });
+
+  grpcTest("commits its last offsets although the backup has only its first", async () => {
+    await using cluster = await begin();
+    expect(await cluster.play("debit first-offsets backup offsets restore")).toEqual(["committed", "debit", "next"]);
+    expect(await cluster.committed()).toMatchObject([{ offset: 1 }]);
   });
 
   test("commits if the restored cluster has all of it", async () => {

@@ -73,6 +73,7 @@ export class Commits {
 
   set committer(member: Committer) {
     this.#committer = member;
+    this.#rollback.isMember = true;
     member.afterHeartbeat = (limits) => this.#rollback.check(limits);
   }
 
@@ -230,8 +231,7 @@ export class Commits {
 
   #noteCommitted(partition: Partition, offset: number, leaderEpoch: number): void {
     partition.noteCommitted(offset, leaderEpoch);
-    // Only a member has its partitions to itself. The offsets of other consumers may be reset while they run.
-    if (this.#committer !== null) this.#rollback.onCommitted(partition, offset);
+    this.#rollback.onCommitted(partition, offset);
   }
 
   async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {

@@ -8,9 +8,10 @@ type FetchOffsets = (partitions: readonly Partition[], limits: CallLimits) => Pr
 /**
  * Notices that the committed offsets of a group member have gone back, as they do when the cluster is restored from a backup. Whatever the
  * member has written to the cluster since then is lost too, so it must continue from the group's offsets, even where the logs that it reads
- * have lost nothing.
+ * have lost nothing. A consumer that is no member only logs it, because others may commit for its partitions.
  */
 export class OffsetRollback implements RestoreCheck {
+  isMember = false;
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #fetchOffsets: FetchOffsets;
@@ -51,9 +52,12 @@ export class OffsetRollback implements RestoreCheck {
       const expected = Math.min(before.get(partition) ?? -1, this.#lowest.get(partition) ?? -1);
       // A missing offset proves nothing: it is deleted with its topic.
       if (offset < 0 || offset >= expected) continue;
-      throw new ProtocolError(
-        "FENCED_MEMBER_EPOCH",
-        `Group "${this.#group}" has offset ${offset} for ${partition.label}, although ${expected} was committed, as after a restore from a backup`,
+      const text = `Group "${this.#group}" has offset ${offset} for ${partition.label}, although ${expected} was committed, as after a restore from a backup`;
+      if (this.isMember) throw new ProtocolError("FENCED_MEMBER_EPOCH", text);
+      this.#lowest.set(partition, offset);
+      this.#cluster.logger.error(
+        { group: this.#group, topic: partition.topic.name, partition: partition.partition, offset },
+        `${text} or a commit of another consumer. This consumer keeps its position; if a restore has lost its results, seek to offset ${offset}`,
       );
     }
     this.#checkedAt = this.#cluster.metadata.invalidationCount;

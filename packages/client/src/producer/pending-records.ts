@@ -3,13 +3,23 @@ import type { Batch, BatchWatcher } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import { deliveryError } from "./produce-response.ts";
 
+/** The first record of a batch, as the log has it. */
+export interface BatchStart {
+  readonly offset: number;
+  readonly timestamp: number;
+}
+
+type OnAcknowledged = (queue: PartitionQueue, batch: BatchStart) => void;
+
 /** Counts the bytes of records that are buffered or in flight, and passes the outcome of a batch on to its records. */
 export class PendingRecords {
   readonly #onSettled: () => void;
+  readonly #onAcknowledged: OnAcknowledged | null;
   #bytes = 0;
 
   /** @param onSettled called after a batch is settled (acknowledged or failed), which frees room in the buffer */
-  constructor(onSettled: () => void) {
+  constructor(onSettled: () => void, onAcknowledged: OnAcknowledged | null) {
+    this.#onAcknowledged = onAcknowledged;
     this.#onSettled = onSettled;
   }
 
@@ -36,6 +46,7 @@ export class PendingRecords {
       if (ownTimestamp === undefined || indexInCall === undefined) break;
       const offset = baseOffset < 0 ? -1 : baseOffset + index;
       const timestamp = appendTimeMs < 0 ? ownTimestamp : appendTimeMs;
+      if (index === 0 && offset >= 0) this.#onAcknowledged?.(queue, { offset, timestamp });
       batch.deliveries[index]?.delivered(indexInCall, topic, partition, offset, timestamp);
     }
     this.#settle(batch);

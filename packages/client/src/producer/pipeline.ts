@@ -44,7 +44,8 @@ export class Pipeline {
     this.#options = options;
     this.#cluster = options.cluster;
     this.#settings = options.settings;
-    const pendingRecords = new PendingRecords(options.onBufferFreed);
+    const { transactionalId: id } = options;
+    const pendingRecords = new PendingRecords(options.onBufferFreed, id && ((queue, batch) => id.onAcknowledged(queue, batch)));
     const { clock, random } = options.cluster.host;
     this.#backoff = new RetryBackoff(clock, random, (queue) => this.wake(queue));
     this.#producerIds = new ProducerIds({

@@ -51,9 +51,10 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
     confirmMembership: () => Promise.resolve(), // not needed: the transaction of a process that has lost its partitions fails, with its output
     commit: (work) =>
       producer.transaction(async (tx) => {
-        // With its metadata, by which the producer notices that a restore has lost output.
-        const send: Parameters<typeof work>[1] = (topic, records) => tx.sendAll(topic, records);
-        const offsets = await work(send, send);
+        const offsets = await work(
+          (topic, records) => tx.sendAll(topic, records, { ignoresMetadata: true }), // faster, because the offsets of the output are not needed
+          (topic, records) => tx.sendAll(topic, records),
+        );
         if (offsets.length > 0) await tx.commitOffsets(consumer, offsets);
       }),
     [Symbol.asyncDispose]: () => producer[Symbol.asyncDispose](),

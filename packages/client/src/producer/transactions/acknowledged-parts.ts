@@ -1,14 +1,29 @@
-import { type pb, ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
 import type { RestoreCheck } from "../../connection/restore-check.ts";
-import type { RecordMetadata } from "../api.ts";
+import type { PartitionQueue } from "../partition-queue.ts";
+import type { BatchStart } from "../pending-records.ts";
+import type { OffsetsToCommit } from "./coordinator.ts";
+
+/** No cluster is stopped, restored and started again between the requests of a check that takes less than this. */
+const QUICK_CHECK_MS = 500;
+/** A distant client's checks are never quick, and a broker that is down keeps them due. */
+const MAX_ROUNDS = 3;
 
 type Describe = (limits: CallLimits) => Promise<pb.TransactionDescription | undefined>;
 
+/** The last offset of each partition that one consumer has added. */
+interface AddedOffsets {
+  /** The consumer's, which has the permission for its group. */
+  readonly cluster: Cluster;
+  readonly lastCall: OffsetsToCommit;
+  readonly byPartition: Map<string, pb.OffsetCommit>;
+}
+
 /**
  * The records and offsets that the cluster has acknowledged in an open transaction. A commit does not name them, so a cluster that has lost
- * some would commit the rest.
+ * some would commit the rest. They are checked just before the commit, when nothing else of the transaction is in flight.
  */
 export class AcknowledgedParts implements RestoreCheck {
   /** Names a part that the cluster no longer has. */
@@ -16,9 +31,11 @@ export class AcknowledgedParts implements RestoreCheck {
   readonly #cluster: Cluster;
   readonly #producer: pb.TransactionalProducer;
   readonly #describe: Describe;
-  /** By topic and partition. A loss between the first and the last record would have left a gap in the sequences, which a leader rejects. */
-  readonly #ends = new Map<string, Map<number, { first: RecordMetadata; last: RecordMetadata }>>();
-  readonly #groups = new Set<string>();
+  /** A loss between the first and the last batch would have left a gap in the sequences, which a leader rejects. */
+  readonly #ends = new Map<PartitionQueue, { first: BatchStart; last: BatchStart }>();
+  /** By group and member. */
+  readonly #offsets = new Map<string, AddedOffsets>();
+  readonly #callsByGroup = new Map<string, number>();
   /** The metadata's `invalidationCount` at the last check. */
   #checkedAt: number;
 
@@ -33,59 +50,70 @@ export class AcknowledgedParts implements RestoreCheck {
     return this.lost === null && this.#checkedAt !== this.#cluster.metadata.invalidationCount;
   }
 
-  addRecord(record: RecordMetadata): void {
-    if (record.offset < 0) return;
-    let partitions = this.#ends.get(record.topic);
-    if (partitions === undefined) this.#ends.set(record.topic, (partitions = new Map()));
-    const ends = partitions.get(record.partition);
-    if (ends === undefined) partitions.set(record.partition, { first: record, last: record });
-    else if (record.offset > ends.last.offset) ends.last = record;
-    else if (record.offset < ends.first.offset) ends.first = record;
+  addBatch(queue: PartitionQueue, batch: BatchStart): void {
+    const ends = this.#ends.get(queue);
+    if (ends === undefined) this.#ends.set(queue, { first: batch, last: batch });
+    else if (batch.offset > ends.last.offset) ends.last = batch;
+    else if (batch.offset < ends.first.offset) ends.first = batch;
   }
 
-  addGroup(group: string): void {
-    this.#groups.add(group);
-  }
-
-  hasGroup(group: string): boolean {
-    return this.#groups.has(group);
+  addOffsets(cluster: Cluster, call: OffsetsToCommit): void {
+    const key = JSON.stringify([call.group, call.member?.memberId]);
+    const byPartition = this.#offsets.get(key)?.byPartition ?? new Map<string, pb.OffsetCommit>();
+    for (const offset of call.offsets) byPartition.set(`${uuidFromBytes(offset.topicId)}-${offset.partition}`, offset);
+    this.#offsets.set(key, { cluster, lastCall: call, byPartition });
+    this.#callsByGroup.set(call.group, (this.#callsByGroup.get(call.group) ?? 0) + 1);
   }
 
   async check(limits: CallLimits): Promise<void> {
-    const groups = [...this.#groups];
-    const stored = await this.#describe(limits);
-    // With another identity the transaction has ended, and the response to its commit says how.
-    if (stored?.producerId === this.#producer.producerId && stored.producerEpoch === this.#producer.producerEpoch) {
-      const group = groups.find((each) => !stored.groups.includes(each));
-      const lost = group === undefined ? await this.#findLostRecord(limits) : `its offsets of group "${group}"`;
-      this.lost ??= lost;
+    const { host, metadata } = this.#cluster;
+    for (let round = 1; round <= MAX_ROUNDS && this.isDue; round++) {
+      const startedMs = host.clock.monotonicMs();
+      const countAtStart = metadata.invalidationCount;
+      const stored = await this.#describe(limits);
+      // With another identity the transaction has ended, and the response to its commit says how.
+      if (stored?.producerId === this.#producer.producerId && stored.producerEpoch === this.#producer.producerEpoch)
+        this.lost = (await this.#findLostOffsets(stored.groups, limits)) ?? (await this.#findLostBatch(limits));
+      this.#checkedAt = host.clock.monotonicMs() - startedMs < QUICK_CHECK_MS ? metadata.invalidationCount : countAtStart;
     }
-    this.#checkedAt = this.#cluster.metadata.invalidationCount;
   }
 
-  async #findLostRecord(limits: CallLimits): Promise<string | null> {
-    const requests = [...this.#ends].flatMap(([name, partitions]) => {
-      const topic = this.#cluster.metadata.topic(name);
-      if (topic === undefined) return [];
-      const records = new Set([...partitions.values()].flatMap(({ first, last }) => [first, last]));
-      return Array.from(records, (record) => ({
-        topic,
-        partition: record.partition,
-        timestamp: LATEST_TIMESTAMP,
-        atOffset: record.offset,
-        record,
-      }));
-    });
-    for (const [{ topic, partition, record }, found] of await listOffsets(this.#cluster, requests, 0, limits)) {
-      if (found instanceof ProtocolError && found.retriable && this.#cluster.metadata.topicError(record.topic) === null) throw found;
-      // A topic may be deleted during a transaction, and so may its oldest records.
-      if (found instanceof ProtocolError || (found.offset === record.offset && found.timestamp === record.timestamp)) continue;
+  /** The cluster names only the groups of a transaction. That does not show whether it has all calls for a group, so these are repeated. */
+  async #findLostOffsets(storedGroups: readonly string[], limits: CallLimits): Promise<string | null> {
+    for (const added of this.#offsets.values()) {
+      const { group } = added.lastCall;
+      const areStored = this.#callsByGroup.get(group) === 1 ? storedGroups.includes(group) : await this.#storeAgain(added, limits);
+      if (!areStored) return `its offsets of group "${group}"`;
+    }
+    return null;
+  }
+
+  async #storeAgain({ cluster, lastCall, byPartition }: AddedOffsets, limits: CallLimits): Promise<boolean> {
+    const value = { ...lastCall, offsets: [...byPartition.values()], transaction: this.#producer };
+    try {
+      const { offsets } = await cluster.call("commitOffsets", { case: "commitOffsets", value }, limits);
+      return offsets.every(({ errorCode }) => errorCode === 0);
+    } catch (error) {
+      if (error instanceof ProtocolError && !error.retriable) return false;
+      throw error;
+    }
+  }
+
+  async #findLostBatch(limits: CallLimits): Promise<string | null> {
+    const { metadata } = this.#cluster;
+    // A topic may be deleted during a transaction, and so may its oldest records.
+    const exists = ({ topic }: Pick<PartitionQueue, "topic">): boolean => metadata.topic(topic.name)?.id === topic.id;
+    const requests = [...this.#ends].flatMap(([{ topic, partition }, { first, last }]) =>
+      Array.from(new Set([first, last]), (batch) => ({ topic, partition, timestamp: LATEST_TIMESTAMP, atOffset: batch.offset, batch })),
+    );
+    for (const [{ topic, partition, batch }, found] of await listOffsets(this.#cluster, requests.filter(exists), 0, limits)) {
+      if (found instanceof ProtocolError && found.retriable && exists({ topic })) throw found;
+      if (found instanceof ProtocolError || (found.offset === batch.offset && found.timestamp === batch.timestamp)) continue;
       // An older broker ignores `atOffset`, and responds with the end of the log.
-      if (found.offset > record.offset && found.timestamp === -1) continue;
+      if (found.offset > batch.offset && found.timestamp === -1) continue;
       const [start] = (await listOffsets(this.#cluster, [{ topic, partition, timestamp: EARLIEST_TIMESTAMP }], 0, limits)).values();
       if (start instanceof ProtocolError) throw start;
-      if (start === undefined || start.offset <= record.offset)
-        return `its record at offset ${record.offset} of ${record.topic}-${partition}`;
+      if (start === undefined || start.offset <= batch.offset) return `its record at offset ${batch.offset} of ${topic.name}-${partition}`;
     }
     return null;
   }

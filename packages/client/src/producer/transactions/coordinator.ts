@@ -1,7 +1,7 @@
 import type { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import type { RecordMetadata } from "../api.ts";
 import type { PartitionQueue } from "../partition-queue.ts";
+import type { BatchStart } from "../pending-records.ts";
 
 /** The producer id and epoch of a transactional producer. */
 export type Identity = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
@@ -63,8 +63,8 @@ export interface Coordinator {
   initialize(limits: CallLimits): Promise<Identity>;
   /** Called before each transaction. */
   onBegin(producer: pb.TransactionalProducer): void;
-  /** Called for each acknowledged record of the transaction. */
-  onAcknowledged?(record: RecordMetadata): void;
+  /** Called for each acknowledged batch of the transaction. */
+  onAcknowledged?(queue: PartitionQueue, batch: BatchStart): void;
   commitOffsets(
     producer: pb.TransactionalProducer,
     cluster: Cluster,

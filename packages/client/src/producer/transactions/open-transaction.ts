@@ -22,7 +22,6 @@ export interface RecordSender {
 export interface OpenTransactionOptions {
   readonly offsets: OffsetTransaction;
   readonly recordSender: RecordSender;
-  readonly onAcknowledged: (record: RecordMetadata) => void;
 }
 
 /** A transaction while its callback runs. If one operation fails, the whole transaction is aborted. */
@@ -52,19 +51,17 @@ export class OpenTransaction implements Transaction {
   }
 
   send(topic: AnyTopic, record: AnyRecord, options: SendOptions = {}): Promise<RecordMetadata> {
-    const send = (): Promise<RecordMetadata> => {
+    return this.#runOperation("send", () => {
       this.#operations++;
       return this.#options.recordSender.send(topic, record, options);
-    };
-    return this.#runOperation("send", send, this.#options.onAcknowledged);
+    });
   }
 
   sendAll(topic: AnyTopic, records: readonly AnyRecord[], options: SendOptions = {}): Promise<RecordMetadata[]> {
-    const send = (): Promise<RecordMetadata[]> => {
+    return this.#runOperation("send", () => {
       if (records.length > 0) this.#operations++;
       return this.#options.recordSender.sendAll(topic, records, options);
-    };
-    return this.#runOperation("send", send, (all) => all.forEach(this.#options.onAcknowledged));
+    });
   }
 
   commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
@@ -100,13 +97,13 @@ export class OpenTransaction implements Transaction {
     for (const run of this.#afterCommit) run();
   }
 
-  #runOperation<T>(action: string, run: () => Promise<T>, onDone?: (result: T) => void): Promise<T> {
+  #runOperation<T>(action: string, run: () => Promise<T>): Promise<T> {
     // After a failure, every operation rejects with that first error. Otherwise a late one gets "Cannot send: this transaction is over: …".
     if (this.failure === null && this.#isComplete)
       return Promise.reject(new ClosedError(action, "this transaction", "over: its callback has returned without waiting for this call"));
     const done = this.failure === null ? run() : Promise.reject(this.failure.error);
     // The transaction as a whole reports the error, so that the program need not await each operation.
-    done.then(onDone, (error: unknown) => this.fail(error));
+    done.catch((error: unknown) => this.fail(error));
     this.lastOperation = done;
     return done;
   }

@@ -2,7 +2,8 @@ import { assert, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { withRestoreCheck } from "../../connection/restore-check.ts";
 import { TransactionError } from "../../errors.ts";
-import type { RecordMetadata } from "../api.ts";
+import type { PartitionQueue } from "../partition-queue.ts";
+import type { BatchStart } from "../pending-records.ts";
 import { isFencing } from "../produce-response.ts";
 import { AcknowledgedParts } from "./acknowledged-parts.ts";
 import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "./coordinator.ts";
@@ -45,8 +46,8 @@ export class OttlaCoordinator implements Coordinator {
     );
   }
 
-  onAcknowledged(record: RecordMetadata): void {
-    this.#parts.addRecord(record);
+  onAcknowledged(queue: PartitionQueue, batch: BatchStart): void {
+    this.#parts.addBatch(queue, batch);
   }
 
   mayLoseOffsets(): boolean {
@@ -60,10 +61,8 @@ export class OttlaCoordinator implements Coordinator {
     limits: CallLimits,
   ): Promise<pb.CommitOffsetsAnswer> {
     const parts = this.#parts;
-    // These offsets would hide the loss of earlier ones.
-    if (parts.hasGroup(offsets.group) && parts.isDue) await parts.check({ timeoutMs: limits.timeoutMs, signal: limits.signal });
     const answer = await cluster.call("commitOffsets", { case: "commitOffsets", value: { ...offsets, transaction } }, limits);
-    if (answer.offsets.some(({ errorCode }) => errorCode === 0)) parts.addGroup(offsets.group);
+    if (answer.offsets.some(({ errorCode }) => errorCode === 0)) parts.addOffsets(cluster, offsets);
     return answer;
   }
 
@@ -104,7 +103,7 @@ export class OttlaCoordinator implements Coordinator {
       throw error;
     }
     const { transactionalId } = producer;
-    const text = `The transaction of "${transactionalId}" was aborted: the cluster has lost ${lost}, as after a restore from a backup. Run it again`;
+    const text = `The transaction of "${transactionalId}" was aborted: the cluster cannot confirm ${lost}, as after a restore from a backup. Run it again`;
     throw new TransactionError("TRANSACTION_ABORTABLE", transactionalId, "aborted", text);
   }
 

@@ -2,8 +2,8 @@ import { messageOf } from "@ottla/runtime";
 import { type ErrorName, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { TransactionError } from "../../errors.ts";
-import type { RecordMetadata } from "../api.ts";
-import type { ProducerId } from "../partition-queue.ts";
+import type { PartitionQueue, ProducerId } from "../partition-queue.ts";
+import type { BatchStart } from "../pending-records.ts";
 import { isFencing } from "../produce-response.ts";
 import { chooseCoordinator } from "./choose-coordinator.ts";
 import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
@@ -69,8 +69,8 @@ export class TransactionalId {
     };
   }
 
-  onAcknowledged(record: RecordMetadata): void {
-    this.#coordinator.onAcknowledged?.(record);
+  onAcknowledged(queue: PartitionQueue, batch: BatchStart): void {
+    this.#coordinator.onAcknowledged?.(queue, batch);
   }
 
   /** See {@link Coordinator.mayLoseOffsets}. */

@@ -100,7 +100,7 @@ export class Transactions {
     if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
     this.#lastIdentity = id.identity;
     const offsets = id.offsetTransaction;
-    const transaction = new OpenTransaction({ offsets, recordSender, onAcknowledged: (record) => id.onAcknowledged(record) });
+    const transaction = new OpenTransaction({ offsets, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;
