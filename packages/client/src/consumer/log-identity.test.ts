@@ -1,7 +1,8 @@
-import { errors, kafka } from "@ottla/protocol";
+import { emptyBatch, errors, kafka, readBatchHeader } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { NO_TOPIC_ID } from "../kafka/topic-ids.ts";
 import { ScriptedKafka } from "../testing/scripted-kafka.test.kit.ts";
+import { LogIdentity } from "./log-identity.ts";
 
 const name = "orders";
 
@@ -81,4 +82,16 @@ test.each([{}, { start: 2 }, { leaderEpoch: 1 }])("it reads nothing twice from t
   const afterPause = await consuming(server);
   expect(await afterPause(change, "cd")).toBe("abcd");
   expect(server.logged).toEqual([]);
+});
+
+test.each([
+  { firstMs: 1_000, change: null },
+  { firstMs: 1_001, change: "recreated" },
+])("a batch that is cut differently, and begins at the time $firstMs where the known one ends at 1000: $change", ({ firstMs, change }) => {
+  const identity = new LogIdentity();
+  identity.batch = { ...readBatchHeader(emptyBatch({ baseOffset: 0, lastOffset: 4, leaderEpoch: 0 })), maxTimestamp: 1_000 };
+  const found = Buffer.from(emptyBatch({ baseOffset: identity.onFetch(5, 0, 500), lastOffset: 9, leaderEpoch: 0 }));
+  const baseTimestampAt = 27;
+  found.writeBigInt64BE(BigInt(firstMs), baseTimestampAt);
+  expect(identity.onFetched(found, 0)).toBe(change);
 });
