@@ -18,6 +18,8 @@ export interface PartitionsOptions {
   readonly signal: AbortSignal;
 }
 
+const MAX_REMOVED_LABELS = 10_000;
+
 /**
  * The partitions that a consumer reads at present. Prefetches their records, and delivers them round-robin to the reader (the application's
  * loop or `run` callback). A partition's `generation` rises with each seek and with its removal; work that began under an older generation
@@ -36,6 +38,8 @@ export class Partitions {
    * while its partition is assigned to another consumer.
    */
   readonly #pausedByLabel = new Map<string, boolean>();
+  /** The labels of the partitions that were removed last. A callback may pause its partition without knowing that it has been lost. */
+  readonly #removedLabels = new Set<string>();
   #failure: Error | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
@@ -109,7 +113,9 @@ export class Partitions {
     const removed = new Set(partitions);
     this.#all = this.#all.filter((partition) => !removed.has(partition));
     this.#fetcher.remove(removed);
+    if (this.#removedLabels.size >= MAX_REMOVED_LABELS) this.#removedLabels.clear();
     for (const partition of partitions) {
+      this.#removedLabels.add(partition.label);
       partition.revoke();
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }
@@ -194,13 +200,11 @@ export class Partitions {
   }
 
   /** Pauses or resumes the chosen partitions, or all, including those that are added later.
-   * @throws ConsumeError for a partition that is not assigned */
+   * @throws ConsumeError for a partition that was never assigned */
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
-    // `find` throws for a partition that is not assigned. Exempt the resuming of a partition that was paused here and has since moved to
-    // another consumer.
-    const resumesUnassigned = (label: string): boolean =>
-      !paused && this.#pausedByLabel.has(label) && !this.#all.some((each) => each.label === label);
-    const assigned = chosen?.filter(({ topic, partition }) => !resumesUnassigned(`${topic}-${partition}`)).map((each) => this.find(each));
+    const hasMoved = (label: string): boolean =>
+      (this.#removedLabels.has(label) || this.#pausedByLabel.has(label)) && !this.#all.some((each) => each.label === label);
+    const assigned = chosen?.filter(({ topic, partition }) => !hasMoved(`${topic}-${partition}`)).map((each) => this.find(each));
     if (chosen === undefined) {
       this.#allPaused = paused;
       this.#pausedByLabel.clear();

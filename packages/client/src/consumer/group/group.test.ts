@@ -459,6 +459,19 @@ describe("a member of a group", () => {
     expect(paused.processed.toSorted()).toEqual(["0:x", "1:x"]);
   });
 
+  test("can pause a partition that has just gone to another member, but none that it never had", async () => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t", 2);
+    const one = member(cluster);
+    await cluster.clock.advance(1_000);
+    const other = member(cluster);
+    await cluster.clock.advance(1_000);
+    const away = await cluster.run(other.consumer.assignment());
+    expect(away).toHaveLength(1);
+    expect(() => one.consumer.pause(away)).not.toThrow();
+    expect(() => one.consumer.pause([{ topic: "t", partition: 2 }])).toThrow("t-2 is not assigned");
+  });
+
   test("keeps a partition paused that went to another member and came back, until it is resumed", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
