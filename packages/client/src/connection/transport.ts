@@ -37,6 +37,8 @@ export interface ProduceChannel extends Channel {
   request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse>;
   /** Sends a request with `acks: 0` on the open channel. Resolves once flow control allows the next one. */
   post(request: ProduceRequest): Promise<void>;
+  /** For a protocol without pings: tests a connection that has been idle, and closes it if it is dead. Null if no test is needed. */
+  probeIfIdle?(): Promise<void> | null;
 }
 
 /**

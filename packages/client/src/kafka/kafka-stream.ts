@@ -15,6 +15,9 @@ const THROTTLE_WARNING_EVERY_MS = 60_000;
  * after ten minutes, and the load balancers of cloud providers after four or more.
  */
 const MAX_IDLE_MS = 210_000;
+/** The network may forget a connection much sooner, as while a serverless process is frozen. A probe costs one round trip. */
+const PROBE_AFTER_IDLE_MS = 5_000;
+const PROBE_TIMEOUT_MS = 5_000;
 
 /** An API as a client uses it: it writes `W` and reads `R`. */
 export type ClientApi<W, R> = kafka.Api<unknown, never, W, R>;
@@ -54,6 +57,7 @@ export class KafkaStream implements Channel {
   readonly #logger: Logger;
   #versions: ApiVersions | null = null;
   #usedMs = 0;
+  #probe: Promise<void> | null = null;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: BrokerLink, { host, logger, clientId, security, producerIds, onVersions }: KafkaStreamOptions) {
@@ -114,6 +118,21 @@ export class KafkaStream implements Channel {
   async post<W>(api: ClientApi<W, unknown>, body: Body<W>, limits: VersionLimits): Promise<void> {
     this.#usedMs = this.#clock.monotonicMs();
     await this.#requests.post(this.#encode(api, this.#version(api, limits), 0, body));
+  }
+
+  /** Sends a harmless request on a connection that has been idle. Its timeout closes the connection. Never rejects. */
+  probeIfIdle(): Promise<void> | null {
+    const nowMs = this.#clock.monotonicMs();
+    // Behind a pending request, a probe could time out on a connection that works.
+    if (nowMs - this.#usedMs < PROBE_AFTER_IDLE_MS || this.overdueMs(nowMs, nowMs) !== null) return this.#probe;
+    const onEnded = (): void => {
+      this.#probe = null;
+      this.#usedMs = this.#clock.monotonicMs();
+    };
+    const software = { clientSoftwareName: "", clientSoftwareVersion: "" };
+    const options = { what: "ApiVersions", timeoutMs: PROBE_TIMEOUT_MS, maxVersion: 2 };
+    this.#probe = this.request(kafka.apis.apiVersions, software, options).then(onEnded, onEnded);
+    return this.#probe;
   }
 
   disconnectIfIdle(): void {

@@ -9,3 +9,18 @@ test("a send on a connection that died in silence is repeated on a new one withi
   for (const connection of server.connections) server.deadConnections.add(connection);
   await expect(server.host.clock.run(producer.send("orders", { value: "after" }), 11_000)).resolves.toMatchObject({ topic: "orders" });
 });
+
+test.each([
+  ["replaces an idle connection that died in silence", true],
+  ["keeps an idle connection that works", false],
+])("a producer without idempotence %s", async (_, isDead) => {
+  await using server = await ScriptedKafka.start();
+  server.acceptRecords();
+  const producer = server.client().producer({ idempotent: false });
+  await server.run(producer.send("orders", { value: "before" }));
+  await server.host.clock.advance(30_000);
+  const before = server.connections.length;
+  if (isDead) for (const connection of server.connections) server.deadConnections.add(connection);
+  await expect(server.host.clock.run(producer.send("orders", { value: "after" }), 6_000)).resolves.toMatchObject({ topic: "orders" });
+  expect(server.connections.length > before).toBe(isDead);
+});

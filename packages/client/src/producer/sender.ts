@@ -102,9 +102,12 @@ export class Sender {
   #run(): void {
     if (this.#ready.size === 0 || this.#closed) return;
     const connection = this.#options.connection();
-    if (connection === undefined) this.#reportUnreachable();
-    else if (!connection.produce.isOpen) this.#connect(connection);
-    else while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
+    if (connection === undefined) return this.#reportUnreachable();
+    if (!connection.produce.isOpen) return this.#connect(connection);
+    // A batch that cannot be retried early must not be the one to find out that its connection is dead.
+    const probe = this.#options.retriesEarly ? null : connection.produce.probeIfIdle?.();
+    if (probe) return void probe.then(() => this.#schedule());
+    while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
   }
 
   #connect(connection: BrokerConnection): void {

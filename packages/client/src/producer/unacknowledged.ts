@@ -34,8 +34,11 @@ export class UnacknowledgedBatches {
     return this.#writtenMs.size > 0;
   }
 
+  /** Never for the first batch of a topic, whose response also shows whether the user may write to it. */
   isKnownToFit({ id, maxBatchBytes }: TopicInfo, bytes: number): boolean {
-    return bytes <= (this.#trustsMetadata && Number.isFinite(maxBatchBytes) ? maxBatchBytes : (this.#acceptedBytes.get(id) ?? 0));
+    const acceptedBytes = this.#acceptedBytes.get(id);
+    if (acceptedBytes === undefined) return false;
+    return bytes <= (this.#trustsMetadata && Number.isFinite(maxBatchBytes) ? maxBatchBytes : acceptedBytes);
   }
 
   onAccepted({ id }: TopicInfo, bytes: number): void {
@@ -58,7 +61,7 @@ export class UnacknowledgedBatches {
     this.#trustsMetadata = false;
     logger.error(
       { broker: label },
-      `the last records sent to ${topics} with acks: 0 may be lost: the connection to ${label} has ended, which is also how a broker rejects them, as after max.message.bytes was lowered or a leader has moved. Use acks: 1 or "all" to have such records retried or rejected`,
+      `the last records sent to ${topics} with acks: 0 may be lost: the connection to ${label} has ended, which is also how a broker rejects them, as after max.message.bytes was lowered, a permission was removed or a leader has moved. Use acks: 1 or "all" to have such records retried or rejected`,
     );
   }
 }

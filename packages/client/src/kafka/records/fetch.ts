@@ -1,4 +1,4 @@
-import { kafka, pb } from "@ottla/protocol";
+import { errorName, kafka, pb } from "@ottla/protocol";
 import type { RequestOptions } from "../../connection/pending-requests.ts";
 import type { FetchRequest } from "../../connection/transport.ts";
 import { errorText } from "../attempt.ts";
@@ -56,7 +56,10 @@ export async function fetchFromKafka(
         topicId: group.topicId,
         partition: answer.partitionIndex,
         errorCode: answer.errorCode,
-        errorMessage: errorText(answer.errorCode),
+        errorMessage:
+          errorName(answer.errorCode) === "TOPIC_AUTHORIZATION_FAILED"
+            ? "this user lacks the permission Read on the topic"
+            : errorText(answer.errorCode),
         errorDetails: undefined,
         highWatermark: answer.highWatermark,
         lastStableOffset: answer.lastStableOffset,

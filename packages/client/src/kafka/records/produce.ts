@@ -56,6 +56,10 @@ export class KafkaProduceChannel implements ProduceChannel {
     return this.#stream.connect();
   }
 
+  probeIfIdle(): Promise<void> | null {
+    return this.#stream.probeIfIdle();
+  }
+
   async request(request: ProduceRequest, options: RequestOptions): Promise<pb.ProduceResponse> {
     const { topics, unknown } = byTopic(this.#cluster.topicIds, request.partitions);
     const { minVersion, maxVersion } = request.addsPartitions ? VERSIONS_THAT_ADD_PARTITIONS : VERSIONS;
@@ -86,7 +90,10 @@ export class KafkaProduceChannel implements ProduceChannel {
           partition: index,
           errorCode,
           // The message of a batch says only that records were rejected; that of a record says why.
-          errorMessage: recordErrors[0]?.batchIndexErrorMessage ?? errorMessage ?? "",
+          errorMessage:
+            recordErrors[0]?.batchIndexErrorMessage ??
+            errorMessage ??
+            (errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED" ? "this user lacks the permission Write on the topic" : ""),
           errorDetails: undefined,
           notAppended: errorCode !== 0 && beforeAppend.has(errorName(errorCode)),
           baseOffset,
