@@ -182,6 +182,46 @@ test("on a silent network the client closes within the grace period of Kubernete
   cluster.program.network.setFault({});
 });
 
+test("it does so too while a callback waits for its send", async () => {
+  const producer = client.producer();
+  let unsent: Promise<unknown> | null = null;
+  const eachRecord = async (): Promise<void> => {
+    cluster.program.network.setFault({ stalled: true });
+    await (unsent = producer.send("out", { value: "a" }));
+  };
+  client
+    .consumer(group)
+    .run({ eachRecord })
+    .catch(() => {});
+  await cluster.clock.runUntil(() => unsent !== null);
+  await cluster.clock.run(client.close(), 28_000).finally(() => cluster.program.network.setFault({}));
+  await expect(unsent).rejects.toMatchObject({ name: "ProduceError" });
+});
+
+test("a callback that needs no broker gets its 30 s on a silent network", async () => {
+  let state = "waiting";
+  const eachRecord = async (): Promise<void> => {
+    cluster.program.network.setFault({ stalled: true });
+    state = "running";
+    await delay(cluster.clock, 28_000);
+    state = "finished";
+  };
+  client
+    .consumer(group)
+    .run({ eachRecord })
+    .catch(() => {});
+  await cluster.clock.runUntil(() => state === "running");
+  await cluster.clock.run(client.close()).finally(() => cluster.program.network.setFault({}));
+  expect(state).toBe("finished");
+});
+
+grpcTest("a job can await the disposal of its worker", async () => {
+  const worker = client.consumer(jobs);
+  await run(worker.run({ eachRecord: () => worker[Symbol.asyncDispose]() }));
+  await run(client.close());
+  expect(await deliveriesToNextProcess((ottla, eachRecord) => ottla.consumer(jobs).run({ eachRecord }))).toBe(0);
+});
+
 describe.each([...recordCallbacks, ...otherCallbacks])("%s", (_, start) => {
   test("can await close later", () =>
     closeDuringCallback(start, async () => {

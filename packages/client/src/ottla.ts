@@ -252,7 +252,7 @@ function addTo<T extends AsyncDisposable>(parts: Set<AsyncDisposable>, part: T):
 async function closeAll(parts: Set<AsyncDisposable>): Promise<void> {
   const open = [...parts];
   parts.clear();
-  await Promise.all(open.map((part) => part[Symbol.asyncDispose]()));
+  await Promise.all(open.map((part) => (part instanceof ShareConsumer ? part.closeAndWait() : part[Symbol.asyncDispose]())));
 }
 
 /** The options for a client in another thread. They cannot be cloned if they contain functions, such as one that gets tokens. */

@@ -86,6 +86,8 @@ export class Cluster {
   readonly kafka: KafkaCluster;
   /** The monotonic time at which the client began to close its consumers and producers; null before that. */
   shutdownSinceMs: number | null = null;
+  /** The producers that have records whose outcome is open. */
+  readonly busyProducers = new Set<object>();
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();

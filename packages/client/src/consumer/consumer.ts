@@ -6,6 +6,7 @@ import type { OffsetTransaction } from "../producer/transactions/coordinator.ts"
 import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
+import { limitSilence } from "../connection/silence-limit.ts";
 import { measureLag, type PartitionValue } from "../telemetry/lag.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { ClassicAssignor } from "../kafka/groups/assignor.ts";
@@ -356,7 +357,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** Stops delivering records of these partitions (all by default) until {@link resume}, also if a partition goes to another consumer
    * and comes back meanwhile.
-   * @throws ConsumeError for a partition that is not assigned */
+   * @throws ConsumeError for a partition that was never assigned */
   pause(partitions?: readonly TopicPartition[]): void {
     this.#source.pause(partitions, true);
   }
@@ -420,7 +421,10 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "the consumer was closed before it had begun to read. If that was not intended, await run or runExactlyOnce, or finish the for await loop, before closing it",
       );
     await (this.#closed ??= this.#close());
-    const limit = deadline(this.#cluster.host.clock, CALLBACK_TIMEOUT_MS, "The callback of run");
+    const silence = new AbortController();
+    const mayWaitForSend = (): boolean => this.#cluster.shutdownSinceMs !== null && this.#cluster.busyProducers.size > 0;
+    using _ = limitSilence(this.#cluster, (reason) => silence.abort(reason), mayWaitForSend);
+    const limit = deadline(this.#cluster.host.clock, CALLBACK_TIMEOUT_MS, "The callback of run", silence.signal);
     try {
       await abortable(this.#callbacksEnded(), limit.signal);
     } catch (error) {

@@ -1,5 +1,6 @@
 import { deadline, messageOf, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
+import { limitSilence } from "../connection/silence-limit.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";
 import { wholeNumberOption } from "../options.ts";
@@ -29,7 +30,6 @@ import {
 } from "./unsent-errors.ts";
 import { SendAllCall, SingleSendCall, type SendCall, remainingBytes } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
-import { limitSilence } from "./silence-limit.ts";
 import { TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
 import { TransactionalId } from "./transactions/transactional-id.ts";
@@ -226,6 +226,7 @@ export class Producer implements AsyncDisposable {
     } finally {
       limit.cancel();
       this.#timeoutCheck?.cancel();
+      this.#cluster.busyProducers.delete(this);
       for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
       const when = silence.signal.aborted ? `when ${messageOf(silence.signal.reason)}` : `after ${timeoutMs} ms of flushing`;
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
@@ -303,7 +304,9 @@ export class Producer implements AsyncDisposable {
   #scheduleTimeoutCheck(): Timer {
     const { clock } = this.#cluster.host;
     const { deliveryTimeoutMs } = this.#settings;
+    this.#cluster.busyProducers.add(this);
     return clock.after(Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20)), () => {
+      this.#cluster.busyProducers.delete(this);
       const nowMs = clock.monotonicMs();
       const timedOutBeforeMs = nowMs - deliveryTimeoutMs;
       const { metadata } = this.#cluster;

@@ -77,10 +77,16 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
 
   /** Ends `run`, and leaves the group. Waits for the running callbacks, unless one of them awaits it: then it resolves immediately. */
   close(): Promise<void> {
-    return this.#callbacks.waitUnlessAwaitedByCallback(this[Symbol.asyncDispose]());
+    return this.#callbacks.waitUnlessAwaitedByCallback(this.closeAndWait());
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Waits for the running callbacks, whoever calls it.
+   * @internal */
+  async closeAndWait(): Promise<void> {
     this.#closing.abort();
     await this.#running?.catch(() => {}); // the caller of `run` gets the error
     this.#onClosed();

@@ -26,7 +26,7 @@ const STALLED_MS = 500;
 const MAX_QUEUED_PER_CALLBACK = 4;
 /** Besides the running ones, the list of started records has room for this many whose acknowledgement is pending. */
 const MAX_UNCONFIRMED = 4_096;
-/** A worker that is closing logs a warning when it has waited this long for its callbacks. */
+/** A worker that is closing logs an error when it has waited this long for its callbacks. */
 const SLOW_CLOSE_MS = 30_000;
 
 /** One call of `ShareConsumer.run`: runs up to `concurrency` callbacks at a time, and fetches records for them. */
@@ -146,7 +146,7 @@ export class ShareRun {
     this.#stallCheck?.cancel();
     for (const held of this.#queue.splice(0)) void this.#release(held);
     const slowClose = this.#cluster.host.clock.after(SLOW_CLOSE_MS, () =>
-      this.#cluster.logger.warn(
+      this.#cluster.logger.error(
         { group: this.#subscription.group, running: this.#running.size },
         "the worker is still waiting for its running jobs before it closes. If a job itself waits for close(), call close() there without waiting for it; otherwise the option timeoutMs of run limits how long a job may take",
       ),
