@@ -11,6 +11,7 @@ const QUICK_CHECK_MS = 500;
 /** A distant client's checks are never quick, and a broker that is down keeps them due. */
 const MAX_ROUNDS = 3;
 
+type Place = Pick<PartitionQueue, "topic" | "partition">;
 type Describe = (limits: CallLimits) => Promise<pb.TransactionDescription | undefined>;
 
 /** The last offset of each partition that one consumer has added. */
@@ -32,7 +33,7 @@ export class AcknowledgedParts implements RestoreCheck {
   readonly #producer: pb.TransactionalProducer;
   readonly #describe: Describe;
   /** A loss between the first and the last batch would have left a gap in the sequences, which a leader rejects. */
-  readonly #ends = new Map<PartitionQueue, { first: BatchStart; last: BatchStart }>();
+  readonly #ends = new Map<string, Place & { first: BatchStart; last: BatchStart }>();
   /** By group and member. */
   readonly #offsets = new Map<string, AddedOffsets>();
   readonly #callsByGroup = new Map<string, number>();
@@ -50,9 +51,10 @@ export class AcknowledgedParts implements RestoreCheck {
     return this.lost === null && this.#checkedAt !== this.#cluster.metadata.invalidationCount;
   }
 
-  addBatch(queue: PartitionQueue, batch: BatchStart): void {
-    const ends = this.#ends.get(queue);
-    if (ends === undefined) this.#ends.set(queue, { first: batch, last: batch });
+  addBatch({ topic, partition }: Place, batch: BatchStart): void {
+    const key = `${topic.id}-${partition}`;
+    const ends = this.#ends.get(key);
+    if (ends === undefined) this.#ends.set(key, { topic, partition, first: batch, last: batch });
     else if (batch.offset > ends.last.offset) ends.last = batch;
     else if (batch.offset < ends.first.offset) ends.first = batch;
   }
@@ -102,12 +104,12 @@ export class AcknowledgedParts implements RestoreCheck {
   async #findLostBatch(limits: CallLimits): Promise<string | null> {
     const { metadata } = this.#cluster;
     // A topic may be deleted during a transaction, and so may its oldest records.
-    const exists = ({ topic }: Pick<PartitionQueue, "topic">): boolean => metadata.topic(topic.name)?.id === topic.id;
-    const requests = [...this.#ends].flatMap(([{ topic, partition }, { first, last }]) =>
+    const exists = ({ topic }: Place): boolean => metadata.topic(topic.name)?.id === topic.id;
+    const requests = [...this.#ends.values()].flatMap(({ topic, partition, first, last }) =>
       Array.from(new Set([first, last]), (batch) => ({ topic, partition, timestamp: LATEST_TIMESTAMP, atOffset: batch.offset, batch })),
     );
     for (const [{ topic, partition, batch }, found] of await listOffsets(this.#cluster, requests.filter(exists), 0, limits)) {
-      if (found instanceof ProtocolError && found.retriable && exists({ topic })) throw found;
+      if (found instanceof ProtocolError && found.retriable && exists({ topic, partition })) throw found;
       if (found instanceof ProtocolError || (found.offset === batch.offset && found.timestamp === batch.timestamp)) continue;
       // An older broker ignores `atOffset`, and responds with the end of the log.
       if (found.offset > batch.offset && found.timestamp === -1) continue;
