@@ -65,7 +65,9 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   await world.pause(1_000);
   trace.note("the original takes the store over");
   isTakenOver = true;
-  await site.admin.takeOverBackup();
+  // After a compaction the cluster cannot prove that it has all of the clone's records, and asks for consent.
+  const isInDoubt = problemsText(await site.admin.describeBackup()).includes("that only the other may have");
+  await site.admin.takeOverBackup({ acceptLoss: isInDoubt });
   await world.until("B14", async () => {
     const status = await site.admin.describeBackup();
     const isDone = !status.working && status.problems.length + status.warnings.length === 0;
