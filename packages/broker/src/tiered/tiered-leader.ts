@@ -8,6 +8,7 @@ import { deleteUpTo } from "../partition/cleanup/delete-records.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import { changeRemoteLog } from "../remote/change-remote-log.ts";
 import { continuesLog } from "../remote/divergence.ts";
+import { withConfirmedLoss } from "./confirmed-loss.ts";
 import { RemoteReadError } from "./errors.ts";
 import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";
 import { localLimits, localStartAfterRetention, startAfterRetention } from "./retention.ts";
@@ -120,13 +121,17 @@ export class TieredLeader {
    * @param waitUntilMs monotonic time
    * @throws RemoteReadError, ProtocolError OFFSET_NOT_AVAILABLE */
   findBatch(wanted: number | { readonly largestFrom: number }, end: number, waitUntilMs: number): Promise<FoundBatch | null> {
-    const { name, log, remoteLog, startOffset, environment } = this.#leader.replica;
+    const { replica } = this.#leader;
+    const { name, log, environment } = replica;
     const { read } = this.#components.cache;
     const until = Math.min(end, log.startOffset);
     const search = async (): Promise<FoundBatch | null> => {
       try {
-        const range = { read, extents: (await readManifest(read, remoteLog?.upload)).log.extents, from: startOffset, until };
-        return await firstAtOrAfter(range, typeof wanted === "number" ? wanted : await largestTimestamp(range, wanted.largestFrom));
+        return await withConfirmedLoss(async () => {
+          const { remoteLog, startOffset } = replica;
+          const range = { read, extents: (await readManifest(read, remoteLog?.upload)).log.extents, from: startOffset, until };
+          return await firstAtOrAfter(range, typeof wanted === "number" ? wanted : await largestTimestamp(range, wanted.largestFrom));
+        });
       } catch (cause) {
         const error = new RemoteReadError(`look up a time in ${name}`, cause);
         // Kafka's protocol carries only the code.

@@ -4,6 +4,7 @@ import { abortedWithin, DamagedObjectError, extentsFrom, readManifest } from "@o
 import type { ClientWarnings } from "../client-warnings.ts";
 import type { Replica } from "../partition/replica.ts";
 import type { BlobCache, Download } from "./blob-cache.ts";
+import { withConfirmedLoss } from "./confirmed-loss.ts";
 import { DownloadPendingError, RemoteReadError } from "./errors.ts";
 import { Span } from "./span.ts";
 
@@ -110,10 +111,14 @@ export class TieredReader {
   }
 
   async #load(offset: number): Promise<void> {
-    let span = this.#spanAt(offset);
+    let span: Span | undefined;
     try {
-      span ??= await this.#locate(offset);
-      await span.content?.download.done;
+      await withConfirmedLoss(async () => {
+        // A span whose download has failed is gone.
+        span = this.#spanAt(offset);
+        span ??= await this.#locate(offset);
+        await span.content?.download.done;
+      });
       this.#failures.delete(offset);
     } catch (cause) {
       const { name, environment } = this.#replica;
