@@ -1,19 +1,11 @@
 import { type Consumer, type GroupConsumerOptions, Ottla, type ConsumerRecord, type TopicPartition } from "@ottla/client";
-import { type DialledConnection, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
+import { type DialledConnection, type Logger, type MemoryHost, silentLogger } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import { Gate, ProcessClock } from "@ottla/testbed";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 export const PARTITIONS = 4;
 const LONG_TIMEOUT_MS = 300_000;
-const config = {
-  "data.dir": "/data",
-  listeners: "node:9092",
-  "grpc.listeners": "node:9093",
-  "node.listeners": "node:9095",
-  "http.listeners": "",
-  "log.cache.bytes": 1 << 20,
-};
 
 export type Options = Partial<GroupConsumerOptions> & {
   readonly eachRecord?: (record: ConsumerRecord) => Promise<void> | void;
@@ -49,7 +41,7 @@ export class Worker {
     const logger: Logger = { ...silentLogger, error: (_, message) => void this.errors.push(message) };
     const clock = new ProcessClock(host.clock, this.eventLoop);
     const timeout = copyTo === undefined ? {} : { requestTimeoutMs: LONG_TIMEOUT_MS };
-    this.ottla = new Ottla({ bootstrap: "node:9092", protocol: "kafka", host: { ...host, clock }, logger, ...timeout });
+    this.ottla = new Ottla({ bootstrap: "node-1:9092", protocol: "kafka", host: { ...host, clock }, logger, ...timeout });
     const note = (what: "got" | "gave" | "lost") => (partitions: readonly TopicPartition[]) => {
       this.events.push(`${what} ${partitions.length}`);
       for (const { topic, partition } of partitions) this.held[what === "got" ? "add" : "delete"](`${topic}-${partition}`);
@@ -117,11 +109,10 @@ export class Worker {
 
 /** One node on a simulated clock, with topic `t` and a client that speaks gRPC. */
 export async function groupRig() {
-  let host = memoryHost({ hostName: "node" });
-  const program = memoryHost({ beside: host, hostName: "program" });
-  const { clock } = program;
-  let node = await clock.run(Node.start({ host, config, logger: silentLogger }));
-  const ottla = new Ottla({ bootstrap: "node:9093", protocol: "grpc", host: program, logger: silentLogger });
+  const nodes = new SimulatedNodes();
+  const { clock } = nodes;
+  await nodes.start([1]);
+  const ottla = nodes.client();
   const [admin, producer] = [ottla.admin(), ottla.producer()];
   await clock.run(admin.createTopic({ name: "t", partitions: PARTITIONS }));
   const workers: Worker[] = [];
@@ -132,8 +123,7 @@ export async function groupRig() {
     admin,
     workers,
     start(options: Options): Worker {
-      const seed = workers.length + 20;
-      const worker = new Worker(memoryHost({ seed, beside: program, hostName: `worker-${seed}` }), options);
+      const worker = new Worker(nodes.machine(`worker-${workers.length}`), options);
       workers.push(worker);
       return worker;
     },
@@ -150,15 +140,13 @@ export async function groupRig() {
     },
     committed: async (): Promise<number[]> => (await clock.run(admin.fetchGroupOffsets("g"))).map(({ offset }) => offset),
     async restartNode(downMs = 0): Promise<void> {
-      host.kill();
+      nodes.kill(1);
       if (downMs > 0) await clock.advance(downMs);
-      host = host.restart();
-      node = await clock.run(Node.start({ host, config, logger: silentLogger }));
+      await nodes.start([1]);
     },
     async [Symbol.asyncDispose](): Promise<void> {
       for (const worker of workers) worker.kill();
-      await clock.run(ottla.close());
-      await clock.run(node.close());
+      await nodes[Symbol.asyncDispose]();
     },
   };
 }

@@ -264,7 +264,7 @@ test("options without an effect on the transport are logged by name", async () =
   expect(worker.errors).toEqual([expect.stringContaining("disconnectTimeoutMs has no effect over the Kafka protocol")]);
   const errors: string[] = [];
   const logger: Logger = { ...silentLogger, error: (_, message) => void errors.push(message) };
-  const ottla = new Ottla({ bootstrap: "node:9093", protocol: "grpc", host: worker.host, logger });
+  const ottla = new Ottla({ bootstrap: "node-1:9093", protocol: "grpc", host: worker.host, logger });
   const consumer = ottla.consumer({ group: "other", topics: ["t"], assignor: "RoundRobinAssigner", sessionTimeoutMs: 6_000 });
   expect(await rig.clock.run(consumer.assignment())).toHaveLength(PARTITIONS);
   expect(errors.map((text) => text.split(" has no effect over gRPC")[0])).toEqual(['assignor: "RoundRobinAssigner"', "sessionTimeoutMs"]);

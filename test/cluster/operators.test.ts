@@ -1,42 +1,21 @@
-import { type Admin, Ottla } from "@ottla/client";
-import { memoryHost, silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
+import type { Admin } from "@ottla/client";
 import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const IDS = [1, 2, 3];
-const VOTERS = IDS.map((id) => `${id}@node-${id}:9095`).join(",");
 
-/** Three nodes on simulated machines, and a program on a fourth. */
 async function cluster() {
-  const program = memoryHost({ seed: 4, hostName: "program" });
-  const { clock } = program;
-  const started = IDS.map(async (id) => {
-    const config = {
-      "node.id": id,
-      "data.dir": "/data",
-      "controller.quorum.voters": VOTERS,
-      "grpc.listeners": `node-${id}:9093`,
-      "http.listeners": "",
-      "node.listeners": `node-${id}:9095`,
-    };
-    const host = memoryHost({ seed: id, beside: program, hostName: `node-${id}` });
-    return [id, await Node.start({ host, config, logger: silentLogger })] as const;
-  });
-  const nodes = new Map(await clock.run(Promise.all(started)));
-  const ottla = new Ottla({ bootstrap: IDS.map((id) => `node-${id}:9093`), host: program });
+  const nodes = new SimulatedNodes(1);
+  const { clock } = nodes;
+  await nodes.start(IDS);
+  const ottla = nodes.client(IDS.map((id) => `node-${id}:9093`));
   return {
     ottla,
     admin: ottla.admin(),
     run: <T>(promise: Promise<T>): Promise<T> => clock.run(promise),
     pause: (ms: number) => clock.run(new Promise<void>((resolve) => void clock.after(ms, resolve))),
-    async stop(id: number) {
-      await clock.run(nodes.get(id)?.close() ?? Promise.resolve());
-      nodes.delete(id);
-    },
-    async [Symbol.asyncDispose]() {
-      await clock.run(ottla.close());
-      await clock.run(Promise.all([...nodes.values()].map((node) => node.close())));
-    },
+    stop: (id: number) => nodes.stop(id),
+    [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose](),
   };
 }
 

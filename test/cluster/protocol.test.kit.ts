@@ -8,16 +8,6 @@ export function clientAddress(nodeId: number): string {
   return `node-${nodeId}:${PROTOCOL === "kafka" ? 9092 : 9093}`;
 }
 
-/** The settings that give a simulated node its listeners. */
-export function listenersOf(nodeId: number): Record<string, string> {
-  return {
-    listeners: `node-${nodeId}:9092`,
-    "grpc.listeners": `node-${nodeId}:9093`,
-    "http.listeners": "",
-    "node.listeners": `node-${nodeId}:9095`,
-  };
-}
-
 /** The cases of a table that only Ottla's own protocol has, such as those with share groups. */
 export function grpcCases<T>(...cases: T[]): T[] {
   return PROTOCOL === "grpc" ? cases : [];

@@ -1,90 +1,62 @@
-import { Ottla } from "@ottla/client";
-import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
-import { clientAddress, listenersOf } from "./protocol.test.kit.ts";
+import type { Node, Settings } from "@ottla/node";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+import { clientAddress } from "./protocol.test.kit.ts";
 
 export const IDS = [1, 2, 3] as const;
-const VOTERS = IDS.map((id) => `${id}@node-${id}:9095`).join(",");
 /** About as long as it takes grpc-js to give up a connection. */
 const PINGS_UNANSWERED_MS = 2300;
 export const BOOTSTRAP = IDS.map(clientAddress);
-
-type Settings = Readonly<Record<string, string | number>>;
 
 /** Three machines on one simulated network, a fourth for programs, and a node started on each of the three.
  * @param settings further settings of every node
  * @param settingsOf those of one node */
 export async function cluster(settings: Settings = {}, settingsOf: (nodeId: number) => Settings = () => ({})) {
-  const program = memoryHost({ seed: 9, hostName: "program" });
-  const { clock } = program;
-  const hosts = new Map(IDS.map((id) => [id as number, memoryHost({ seed: id, beside: program, hostName: `node-${id}` })]));
-  const nodes = new Map<number, Node>();
-  const start = async (nodeId: number): Promise<void> => {
-    const host = hosts.get(nodeId) as MemoryHost;
-    const config = {
-      "node.id": nodeId,
-      "data.dir": "/data",
-      "controller.quorum.voters": VOTERS,
-      ...listenersOf(nodeId),
-      // The default, for three nodes in each test, makes V8 collect the whole heap every few tests.
-      "log.cache.bytes": 1 << 20,
-      ...settings,
-      ...settingsOf(nodeId),
-    };
-    nodes.set(nodeId, await Node.start({ host, config, logger: silentLogger }));
-  };
+  const nodes = new SimulatedNodes(1);
+  const { clock, program, running } = nodes;
+  const hosts = () => IDS.map((id) => nodes.host(id));
+  const start = (nodeId: number): Promise<void> => nodes.starting([nodeId], IDS, { ...settings, ...settingsOf(nodeId) });
   await clock.run(Promise.all(IDS.map(start)));
-  const ottla = new Ottla({ bootstrap: BOOTSTRAP, host: program });
+  const ottla = nodes.client(BOOTSTRAP);
   return {
     clock,
     ottla,
     program,
     start,
-    stop: async (nodeId: number) => nodes.get(nodeId)?.close(),
-    kill(nodeId: number): void {
-      const host = hosts.get(nodeId) as MemoryHost;
-      host.kill();
-      nodes.delete(nodeId);
-      hosts.set(nodeId, host.restart());
-    },
+    stop: async (nodeId: number) => running.get(nodeId)?.close(),
+    kill: (nodeId: number) => nodes.kill(nodeId),
     /** The next start of this node, which must have ended, finds an empty disk. */
-    replaceDisk(nodeId: number): void {
-      hosts.set(nodeId, memoryHost({ seed: nodeId + 100, beside: program, hostName: `node-${nodeId}` }));
-    },
+    replaceDisk: (nodeId: number) => nodes.lose(nodeId),
     /**
      * Nothing passes to or from it any more. The connections that there are break when their pings have stayed unanswered for long enough.
      */
     cutOff(nodeId: number): void {
-      const host = hosts.get(nodeId) as MemoryHost;
+      const host = nodes.host(nodeId);
       host.network.setFault({ stalled: true });
-      for (const other of [program, ...hosts.values()]) if (other !== host) other.network.setFault({ stalled: true }, `node-${nodeId}`);
+      for (const other of [program, ...hosts()]) if (other !== host) other.network.setFault({ stalled: true }, `node-${nodeId}`);
       clock.after(PINGS_UNANSWERED_MS, () => host.network.reset());
     },
     /** Nothing passes between it and the other nodes any more. Programs still reach it. */
     separate(nodeId: number): void {
-      for (const [otherId, other] of hosts) {
+      for (const otherId of IDS) {
         if (otherId === nodeId) continue;
-        other.network.setFault({ stalled: true }, `node-${nodeId}`);
-        hosts.get(nodeId)?.network.setFault({ stalled: true }, `node-${otherId}`);
+        nodes.host(otherId).network.setFault({ stalled: true }, `node-${nodeId}`);
+        nodes.host(nodeId).network.setFault({ stalled: true }, `node-${otherId}`);
       }
     },
     heal(nodeId: number): void {
-      hosts.get(nodeId)?.network.setFault({});
-      for (const other of [program, ...hosts.values()]) other.network.setFault({}, `node-${nodeId}`);
+      nodes.host(nodeId).network.setFault({});
+      for (const other of [program, ...hosts()]) other.network.setFault({}, `node-${nodeId}`);
     },
     /** Each sync takes so long from now on, and each message a millisecond. */
     slow(syncMs: number): void {
-      for (const { disk, network } of hosts.values()) {
+      for (const { disk, network } of hosts()) {
         disk.latencyMs = (operation) => (operation === "sync" ? syncMs : 0);
         network.setFault({ delayMs: 1 });
       }
     },
-    health: () => [...nodes.values()].map(({ health }) => health.ready),
-    node: (nodeId: number) => nodes.get(nodeId) as Node,
-    isReady: (nodeId: number) => nodes.get(nodeId)?.health.ready === true,
-    async [Symbol.asyncDispose]() {
-      await clock.run(ottla.close());
-      await clock.run(Promise.all([...nodes.values()].map((node) => node.close())));
-    },
+    health: () => [...running.values()].map(({ health }) => health.ready),
+    node: (nodeId: number) => running.get(nodeId) as Node,
+    isReady: (nodeId: number) => running.get(nodeId)?.health.ready === true,
+    [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose](),
   };
 }

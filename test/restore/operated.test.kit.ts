@@ -2,7 +2,7 @@ import type { Admin, BackupDescription } from "@ottla/client";
 import type { MemoryBucket } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { blobReader, extentsFrom, listPoints, readManifest, readPoint, topicsOf, verify } from "@ottla/remote";
-import type { Copy } from "../cluster/restorable.test.kit.ts";
+import type { Copy } from "../rigs/directory-copy.ts";
 import { Machines, SOURCE } from "./machines.test.kit.ts";
 
 const { signal } = new AbortController();

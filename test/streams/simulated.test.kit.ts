@@ -1,7 +1,7 @@
-import { Ottla, type OutgoingRecord } from "@ottla/client";
-import { delay, type Logger, memoryHost, silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
+import type { Ottla, OutgoingRecord } from "@ottla/client";
+import { delay, type Logger, silentLogger } from "@ottla/host";
 import { type Program, run, type RunOptions } from "@ottla/streams";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 export const PROTOCOLS = ["grpc", "kafka"] as const;
 
@@ -14,7 +14,7 @@ interface SimulatedOptions {
 }
 
 const ACL_SETTINGS = {
-  listeners: "SASL_PLAINTEXT://node:9092",
+  listeners: "SASL_PLAINTEXT://node-1:9092",
   "grpc.security.protocol": "SASL_PLAINTEXT",
   "sasl.initial.users": "admin=pencil, app=crayon",
   "authorizer.class.name": "acl",
@@ -32,30 +32,21 @@ class Scene implements AsyncDisposable {
   /** The warnings and errors of the programs. */
   readonly logged: string[] = [];
   readonly #options: SimulatedOptions;
-  readonly #host = memoryHost({ seed: 1, hostName: "program" });
-  #node: Node | null = null;
+  readonly #nodes = new SimulatedNodes();
+  readonly #host = this.#nodes.program;
 
   constructor(options: SimulatedOptions) {
     this.#options = options;
     const login = options.hasAcls === true && { user: "admin", password: "pencil" };
-    this.ottla = new Ottla({ bootstrap: "node:9093", host: this.#host, logger: silentLogger, ...login });
+    this.ottla = this.#nodes.client("node-1:9093", { ...login });
   }
 
   async run(test: (scene: Scene) => Promise<void>): Promise<void> {
     const { clock } = this.#host;
-    const host = memoryHost({ seed: 2, beside: this.#host, hostName: "node" });
-    const config = {
-      "node.id": 1,
-      "data.dir": "/data",
-      "controller.quorum.voters": "1@node:9095",
-      listeners: "node:9092",
-      "grpc.listeners": "node:9093",
-      "http.listeners": "",
-      "node.listeners": "node:9095",
+    await this.#nodes.start([1], [1], {
       "auto.create.topics.enable": String(this.#options.createsTopics ?? true),
       ...(this.#options.hasAcls === true && ACL_SETTINGS),
-    };
-    this.#node = await clock.run(Node.start({ host, config, logger: silentLogger }));
+    });
     const topics = [
       { name: "in", partitions: 2 },
       { name: "out", partitions: 1 },
@@ -68,7 +59,7 @@ class Scene implements AsyncDisposable {
     const { protocol = "grpc", hasAcls = false } = this.#options;
     const log = (_: object, text: string): void => void this.logged.push(text);
     const logger: Logger = { ...silentLogger, warn: log, error: log };
-    const cluster = { bootstrap: protocol === "grpc" ? "node:9093" : "node:9092", ...(hasAcls && { user: "app", password: "crayon" }) };
+    const cluster = { bootstrap: protocol === "grpc" ? "node-1:9093" : "node-1:9092", ...(hasAcls && { user: "app", password: "crayon" }) };
     return run(program, { ...cluster, host: this.#host, logger, id: "p", stateDirectory: "/state", ...options });
   }
 
@@ -90,6 +81,6 @@ class Scene implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#host.clock.run(this.ottla.close().then(() => this.#node?.close()));
+    await this.#nodes[Symbol.asyncDispose]();
   }
 }
