@@ -15,8 +15,8 @@ import { replayInAllVersions } from "./kafka-frames/replay.ts";
 const [jars, kafkaVersion, part] = process.argv.slice(2);
 if (jars === undefined || kafkaVersion === undefined) throw new Error("Name the directory of Kafka's jars and its version");
 
-const KAFKA_PORT = 29_192;
-const PROXY_PORT = 29_292;
+const KAFKA_PORT = 6_892;
+const PROXY_PORT = 6_992;
 const output = join(import.meta.dirname, "../packages/protocol/src/kafka/golden/frames.txt");
 
 const frames = new Frames();

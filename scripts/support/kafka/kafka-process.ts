@@ -1,14 +1,12 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdir, rm, writeFile } from "node:fs/promises";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Site } from "../cluster-processes.ts";
-import { untilTrue } from "../wait.ts";
+import { canConnect, untilTrue } from "../wait.ts";
 
-const firstPort = 19_692;
+const firstPort = 6_692;
 /** What Kafka's own start script uses. */
 const PRODUCTION_JVM = ["-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"];
 /** For a JVM that must start quickly and use little CPU time, but need not be fast. */
@@ -84,7 +82,7 @@ export class KafkaProcess implements AsyncDisposable {
     const gone = new Promise((resolve) => child.once("exit", resolve));
     const { port } = portsOf(nodeId, ports);
     try {
-      await untilTrue(() => isListening(host, port), 120_000, `the port of Kafka's node ${nodeId}`);
+      await untilTrue(() => canConnect(port, host), 120_000, `the port of Kafka's node ${nodeId}`);
     } catch (error) {
       child.kill("SIGKILL");
       throw error;
@@ -116,16 +114,6 @@ export class KafkaProcess implements AsyncDisposable {
 export function randomClusterId(): string {
   // Kafka's tools would take an id that begins with a dash for an option.
   return randomBytes(16).toString("base64url").replace(/^-/, "A");
-}
-
-function isListening(host: string, port: number): Promise<boolean> {
-  const socket = connect(port, host);
-  return once(socket, "connect")
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
 }
 
 function portsOf(nodeId: number, ports: readonly number[]): { port: number; controllerPort: number } {

@@ -3,4 +3,4 @@ services:
   broker:
     image: apache/kafka:latest
     ports:
-      - "127.0.0.1:45092:9092"
+      - "127.0.0.1:6092:9092"

@@ -18,34 +18,34 @@ services:
   kettle-1:
     <<: *kafka
     hostname: kettle-1
-    ports: ["127.0.0.1:45191:9092"]
+    ports: ["127.0.0.1:6191:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
       KAFKA_LISTENERS: PLAINTEXT://:19092,CONTROLLER://:9093,PLAINTEXT_HOST://:9092
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-1:19092,PLAINTEXT_HOST://localhost:45191
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-1:19092,PLAINTEXT_HOST://localhost:6191
     volumes: ["kettle-1:/tmp/kraft-combined-logs"]
 
   kettle-2:
     <<: *kafka
     hostname: kettle-2
-    ports: ["127.0.0.1:45291:9092"]
+    ports: ["127.0.0.1:6291:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
       KAFKA_LISTENERS: PLAINTEXT://:19092,CONTROLLER://:9093,PLAINTEXT_HOST://:9092
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-2:19092,PLAINTEXT_HOST://localhost:45291
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-2:19092,PLAINTEXT_HOST://localhost:6291
     volumes: ["kettle-2:/tmp/kraft-combined-logs"]
 
   kettle-3:
     <<: *kafka
     hostname: kettle-3
-    ports: ["127.0.0.1:45391:9092"]
+    ports: ["127.0.0.1:6391:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
       KAFKA_LISTENERS: PLAINTEXT://:19092,CONTROLLER://:9093,PLAINTEXT_HOST://:9092
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-3:19092,PLAINTEXT_HOST://localhost:45391
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kettle-3:19092,PLAINTEXT_HOST://localhost:6391
     volumes: ["kettle-3:/tmp/kraft-combined-logs"]
 
 volumes:

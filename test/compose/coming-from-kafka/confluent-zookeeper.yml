@@ -11,13 +11,13 @@ services:
     depends_on:
       - zookeeper
     ports:
-      - "127.0.0.1:45092:45092"
-      - "127.0.0.1:45101:9101"
+      - "127.0.0.1:6092:6092"
+      - "127.0.0.1:6101:9101"
     environment:
       KAFKA_BROKER_ID: 1
       KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:29092,PLAINTEXT_HOST://localhost:45092
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker:29092,PLAINTEXT_HOST://localhost:6092
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
@@ -26,7 +26,7 @@ services:
       KAFKA_HEAP_OPTS: -Xms256M -Xmx512M
       KAFKA_LOG4J_ROOT_LOGLEVEL: WARN
     healthcheck:
-      test: nc -z localhost 45092 || exit 1
+      test: nc -z localhost 6092 || exit 1
       interval: 5s
       timeout: 10s
       retries: 20

@@ -24,14 +24,14 @@ export const files: readonly KafkaFile[] = [
   {
     name: "apache-defaults",
     images: ["apache/kafka"],
-    onHost: "localhost:45092",
+    onHost: "localhost:6092",
     inside: "broker:9092",
     service: "broker",
   },
   {
     name: "apache-init-topics",
     images: ["apache/kafka"],
-    onHost: "localhost:45192",
+    onHost: "localhost:6192",
     inside: "teahouse-kafka:9092",
     service: "kafka",
     topics: { teas: 3, prices: 1 },
@@ -40,7 +40,7 @@ export const files: readonly KafkaFile[] = [
   {
     name: "apache-three-nodes",
     images: ["apache/kafka"],
-    onHost: "localhost:45191,localhost:45291,localhost:45391",
+    onHost: "localhost:6191,localhost:6291,localhost:6391",
     inside: "kettle-2:19092",
     service: "kettle-2",
     brokers: 3,
@@ -49,7 +49,7 @@ export const files: readonly KafkaFile[] = [
   {
     name: "confluent-zookeeper",
     images: ["confluentinc/cp-kafka", "confluentinc/cp-zookeeper"],
-    onHost: "localhost:45092",
+    onHost: "localhost:6092",
     inside: "broker:29092",
     service: "broker",
     topics: { orders: 4, "orders.dlq": 1 },
@@ -57,7 +57,7 @@ export const files: readonly KafkaFile[] = [
   {
     name: "confluent-three-brokers",
     images: ["confluentinc/cp-kafka", "confluentinc/cp-zookeeper"],
-    onHost: "localhost:45191,localhost:45291,localhost:45391",
+    onHost: "localhost:6191,localhost:6291,localhost:6391",
     inside: "cup-3:19092",
     service: "cup-3",
     brokers: 3,
@@ -66,14 +66,14 @@ export const files: readonly KafkaFile[] = [
   {
     name: "confluent-run-script",
     images: ["confluentinc/cp-kafka"],
-    onHost: "localhost:45092",
+    onHost: "localhost:6092",
     inside: "pot:29092",
     service: "broker",
   },
   {
     name: "bitnami-volume",
     images: ["docker.io/bitnami/kafka"],
-    onHost: "localhost:45094",
+    onHost: "localhost:6094",
     inside: "kafka:9092",
     service: "kafka",
     hasVolume: true,
@@ -81,7 +81,7 @@ export const files: readonly KafkaFile[] = [
   {
     name: "bitnami-passwords",
     images: ["bitnami/kafka"],
-    onHost: "localhost:45092",
+    onHost: "localhost:6092",
     inside: "kafka:9092",
     service: "kafka",
     login: { "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "ann", "sasl.password": "oolong-1" },
@@ -90,7 +90,7 @@ export const files: readonly KafkaFile[] = [
     name: "wurstmeister-create-topics",
     images: ["wurstmeister/kafka"],
     keepsZookeeper: true,
-    onHost: "localhost:45093",
+    onHost: "localhost:6093",
     inside: "kafka:9092",
     service: "kafka",
     topics: { spoons: 2, saucers: 1 },
@@ -98,7 +98,7 @@ export const files: readonly KafkaFile[] = [
   {
     name: "redpanda-rpk",
     images: ["docker.redpanda.com/redpandadata/redpanda"],
-    onHost: "localhost:45092",
+    onHost: "localhost:6092",
     inside: "redpanda:9092",
     service: "redpanda",
     topics: { leaves: 3 },

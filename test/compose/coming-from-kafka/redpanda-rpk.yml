@@ -9,13 +9,13 @@ services:
       - --overprovisioned
       - --mode dev-container
       - --kafka-addr internal://0.0.0.0:9092,external://0.0.0.0:19092
-      - --advertise-kafka-addr internal://redpanda:9092,external://localhost:45092
+      - --advertise-kafka-addr internal://redpanda:9092,external://localhost:6092
       - --pandaproxy-addr internal://0.0.0.0:8082
       - --schema-registry-addr internal://0.0.0.0:8081
       - --rpc-addr redpanda:33145
       - --advertise-rpc-addr redpanda:33145
     ports:
-      - "127.0.0.1:45092:19092"
+      - "127.0.0.1:6092:19092"
     volumes:
       - redpanda:/var/lib/redpanda/data
     healthcheck:

@@ -4,7 +4,7 @@ import { runTool } from "../../compat/rig/run-tool.ts";
 import { eventually, ottla } from "./run-file.ts";
 
 const run = promisify(execFile);
-const PORT = 39_093;
+const PORT = 6_493;
 const SCRIPTS = "/etc/confluent/docker";
 
 /**
