@@ -30,6 +30,11 @@ export const KINDS: readonly Kind[] = [
   timedSuite("jobs", "jobs -- --kills 10 --seed", { kills: 10 }),
   timedSuite("backup", "backup -- --kills 6 --earlier 1 --seed", { kills: 6 }),
   timedSuite("faults", "faults -- --rounds 10 --seed", { "faults of real clusters": 10 }),
+  timedSuite("judges", "judges -- --only copier,group-copier,classic,consumer,share,streams --faults 12 --seed", {
+    "faults under Kafka's judges": 12,
+  }),
+  timedSuite("judges-3.9", "judges -- --tools 3.9.1 --faults 12 --seed", { "faults under Kafka's judges": 12 }),
+  timedSuite("relational", "judges -- --only relational --faults 10 --seed", { "faults under Kafka's judges": 10 }),
   timedSuite("powerloss-ext4", "powerloss-ext4 -- --cuts 20 --seed", { "power cuts of ext4": 20 }),
 ];
 
