@@ -21,6 +21,15 @@ describe.each(PROTOCOLS)("over %s, on a cluster that auto-creates topics", (prot
     }),
   );
 
+  test("a program that has nothing to write warns once that it cannot check its changelog", () =>
+    simulated({ protocol }, async (s) => {
+      await using _ = await s.start(counts);
+      await s.wait(1_000);
+      await s.ottla.admin().deleteTopics(["p-counts-changelog"]);
+      await s.wait(60_000);
+      expect(s.logged).toEqual([expect.stringMatching(/cannot check.*p-counts-changelog/)]);
+    }));
+
   test("a program ends when its changelog is created again, even if it has nothing to write", () =>
     simulated({ protocol }, async (s) => {
       const name = "p-counts-changelog";

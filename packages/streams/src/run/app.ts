@@ -15,7 +15,8 @@ import type { WaitingResult } from "../time/waiting-results.ts";
 import { DroppedRecords } from "./dropped.ts";
 import { ChangedTopicError, LostTopicError, MissingTopicError } from "./errors.ts";
 import type { GlobalTables } from "./global-tables.ts";
-import { findLostTopic, type TopicLayout, prepareTopics } from "./layout.ts";
+import { type TopicLayout, prepareTopics } from "./layout.ts";
+import { findLostTopic } from "./lost-topics.ts";
 import { warnUser } from "./warnings.ts";
 import type { RunSettings } from "./options.ts";
 import { RecordLimits } from "./record-limits.ts";
@@ -246,7 +247,7 @@ export class App implements AsyncDisposable {
         if (lostTopic !== null) throw lostTopic;
         const isBadRecord = await this.#limits.learnFrom(error);
         if (this.#closing.signal.aborted) return;
-        // TRANSACTION_ABORTABLE means that the cluster has aborted the transaction. The cause is assumed to be its timeout.
+        // A transaction is also aborted for other reasons, such as a restore, but only a timeout recurs in session after session.
         if (!isBadRecord && error instanceof ProtocolError && error.error === "TRANSACTION_ABORTABLE") slowTransactions++;
         if (!(isBadRecord || isRecoverable(error, instanceId)) || slowTransactions === MAX_SLOW_TRANSACTIONS) throw error;
         this.#state = "recovering";
@@ -310,7 +311,9 @@ export class App implements AsyncDisposable {
   async #findLostTopic(): Promise<LostTopicError | null> {
     const { ottla, settings } = this.#dependencies;
     const options = { timeoutMs: FIND_TOPIC_TIMEOUT_MS, signal: this.#closing.signal };
-    return await findLostTopic(ottla.admin(), this.#layout, settings.id, options).catch(() => null);
+    const admin = ottla.admin();
+    const present = await admin.describeTopics(undefined, options).catch(() => null);
+    return present && findLostTopic(present, this.#layout.ownTopicIds, settings.id);
   }
 
   async #close(): Promise<void> {

@@ -33,9 +33,12 @@ export class LostTopicError extends Error {
   override readonly name = "LostTopicError";
   readonly topic: string;
 
-  constructor(topic: string, id: string) {
+  /** @param evidence `shortened` if only the topic's offsets show the loss */
+  constructor(topic: string, id: string, evidence: "deleted" | "shortened" = "deleted") {
     super(
-      `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${id}-program" and restart the program`,
+      evidence === "shortened"
+        ? `The topic "${topic}" of program "${id}" has lost records: it was deleted and created again, or truncated by an unclean election or a restore. After a restore of the whole cluster, restart the program. Otherwise run it under a new id to recompute its results; a restart continues without the lost data`
+        : `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${id}-program" and restart the program`,
     );
     this.topic = topic;
   }

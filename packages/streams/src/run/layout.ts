@@ -1,8 +1,8 @@
-import { type Admin, type CallOptions, OptionError, type Ottla, ProtocolError } from "@ottla/client";
+import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
-import { LostTopicError, MissingTopicError } from "./errors.ts";
+import { MissingTopicError } from "./errors.ts";
 import { ChangelogEnds } from "./lost-topics.ts";
 import { createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
@@ -191,18 +191,4 @@ function checkPartitionCounts(existing: readonly ExistingTopic[], topics: readon
       `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. The existing results depend on the former partition count: run the program under a new id to recompute them`,
     );
   }
-}
-
-/** Finds an internal topic or changelog that was deleted, or deleted and created again.
- * @param id the id of the program
- * @returns the error that names the topic; null if there is no such topic */
-export async function findLostTopic(
-  admin: Admin,
-  { ownTopicIds }: TopicLayout,
-  id: string,
-  options: CallOptions,
-): Promise<LostTopicError | null> {
-  const present = new Map((await admin.describeTopics(undefined, options)).map((topic) => [topic.name, topic.id]));
-  for (const [name, topicId] of ownTopicIds) if (present.get(name) !== topicId) return new LostTopicError(name, id);
-  return null;
 }

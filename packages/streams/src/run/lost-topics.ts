@@ -1,29 +1,52 @@
-import { type Admin, type CallOptions, isSameTopicId } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
+import { type Admin, isSameTopicId, type TopicDescription } from "@ottla/client";
+import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
 import { LostTopicError } from "./errors.ts";
 
 const CHECK_MS = 10_000;
+
+/** Finds an internal topic or changelog that is not among the `present` topics, or has another id there.
+ * @param id the id of the program */
+export function findLostTopic(
+  present: readonly TopicDescription[],
+  ownTopicIds: ReadonlyMap<string, string>,
+  id: string,
+): LostTopicError | null {
+  const presentIds = new Map(present.map((topic) => [topic.name, topic.id]));
+  for (const [name, topicId] of ownTopicIds) if (presentIds.get(name) !== topicId) return new LostTopicError(name, id);
+  return null;
+}
 
 /**
  * Compares the ids of a program's internal topics and changelogs at intervals, because a producer writes to whichever topic has the name.
  * @returns the error for the first that was created again; rejects only with the reason of the signal
  */
 export async function watchOwnTopics(
-  { admin, clock, id }: { readonly admin: Admin; readonly clock: Clock; readonly id: string },
-  topicIds: ReadonlyMap<string, string>,
+  { admin, clock, logger, id }: { readonly admin: Admin; readonly clock: Clock; readonly logger: Logger; readonly id: string },
+  ownTopicIds: ReadonlyMap<string, string>,
   signal: AbortSignal,
 ): Promise<LostTopicError> {
-  const limits: CallOptions = { signal, timeoutMs: CHECK_MS };
+  let isFailing = false;
   for (;;) {
     await delay(clock, CHECK_MS, signal);
-    // A topic that stays deleted, or a cluster that is down, fails the next write.
-    const topics = await admin.describeTopics([...topicIds.keys()], limits).catch(() => []);
-    const lost = topics.find((topic) => topic.id !== topicIds.get(topic.name));
-    if (lost !== undefined) return new LostTopicError(lost.name, id);
+    try {
+      const present = await admin.describeTopics([...ownTopicIds.keys()], { signal, timeoutMs: CHECK_MS });
+      const lost = findLostTopic(present, ownTopicIds, id);
+      if (lost !== null) return lost;
+      isFailing = false;
+    } catch (cause) {
+      signal.throwIfAborted();
+      // An unknown topic does not end the program here, because the broker's metadata may be stale. A deleted one fails the next write.
+      const error = messageOf(cause);
+      if (!isFailing) logger.warn({ program: id, error }, `the program cannot check its internal topics, and keeps trying: ${error}`);
+      isFailing = true;
+    }
   }
 }
 
-/** Notices that a changelog was created again on a cluster without topic ids, where only its offsets show that. */
+/**
+ * Notices that a changelog has lost records on a cluster without topic ids. Neither offsets nor leader epochs tell there whether it was
+ * truncated or created again, so both end the program: it would otherwise continue with an empty state.
+ */
 export class ChangelogEnds {
   readonly #topic: string;
   readonly #program: string;
@@ -46,7 +69,7 @@ export class ChangelogEnds {
    * @throws LostTopicError */
   note(partition: number, { from, until }: { readonly from: number; readonly until: number }): void {
     this.#isLost ||= from < (this.#ends.get(partition) ?? 0);
-    if (this.#isLost) throw new LostTopicError(this.#topic, this.#program);
+    if (this.#isLost) throw new LostTopicError(this.#topic, this.#program, "shortened");
     this.#ends.set(partition, until);
   }
 }

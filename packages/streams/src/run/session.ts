@@ -316,9 +316,9 @@ export class Session implements AsyncDisposable {
   }
 
   #watchOwnTopics(): void {
-    const { ottla, clock, settings, layout } = this.#options;
+    const { ottla, clock, logger, settings, layout } = this.#options;
     if (layout.ownTopicIds.size === 0) return;
-    watchOwnTopics({ admin: ottla.admin(), clock, id: settings.id }, layout.ownTopicIds, this.#ending.signal).then(
+    watchOwnTopics({ admin: ottla.admin(), clock, logger, id: settings.id }, layout.ownTopicIds, this.#ending.signal).then(
       (error) => this.#fail(error),
       () => {}, // the session has ended
     );
