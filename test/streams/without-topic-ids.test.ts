@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { json, string, topic } from "@ottla/client";
 import { run, stream } from "@ottla/streams";
 import { imitations, TestNode } from "@ottla/testbed";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 
 const letters = topic("letters", string());
 const counted = topic("counted", json<number>());
@@ -71,9 +71,81 @@ test("a program ends at its first write to a changelog that was created again", 
   await ottla.admin().createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
   await using app = await run(counts, { bootstrap, id: "program", stateDirectory: join(directory, "state") });
   await ottla.producer().send(letters, { value: "a" });
-  for await (const _ of ottla.consumer({ assign: [counted] })) break;
+  for await (const _ of ottla.consumer({ assign: [counted], offsetReset: "earliest" })) break;
   await ottla.admin().deleteTopics([name]);
   await ottla.admin().createTopic({ name, partitions: 1 });
   await ottla.producer().send(letters, { value: "a" });
   await expect(app.finished).rejects.toMatchObject({ name: "LostTopicError", topic: name });
+  await expect(app.finished).rejects.toThrow(/created again, or truncated.*restart the program/);
+});
+
+describe("the saved offset of an input topic", () => {
+  const copies = topic("copies", string());
+
+  /** Runs a program on two records, and stops it. */
+  async function afterFirstRun(timestamp = Date.now()) {
+    imitateRedpanda();
+    const node = await TestNode.start({}, "kafka-3.6");
+    onTestFinished(() => node[Symbol.asyncDispose]());
+    const { ottla, bootstrap, directory } = node;
+    const admin = ottla.admin();
+    const start = () =>
+      run(stream(letters).to(copies), { bootstrap, id: "program", stateDirectory: join(directory, "state"), logger: false });
+    const send = async (values: string, timestamp = Date.now()): Promise<void> => {
+      await using producer = ottla.producer();
+      await producer.sendAll(
+        letters,
+        values.split("").map((value) => ({ value, timestamp })),
+      );
+    };
+    const readUntil = async (last: string): Promise<string> => {
+      let copied = "";
+      for await (const { value } of ottla.consumer({ assign: [copies], offsetReset: "earliest" }))
+        if ((copied += String(value)).endsWith(last)) break;
+      return copied;
+    };
+    const copyUntil = async (last: string): Promise<string | void> => {
+      await using app = await start();
+      return await Promise.race([app.finished, readUntil(last)]);
+    };
+    const recreate = async (): Promise<void> => {
+      await admin.deleteTopics([letters.name]);
+      await admin.createTopic({ name: letters.name, partitions: 1 });
+    };
+    await admin.createTopics([letters, copies].map(({ name }) => ({ name, partitions: 1 })));
+    await send("ab", timestamp);
+    await copyUntil("b");
+    return { admin, send, copyUntil, recreate };
+  }
+
+  test("does not skip records of a topic that was created again", async () => {
+    const { admin, send, copyUntil, recreate } = await afterFirstRun();
+    await recreate();
+    await send("cde");
+    await expect(copyUntil("e")).rejects.toThrow('admin.resetGroupOffsets("program", ["letters"], "beginning")');
+    await admin.resetGroupOffsets("program", ["letters"], "beginning");
+    expect(await copyUntil("e")).toBe("abcde");
+  });
+
+  test("is ignored beyond the end of a topic that was created again", async () => {
+    const { send, copyUntil, recreate } = await afterFirstRun();
+    await recreate();
+    await send("c");
+    expect(await copyUntil("c")).toBe("abc");
+  });
+
+  test("counts if the records have timestamps in the future", async () => {
+    const { admin, send, copyUntil } = await afterFirstRun(Date.now() + 1_800_000);
+    await admin.deleteGroups(["program"]);
+    await send("c");
+    expect(await copyUntil("c")).toBe("abc");
+  });
+
+  test("counts if retention has left only later records", async () => {
+    const { admin, send, copyUntil } = await afterFirstRun();
+    await admin.deleteGroups(["program"]);
+    await send("c");
+    await admin.deleteRecords([{ topic: letters.name, partition: 0, before: 2 }]);
+    expect(await copyUntil("c")).toBe("abc");
+  });
 });

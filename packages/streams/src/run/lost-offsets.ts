@@ -51,7 +51,7 @@ async function hasSavedOffsets(options: OffsetsOptions): Promise<boolean> {
   const inputs = [...options.layout.inputs].flatMap(([topic, { partitions }]) =>
     Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
   );
-  return (await saved.find(inputs)).length > 0;
+  return await saved.hasAny(inputs);
 }
 
 /** The time of the latest record in the changelogs; null if there are no committed ones, "unknown" if the brokers cannot look it up. */

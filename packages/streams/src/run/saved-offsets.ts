@@ -1,4 +1,13 @@
-import { isSameTopicId, json, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
+import {
+  isSameTopicId,
+  json,
+  OptionError,
+  type Ottla,
+  type OutgoingRecord,
+  topic,
+  type TopicPartition,
+  type TopicPartitionOffset,
+} from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
@@ -14,6 +23,11 @@ interface SavedOffset {
   readonly metadata: string;
   /** The offset means nothing in a topic that was deleted and created again. */
   readonly topicId: string;
+}
+
+interface FoundOffset extends SavedOffset {
+  /** The timestamp of its record. */
+  readonly savedMs: number;
 }
 
 export interface SavedOffsetsOptions {
@@ -56,16 +70,20 @@ export class SavedOffsets {
     });
   }
 
-  /** The saved offsets of those partitions that have one. Waits for the transactions that are open or whose markers are missing. */
-  async find(partitions: readonly TopicPartition[], signal?: AbortSignal): Promise<TopicPartitionOffset[]> {
-    const all = await this.#readAll(signal);
-    return partitions.flatMap(({ topic: name, partition }) => {
-      const key = partitionName({ topic: name, partition });
-      const saved = all.get(key);
-      if (saved === undefined || !isSameTopicId(name, saved.topicId, this.#idOf(name))) return [];
-      this.#found.set(key, saved);
-      return [{ topic: name, partition, offset: saved.offset }];
-    });
+  /** The saved offsets of those partitions that have one. Waits for the transactions that are open or whose markers are missing.
+   * @throws OptionError if an offset may be that of a deleted topic with the same name */
+  async find(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<TopicPartitionOffset[]> {
+    const found: TopicPartitionOffset[] = [];
+    for (const saved of await this.#read(partitions, signal)) {
+      if (!(await this.#fitsLog(saved, signal))) continue;
+      this.#found.set(partitionName(saved), saved);
+      found.push({ topic: saved.topic, partition: saved.partition, offset: saved.offset });
+    }
+    return found;
+  }
+
+  async hasAny(partitions: readonly TopicPartition[]): Promise<boolean> {
+    return (await this.#read(partitions)).length > 0;
   }
 
   /** The metadata of the offset that {@link find} has returned for a partition; empty if there was none. */
@@ -73,19 +91,45 @@ export class SavedOffsets {
     return this.#found.get(partitionName(partition))?.metadata ?? "";
   }
 
-  async #readAll(signal: AbortSignal | undefined): Promise<ReadonlyMap<string, SavedOffset>> {
+  async #read(partitions: readonly TopicPartition[], signal?: AbortSignal): Promise<(FoundOffset & TopicPartition)[]> {
+    const all = await this.#readAll(signal);
+    return partitions.flatMap(({ topic: name, partition }) => {
+      const saved = all.get(partitionName({ topic: name, partition }));
+      return saved !== undefined && isSameTopicId(name, saved.topicId, this.#idOf(name)) ? [{ ...saved, topic: name, partition }] : [];
+    });
+  }
+
+  /** Without topic ids, only its records show that an input topic was created again since the offset was saved. */
+  async #fitsLog(saved: FoundOffset & TopicPartition, signal: AbortSignal): Promise<boolean> {
+    const { ottla, clock, id, layout } = this.#options;
+    const { topic: name, partition, offset, savedMs } = saved;
+    const fitsAnyTopic = isSameTopicId(name, saved.topicId, undefined);
+    if (!fitsAnyTopic || !layout.externalTopicIds.has(name)) return true;
+    const [end] = await ottla.admin().listOffsets([{ topic: name, partition, at: "latest" }], { signal });
+    if (end !== undefined && end.offset < offset) return false;
+    const [first] = await ottla.admin().listOffsets([{ topic: name, partition, at: 0 }], { signal });
+    // A timestamp in the future does not tell when its record was written.
+    if (first === undefined || first.offset >= offset || first.timestamp <= savedMs || first.timestamp > clock.wallMs()) return true;
+    // Producers choose timestamps, so this is no proof, and a wrong guess would skip or repeat records.
+    throw new OptionError(
+      "id",
+      `Cannot continue program "${id}" in ${partitionName(saved)}: its group has no offset there, and the first record is newer than the offset ${offset} saved in "${this.topic}". If the topic was created again, call admin.resetGroupOffsets(${JSON.stringify(id)}, [${JSON.stringify(name)}], "beginning"); otherwise commit the saved offset with admin.commitGroupOffsets. Then restart the program`,
+    );
+  }
+
+  async #readAll(signal: AbortSignal | undefined): Promise<ReadonlyMap<string, FoundOffset>> {
     const { ottla, clock } = this.#options;
     const limits = signal === undefined ? {} : { signal };
     const source = { topic: this.topic, partition: 0 };
     const [end] = await ottla.admin().listOffsets([{ ...source, at: "latest" }], limits);
-    const all = new Map<string, SavedOffset>();
+    const all = new Map<string, FoundOffset>();
     if (end === undefined || end.offset === 0) return all;
     for (let offset = 0; ; await delay(clock, RETRY_MS, signal)) {
       const assign = [{ topic: topic(this.topic, json<SavedOffset>()), partition: 0, offset }];
       await using consumer = ottla.consumer({ assign, offsetReset: "earliest", until: "end", ...limits });
-      for await (const { key, value } of consumer)
+      for await (const { key, value, timestamp } of consumer)
         if (value === null) all.delete(String(key));
-        else all.set(String(key), value);
+        else all.set(String(key), { ...value, savedMs: timestamp });
       signal?.throwIfAborted();
       offset = await consumer.position(source);
       if (offset >= end.offset) return all;
