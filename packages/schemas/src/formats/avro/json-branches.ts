@@ -26,7 +26,7 @@ export function withBranches(value: unknown, branches: unknown): unknown {
   if (!isHolder(value))
     return typeof branches === "string" && value !== null && !wouldChange(value, branches) ? new ReadBranch(branches, value) : value;
   if (isHolder(branches))
-    for (const key of Object.keys(branches)) if (Object.hasOwn(value, key)) value[key] = withBranches(value[key], branches[key]);
+    for (const key of Object.keys(value)) if (Object.hasOwn(branches, key)) value[key] = withBranches(value[key], branches[key]);
   return value;
 }
 

@@ -123,3 +123,10 @@ export type ShopDate = "A" | "B";
 `,
   });
 });
+
+test("a branch for the key length counts in a map, and is ignored for an array", () => {
+  const union = ["int", "long"];
+  const branches = { length: "long" };
+  expect([...parse({ type: "array", items: union }).fromJson("[5]", [], branches)]).toEqual([2, 0, 10, 0]);
+  expect([...parse({ type: "map", values: union }).fromJson('{"length":5}', [], branches)].slice(-3)).toEqual([2, 10, 0]);
+});
