@@ -8,6 +8,13 @@ type Schemas = typeof import("@ottla/schemas");
 /** What is known of an id besides its schema: where it is registered, or why the user may not read it. */
 type IdFacts = { readonly versions: readonly Required<Pick<SchemaLabel, "subject" | "version">>[] } | { readonly denial: string };
 
+interface DecoderOptions {
+  /** Whether records keep their bytes if the registry cannot be asked. */
+  readonly isRegistryOptional?: boolean;
+  /** Whether the output has the schema labels or the bytes, and so the branches of Avro unions. Otherwise a hidden one causes a warning. */
+  readonly keepsBranches?: boolean;
+}
+
 const MAX_IDS = 1000;
 const FORBIDDEN = 403;
 const OPTIONAL_REGISTRY_TIMEOUT_MS = 5000;
@@ -25,20 +32,24 @@ export class RecordDecoder {
   #outage: string | null = null;
   #registryProblem: string | null = null;
 
-  /** Loads the schema libraries.
-   * @param options.isRegistryOptional whether records keep their bytes if the registry cannot be asked */
+  /** Loads the schema libraries. */
   static async open(
     registry: SchemaRegistry,
     parts: readonly RecordPart[] = ["key", "value"],
-    { isRegistryOptional = false } = {},
+    options: DecoderOptions = {},
   ): Promise<RecordDecoder> {
-    return new RecordDecoder(await import("@ottla/schemas"), registry, parts, isRegistryOptional);
+    return new RecordDecoder(await import("@ottla/schemas"), registry, parts, options);
   }
 
-  private constructor(schemas: Schemas, registry: SchemaRegistry, parts: readonly RecordPart[], isRegistryOptional: boolean) {
+  private constructor(
+    schemas: Schemas,
+    registry: SchemaRegistry,
+    parts: readonly RecordPart[],
+    { isRegistryOptional = false, keepsBranches = false }: DecoderOptions,
+  ) {
     this.#schemas = schemas;
     this.#registry = registry;
-    this.#records = new schemas.SchemaRecords(registry);
+    this.#records = new schemas.SchemaRecords(registry, { keepsBranches });
     this.#parts = parts;
     this.#isRegistryOptional = isRegistryOptional;
   }

@@ -58,7 +58,10 @@ export function captureCommand(context: CommandContext): Command {
         context,
       );
       const registry = options.schemas ? await openRegistry(options, cluster) : null;
-      const schemas = registry && { decoder: await RecordDecoder.open(registry), saved: new SavedSchemas(registry, context.signal) };
+      const schemas = registry && {
+        decoder: await RecordDecoder.open(registry, ["key", "value"], { keepsBranches: true }),
+        saved: new SavedSchemas(registry, context.signal),
+      };
       const records = await withOutput(options.out, context, (write) =>
         withClient(cluster, (ottla) => capture(readRange(ottla, range, context), { mask, schemas, write, context })),
       );

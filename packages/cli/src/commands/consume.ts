@@ -119,7 +119,9 @@ export function consumeCommand(context: CommandContext): Command {
         throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
       const formatName = cluster.json ? "json" : options.format;
       const format = await formatOf(formatName, options, context);
-      const decoder = options.decode ? await RecordDecoder.open(await openRegistry(options, cluster)) : null;
+      const decoder = options.decode
+        ? await RecordDecoder.open(await openRegistry(options, cluster), ["key", "value"], { keepsBranches: formatName === "json" })
+        : null;
       const request: Request = {
         topics,
         partitions: options.partition.map((text) => parseWholeNumber("--partition", text, 0)),

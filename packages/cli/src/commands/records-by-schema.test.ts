@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SchemaRegistry, type SchemaType } from "@ottla/schemas";
 import { TestNode } from "@ottla/testbed";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { command } from "./command.test.kit.ts";
 
 const schemas: Record<SchemaType, string> = {
@@ -128,4 +128,16 @@ test("a registry that is down ends the command, and the group gets the records a
     output: "",
   });
   expect(JSON.parse((await run(...args)).output)).toEqual(person);
+});
+
+test("only a format without schema labels warns that it hides the branch of a union", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await new SchemaRegistry(node.schemaRegistry).register("numbers", { type: "AVRO", text: '["int","long"]', references: [] });
+  await produce("numbers", '{"$type":"long","value":5}', "--value-schema", "numbers");
+  expect((await run("consume", "numbers", "--decode", "--json")).output).toContain('"branches":"long"');
+  await run("capture", "numbers", "--schemas");
+  expect(warn).not.toHaveBeenCalled();
+  await run("consume", "numbers", "--decode");
+  expect(String(warn.mock.lastCall?.[0])).toContain("would change the branch");
 });

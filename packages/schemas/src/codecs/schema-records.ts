@@ -43,9 +43,10 @@ export class SchemaRecords {
   readonly #registry: SchemaRegistry;
   readonly #schemas: SchemaCache<ParsedSchema>;
 
-  constructor(registry: SchemaRegistry) {
+  /** @param options.keepsBranches whether the caller keeps the `branches` of decoded values, which then cause no warning */
+  constructor(registry: SchemaRegistry, { keepsBranches = false }: { readonly keepsBranches?: boolean } = {}) {
     this.#registry = registry;
-    this.#schemas = new SchemaCache(registry, (source) => parseSchema(source, { lenient: true }));
+    this.#schemas = new SchemaCache(registry, (source) => parseSchema(source, { lenient: true, keepsBranches }));
   }
 
   /** @returns null if the bytes name no schema */

@@ -23,6 +23,8 @@ export interface ParseOptions {
    * a default counts as none. By default false.
    */
   readonly lenient?: boolean;
+  /** Whether the caller keeps the {@link UnionBranches} with the JSON, so that `toJson` need not warn of them. By default false. */
+  readonly keepsBranches?: boolean;
 }
 
 /** LENIENT lets an open JSON Schema object gain and lose optional properties. It changes nothing for other formats. */

@@ -16,7 +16,7 @@ import { warnsOnce } from "./warns-once.ts";
 
 /** @throws SchemaError */
 export function parseAvro(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
-  return new ParsedAvro(parseAvroSchema(source, options));
+  return new ParsedAvro(parseAvroSchema(source, options), options);
 }
 
 const warn = warnsOnce();
@@ -44,12 +44,14 @@ class ParsedAvro implements ParsedSchema {
   readonly type = "AVRO";
   readonly text: string;
   readonly #schema: AvroSchema;
+  readonly #keepsBranches: boolean;
   #decode: ReturnType<typeof createDecoder> | undefined;
   #encode: ReturnType<typeof createEncoder> | undefined;
   /** How many values were read whose JSON hides their branch. Only a record that adds to it is searched for them. */
   #hiddenBranches = 0;
 
-  constructor(schema: AvroSchema) {
+  constructor(schema: AvroSchema, { keepsBranches = false }: ParseOptions) {
+    this.#keepsBranches = keepsBranches;
     this.#schema = schema;
     this.text = schemaText(schema, "stored");
   }
@@ -79,7 +81,7 @@ class ParsedAvro implements ParsedSchema {
       ...asJson,
       onLostBranch: (union, branch) => {
         this.#hiddenBranches++;
-        warnOfLostBranch(union, branch);
+        if (!this.#keepsBranches) warnOfLostBranch(union, branch);
       },
     });
     const hiddenBefore = this.#hiddenBranches;
