@@ -212,3 +212,13 @@ test("a closed client says so", async () => {
   expect(() => client.producer()).toThrow("Cannot create a producer: this client is closed");
   await expect(admin.listTopics()).rejects.toThrow("Cannot call metadata: this client is closed");
 });
+
+test.each(["ifNotExists", "validateOnly"])("%s among the properties of a topic gets a warning", async (option) => {
+  await using cluster = await FakeCluster.start();
+  const logged: string[] = [];
+  const admin = cluster.client({ logger: { ...silentLogger, error: (_, text) => void logged.push(text) } }).admin();
+  await cluster.run(admin.createTopic({ name: "both", [option]: true }, { [option]: true }));
+  expect(logged).toEqual([]);
+  await cluster.run(admin.createTopic({ name: "orders", [option]: true }));
+  expect(logged).toEqual([expect.stringContaining(`createTopic(topic, { ${option}: true })`)]);
+});

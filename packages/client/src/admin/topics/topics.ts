@@ -19,6 +19,8 @@ export async function createTopics(
   limits: CallLimits,
 ): Promise<CreatedTopic[]> {
   requireList(topics, "create", 'createTopics([{ name: "orders", partitions: 3 }])');
+  if (!ifNotExists) warnIfMisplaced(cluster, topics, "ifNotExists");
+  if (!validateOnly) warnIfMisplaced(cluster, topics, "validateOnly");
   const remaining = countdown(cluster, limits);
   const answer = await cluster.call(
     "createTopics",
@@ -47,6 +49,15 @@ export async function createTopics(
   // Merge the two lists in the order of the response.
   const byName = new Map([...created, ...existing].map((topic) => [topic.name, topic]));
   return answer.topics.flatMap(({ name }) => byName.get(name) ?? []);
+}
+
+/** Not an error, because any object with a name can be passed as a topic. */
+function warnIfMisplaced(cluster: Cluster, topics: readonly NewTopic[], option: keyof CreateOptions): void {
+  if (topics.some((topic) => Reflect.get(Object(topic), option) === true))
+    cluster.warnOnce(
+      { option },
+      `${option} is ignored as a property of a topic; pass it in the second argument: createTopic(topic, { ${option}: true })`,
+    );
 }
 
 /** The outcomes of the topics that exist already. Brokers check the permission Create first, so without it only the metadata tells. */
