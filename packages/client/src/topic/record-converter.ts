@@ -1,4 +1,4 @@
-import { type Runtime, silentLogger } from "@ottla/runtime";
+import { messageOf, type Runtime, silentLogger } from "@ottla/runtime";
 import type { ReceivedRecord } from "../consumer/api.ts";
 import { decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
 import type { RawRecord } from "../consumer/partition.ts";
@@ -28,8 +28,7 @@ export class RecordConverter {
    * @throws ProduceError, OptionError; the error of a codec's step; the reason of the signal */
   async encode(topic: AnyTopic, record: OutgoingRecord<unknown, unknown>, signal: AbortSignal): Promise<OutgoingRecord> {
     const begun = copyOfRecord(serializeRecord(topic, record, this.#host.clock.wallMs(), this.#codecs.bindTopic(topic)));
-    const run = async (step: CodecStep<Uint8Array> | null): Promise<Uint8Array | null> =>
-      step && this.#codecs.run(step, topic.name, signal);
+    const run = async (step: CodecStep<Uint8Array> | null): Promise<Uint8Array | null> => step && this.#run(step, topic.name, signal);
     const { pending } = begun;
     const { key, value, headers } =
       pending === null ? begun : completeRecord(topic.name, begun, await run(pending.key), await run(pending.value));
@@ -40,8 +39,7 @@ export class RecordConverter {
    * @throws the error of a codec's step; the reason of the signal */
   async prepare(topic: AnyTopic, records: readonly RawRecord[], signal: AbortSignal): Promise<void> {
     const bound = this.#codecs.bindTopic(topic);
-    for (const record of records)
-      for (const step of stepsBeforeDecoding(bound, record) ?? []) await this.#codecs.run(step, topic.name, signal);
+    for (const record of records) for (const step of stepsBeforeDecoding(bound, record) ?? []) await this.#run(step, topic.name, signal);
   }
 
   /** Whether {@link decode} can be called without {@link prepare}. */
@@ -52,5 +50,18 @@ export class RecordConverter {
   /** @throws RecordDecodeError */
   decode(topic: AnyTopic, record: RawRecord): ReceivedRecord<unknown, unknown> {
     return decodeRecord({ codecs: topic, boundCodecs: this.#codecs.bindTopic(topic) }, record);
+  }
+
+  /** Adds the cause to a timeout, because no logger shows the failed attempts. */
+  async #run<R>(step: CodecStep<R>, topic: string, signal: AbortSignal): Promise<R> {
+    let cause: unknown;
+    try {
+      return await this.#codecs.run(step, topic, signal, (error) => (cause = error));
+    } catch (error) {
+      if (!signal.aborted || signal.reason?.name !== "TimeoutError") throw error;
+      const why = cause === undefined ? "the schema registry has not responded" : messageOf(cause);
+      const message = `The codec of "${topic}" has timed out: ${why}. The registry needs a majority of the brokers to be running`;
+      throw Object.assign(new Error(message, { cause: cause ?? error }), { name: "TimeoutError" });
+    }
   }
 }
