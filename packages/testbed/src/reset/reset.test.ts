@@ -28,3 +28,22 @@ test("a reset after a kill keeps the share group of a running worker, whose jobs
   await calls.reset();
   expect(await groups()).toEqual([]);
 });
+
+test("a reset deletes the share group of a worker that could not leave it, with its settings", async () => {
+  await using cluster = await BrokerCluster.start(1, {});
+  const calls = new Calls(cluster, () => {});
+  await calls.createTopics([{ name: "jobs" }]);
+  {
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
+    const worker = ottla.consumer({ shareGroup: "workers", topics: ["jobs"] });
+    const running = worker.run({ order: "key", eachRecord() {} });
+    await calls.ready("workers", 1, TIMEOUT_MS);
+    await calls.broker(1, "kill", undefined);
+    await worker.close();
+    await running;
+  }
+  await calls.reset();
+  const admin = cluster.ottla.admin();
+  expect(await admin.listGroups()).toEqual([]);
+  expect((await admin.describeGroupConfigs("workers")).filter(({ source }) => source === "group")).toEqual([]);
+});

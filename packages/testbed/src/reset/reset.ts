@@ -1,9 +1,9 @@
 import type { Admin, GroupListing, TopicDescription } from "@ottla/client";
-import { ProtocolError } from "@ottla/protocol";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { pollUntil } from "../operations/waiting.ts";
 import { emptyTopics } from "./empty-topics.ts";
 import { deleteStoppedApplications } from "./stream-applications.ts";
+import { deleteUnusedGroups } from "./unused-groups.ts";
 
 /** How long a broker that was down may take to rejoin the in-sync replicas. */
 const IN_SYNC_MS = 10_000;
@@ -47,12 +47,12 @@ async function untilConsumersFollow(cluster: BrokerCluster): Promise<void> {
  * Removes the records, open transactions and unused groups of a test. Topics stay and their offsets do not start again at 0, because a
  * running service keeps its position in them.
  */
-export async function removeData({ ottla, fetched }: BrokerCluster): Promise<void> {
+export async function removeData({ ottla, fetched, clients }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups(), abortTransactions(admin)]);
   const others = await deleteStoppedApplications(ottla, topics, groups);
-  await Promise.all([emptyTopics(admin, others), deleteUnusedGroups(admin, groups)]);
-  fetched.forgetOffsets(await memberClientIds(admin, groups));
+  const [kept] = await Promise.all([deleteUnusedGroups(admin, groups, clients), emptyTopics(admin, others)]);
+  fetched.forgetOffsets(await memberClientIds(admin, kept));
 }
 
 async function memberClientIds(admin: Admin, groups: readonly GroupListing[]): Promise<string[]> {
@@ -79,32 +79,6 @@ async function abortTransactions(admin: Admin): Promise<void> {
     },
     async () => `These transactions have not ended in time: ${left.map(({ transactionalId }) => transactionalId).join(", ")}`,
   );
-}
-
-async function deleteUnusedGroups(admin: Admin, groups: readonly GroupListing[]): Promise<void> {
-  await Promise.all(groups.filter(({ members }) => members === 0).map((group) => deleteIfEmpty(admin, group)));
-}
-
-async function deleteIfEmpty(admin: Admin, { group, type }: GroupListing): Promise<void> {
-  try {
-    await admin.deleteGroups([group]);
-  } catch (error) {
-    // After a restart, the workers of a share group are listed only from their next heartbeat on.
-    if (error instanceof ProtocolError && error.error === "NON_EMPTY_GROUP") return;
-    throw error;
-  }
-  if (type === "share") await removeWorkerConfigs(admin, group);
-}
-
-/**
- * Removes the configs that the first worker (share consumer) of `@ottla/client` stores for its share group. They outlive the group, and
- * must not apply to the worker of the next test.
- */
-async function removeWorkerConfigs(admin: Admin, group: string): Promise<void> {
-  const configNames = (await admin.describeGroupConfigs(group)).filter(({ source }) => source === "group").map(({ name }) => name);
-  // Only `@ottla/client` sets `share.order`. The configs of a group of Kafka's clients come from the test itself, and stay.
-  if (configNames.includes("share.order"))
-    await admin.alterGroupConfigs(group, Object.fromEntries(configNames.map((name) => [name, null])));
 }
 
 /** Waits until all replicas are in sync again, and then elects the preferred leaders. */
