@@ -22,7 +22,7 @@ const processes = [
   "test/{command,console,fault,http,kubernetes}/**/*.test.ts",
   "test/cluster/{busy-worker,real-sockets}.test.ts",
   "test/fuzz/kafka.test.ts",
-  "test/kit/capture.test.ts",
+  "test/kit/{capture,unknown-runner}.test.ts",
   "test/listeners/{grpc-batches,grpc-streams,node-listener}.test.ts",
   "test/security/cluster.test.ts",
   "test/streams/{paused,same-id,takeover}.test.ts",

@@ -55,6 +55,9 @@ export interface Login {
  * machine.
  */
 export class Cluster implements AsyncDisposable {
+  /** Called once, by the next method that takes a timeout.
+   * @internal */
+  onNextWait: (() => void) | null = null;
   readonly #options: ClusterOptions;
   #thread: BrokersThread | null = null;
   #defaultTimeoutMs: () => number | null = () => null;
@@ -308,6 +311,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   #timeoutMs({ timeoutMs }: WaitOptions): number {
+    this.onNextWait?.();
+    this.onNextWait = null;
     return timeoutMs ?? this.#defaultTimeoutMs() ?? DEFAULT_TIMEOUT_MS;
   }
 }

@@ -25,6 +25,7 @@ export function useCluster(options: ClusterOptions = {}): Cluster {
   let ready: Promise<unknown> = Promise.resolve();
   const inTurn = <T>(work: () => Promise<T>): Promise<T> => (ready = ready.then(work, work));
 
+  if (runner.isGuessed === true) cluster.onNextWait = warnOfUnknownRunner;
   // A call does not tell which test makes it, so it may wait as long as any of them.
   cluster.setDefaultTimeout(() => (running.size === 0 ? null : Math.max(0, ...Array.from(running, (leftMs) => leftMs()))));
   runner.beforeAll(async () => {
@@ -33,6 +34,7 @@ export function useCluster(options: ClusterOptions = {}): Cluster {
     await cluster.endTest();
   });
   runner.aroundEach((limitMs) => {
+    cluster.onNextWait = null;
     const startMs = nowMs();
     const leftMs = (): number => (Number.isFinite(limitMs()) ? startMs + limitMs() * (1 - TIMEOUT_MARGIN) - nowMs() : FALLBACK_LIMIT_MS);
     const started = running.size === 0 ? inTurn(() => cluster.reset()) : ready;
@@ -47,4 +49,11 @@ export function useCluster(options: ClusterOptions = {}): Cluster {
   });
   runner.afterAll(() => cluster.release());
   return cluster;
+}
+
+function warnOfUnknownRunner(): void {
+  process.emitWarning(
+    "useCluster() does not know this test runner, so it cannot reset the cluster between tests. Use startCluster(), and call reset() and close() in the runner's hooks",
+    { code: "OTTLA_UNKNOWN_RUNNER" },
+  );
 }

@@ -17,7 +17,14 @@ export function findRunner(callSite: string): Runner {
   if (isJest()) return ofJest(load("@jest/globals") as JestHooks, jestLimitMs);
   if (typeof globals["before"] === "function") return ofMocha(globals as unknown as MochaHooks, callSite);
   if (process.versions["bun"] !== undefined) return ofJest(load("bun:test") as JestHooks, () => Infinity);
-  return ofNode(load("node:test") as NodeHooks);
+  const isGuessed = !usesNodeTest();
+  return { ...ofNode(load("node:test") as NodeHooks), isGuessed };
+}
+
+/** A file that is run without `--test` shows it only in Node's undocumented list of loaded modules. */
+function usesNodeTest(): boolean {
+  const loaded: unknown = Reflect.get(process, "moduleLoadList");
+  return process.env["NODE_TEST_CONTEXT"] !== undefined || (Array.isArray(loaded) && loaded.includes("NativeModule test"));
 }
 
 /** The timeout of the running test; Infinity if the runner does not tell it. */

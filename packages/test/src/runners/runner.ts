@@ -1,5 +1,7 @@
 /** The hooks of the test runner that runs this file. */
 export interface Runner {
+  /** True if nothing shows that this runner is in use, so that its hooks may never run. */
+  readonly isGuessed?: boolean;
   beforeAll(run: () => Promise<void>): void;
   /**
    * @param begin gets a function that returns the test's timeout, Infinity if there is none or it is unknown. A test of Mocha may change it
