@@ -52,6 +52,7 @@ tests:
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 91800x400 }
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
+      - { series: 'ottla_share_group_blocked{instance="a:9094",group="senders",topic="emails",partition="0"}', values: 1x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 2x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
       - { series: 'ottla_backup_warnings{instance="a:9094"}', values: 1x400 }
@@ -61,7 +62,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 19 }]
+        exp_samples: [{ labels: "{}", value: 20 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m

@@ -99,6 +99,13 @@ groups:
         annotations:
           summary: "Jobs of the topic {{ $labels.topic }} were deleted before the share group {{ $labels.group }} had finished them"
 
+      - alert: OttlaShareGroupBlocked
+        expr: max by (group, topic) (ottla_share_group_blocked) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The share group {{ $labels.group }} gets no later jobs from a partition of {{ $labels.topic }}: too many are unfinished"
+
       # The labels of what blocks the backup stay out of the alert, which would otherwise start again whenever they change.
       - alert: OttlaBackupBehind
         expr: >-
