@@ -15,8 +15,11 @@ const MAX_CLOCK_PRODUCER_ID = 2 ** 52;
 
 /** Schema ids are int32, which lasts until 2088 at one a second. */
 const MAX_CLOCK_SCHEMA_ID = 2_000_000_000;
-/** For ids that are ahead of the clock, as imported ones may be. */
+/** For ids that are ahead of the clock, as after many registrations in a short time. */
 const MIN_SKIPPED_SCHEMA_IDS = 100_000;
+/** Ids that are further ahead, as imported ones may be, follow the clock at a distance of whole laps, which need not be stored. */
+const MAX_SCHEMA_ID_LEAD = 2 * MIN_SKIPPED_SCHEMA_IDS;
+const SCHEMA_IDS_PER_LAP = 2 ** 25;
 
 /**
  * The first leader epoch from `lowest` on that no lost history can have used. Clients find the offset at which the histories diverge by it
@@ -39,7 +42,9 @@ export function unusedProducerId(lowest: number, wallMs: number): number {
 /** The first schema id from `lowest` on that no lost history can have given. A record with a repeated id would be misread. */
 export function unusedSchemaId(lowest: number, wallMs: number): number {
   const byClock = Math.floor((wallMs - START_MS) / 1000);
-  return byClock > lowest && byClock <= MAX_CLOCK_SCHEMA_ID ? byClock : lowest;
+  const laps = Math.max(0, Math.ceil((lowest - byClock - MAX_SCHEMA_ID_LEAD) / SCHEMA_IDS_PER_LAP));
+  const id = byClock + laps * SCHEMA_IDS_PER_LAP;
+  return byClock > 0 && id > lowest && id <= MAX_CLOCK_SCHEMA_ID ? id : lowest;
 }
 
 /** The last schema id that the lost history of a recovered controller can have given. */
