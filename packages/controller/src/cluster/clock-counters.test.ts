@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { fence } from "../brokers/fencing.ts";
 import { Decisions } from "../commands/decisions.test.kit.ts";
-import { unusedLeaderEpoch, unusedProducerId } from "./clock-counters.ts";
+import { unusedLeaderEpoch, unusedProducerId, unusedSchemaId } from "./clock-counters.ts";
 
 const NOW_MS = Date.UTC(2027, 0, 1);
 
@@ -47,4 +47,16 @@ test("an added partition skips epochs only if its topic has done so", () => {
   expect(growTo(2)).toBe(0);
   decisions.broker(1, 2);
   expect(growTo(3)).toBe(unusedLeaderEpoch(0, NOW_MS));
+});
+
+test.each([7, 100_000_000, 1_500_000_000])("a copy whose last schema id is %i does not repeat the id that was given after it", (lastId) => {
+  const lostMs = Date.UTC(2026, 5, 1);
+  const lost = unusedSchemaId(lastId + 1, lostMs);
+  expect(lost).toBeGreaterThan(lastId);
+  expect(unusedSchemaId(lost + 1, lostMs)).toBe(lost + 1);
+  expect(unusedSchemaId(lastId + 1, lostMs + 60_000)).toBe(lost + 60);
+});
+
+test("a wrong clock, or a schema id near the limit, leaves the next id as it is", () => {
+  expect([unusedSchemaId(8, 0), unusedSchemaId(2_100_000_000, Date.UTC(2026, 5, 1))]).toEqual([8, 2_100_000_000]);
 });
