@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { CiReporter } from "./scripts/ci-reporter.ts";
-import { boundImports } from "./scripts/support/bound-imports.ts";
+import { boundImports } from "./test/support/bound-imports.ts";
 
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
@@ -71,7 +71,7 @@ function project(
       testTimeout: 300_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 60_000 } },
-      setupFiles: ["scripts/support/seeded-properties.ts"],
+      setupFiles: ["test/support/seeded-properties.ts"],
     },
   };
 }

@@ -5,7 +5,7 @@ import { performance } from "node:perf_hooks";
 import { BatchChecker } from "../packages/broker/src/operations/records/batch-checker.ts";
 import { nodeHost } from "../packages/host/src/index.ts";
 import { compressBatch, encodeBatchSync, readBatchHeader, validateBatch } from "../packages/protocol/src/index.ts";
-import { seeded } from "../scripts/support/seeded.ts";
+import { seeded } from "../test/support/seeded.ts";
 import { benchOptions } from "./support/options.ts";
 import { machine, median } from "./support/report.ts";
 

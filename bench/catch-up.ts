@@ -1,10 +1,10 @@
 // How long a follower that missed 1 GiB takes to be in sync again: three nodes, RF 3, flush policy commit, while 20 MB/s are written.
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
 import { throughput } from "./support/run-ottla.ts";
-import { untilTrue } from "../scripts/support/wait.ts";
+import { untilTrue } from "../test/support/wait.ts";
 
 const topic = "backlog";
 const backlogRecords = 1 << 20;

@@ -2,9 +2,9 @@
 // acknowledgement on both sides.
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
-import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 import { capture, throughput } from "./support/run-ottla.ts";

@@ -2,11 +2,11 @@
 // each partition that it led, and how long it then needs to catch up. Also what the partitions cost an idle node.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { createPartitions, idleUsage, timed, writeToEach } from "./support/many-partitions.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
-import { untilTrue } from "../scripts/support/wait.ts";
+import { untilTrue } from "../test/support/wait.ts";
 
 const { rounds, directory, own } = await benchOptions({ partitions: "6000" });
 const partitions = Number(own.partitions);

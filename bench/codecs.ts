@@ -3,7 +3,7 @@
 // --rounds N  --seconds S: for each figure (0.5)
 import { join } from "node:path";
 import { parseSchema } from "@ottla/schemas";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { installNpmRegistryClients } from "../test/compat/rig/install.ts";
 import { runTool } from "../test/compat/rig/run-tool.ts";
 import { npmRegistryClients } from "../test/compat/rig/tools.ts";

@@ -2,7 +2,7 @@
 // Needs GNU dd.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
 import { throughput } from "./support/run-ottla.ts";

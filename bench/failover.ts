@@ -3,9 +3,9 @@
 // `--kafka-libs` once the same for three Kafka nodes whose leader is killed, seen by Kafka's own producer.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { GapMeter } from "./support/gaps.ts";
-import { KafkaCluster } from "../scripts/support/kafka/kafka-cluster.ts";
+import { KafkaCluster } from "../test/rigs/kafka/kafka-cluster.ts";
 import { KafkaGapMeter } from "./support/kafka-load.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { LedPartition } from "./support/led-partition.ts";

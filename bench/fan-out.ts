@@ -2,7 +2,7 @@
 // records, and as members of one group.
 import { join } from "node:path";
 import { type Consumer, type ConsumerRecord, Ottla } from "@ottla/client";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { usage } from "./support/process-usage.ts";
 import { line, machine } from "./support/report.ts";

@@ -1,7 +1,7 @@
 // Memory while 10 GB pass through a node that keeps little of it.
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { usage } from "./support/process-usage.ts";
 import { line, machine } from "./support/report.ts";

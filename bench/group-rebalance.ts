@@ -5,12 +5,12 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { Ottla, type TopicPartition } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { kafka, ottla, type Subject } from "./support/kafka-subject.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
-import { untilTrue } from "../scripts/support/wait.ts";
+import { untilTrue } from "../test/support/wait.ts";
 
 const members = 100;
 /** Few, because each has its own threads, on the same machine as the nodes. */

@@ -2,7 +2,7 @@
 // (SIGKILL): three nodes, replication factor 3, acks=all, flush policy commit. --rounds N kills of a leader that does not lead the
 // controllers, then N of one that does
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { LedPartition } from "./support/led-partition.ts";
 import { LibrdkafkaGapMeter } from "./support/librdkafka.ts";
 import { benchOptions } from "./support/options.ts";

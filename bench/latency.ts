@@ -1,6 +1,6 @@
 // 99th percentile from send to acknowledgement at 5 000 records of 1 KiB a second, synced before each acknowledgement, after a warm-up.
 import { join } from "node:path";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
 import { throughput } from "./support/run-ottla.ts";

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { errors, kafka as protocol } from "@ottla/protocol";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { KafkaWire } from "../test/compat/rig/wire.ts";
 import { benchOptions } from "./support/options.ts";
 import { usage } from "./support/process-usage.ts";

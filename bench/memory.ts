@@ -1,8 +1,8 @@
 // Resident memory and CPU of an idle node, and memory after 200 MB were produced; beside Kafka.
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { NodeProcess } from "../scripts/support/node-process.ts";
-import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
+import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { usage } from "./support/process-usage.ts";
 import { line, machine } from "./support/report.ts";

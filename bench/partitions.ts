@@ -3,9 +3,10 @@
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";
-import { freePort, NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
+import { freePort } from "../test/rigs/ports.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
-import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { createPartitions, idleUsage, timed, writeToEach } from "./support/many-partitions.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";

@@ -5,7 +5,7 @@
 // --clients LIST: some of ottla,platformatic,kafkajs,nats-always,nats-default  --build DIR: another built copy of this repository
 import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
-import { NodeProcess } from "../scripts/support/node-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { runSendLoads, sendLoads } from "./support/loads.ts";
 import { benchOptions } from "./support/options.ts";

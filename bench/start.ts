@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";
-import { NodeProcess } from "../scripts/support/node-process.ts";
-import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
+import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 

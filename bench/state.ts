@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { build } from "esbuild";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { benchOptions } from "./support/options.ts";
 import { usage } from "./support/process-usage.ts";
 import { machine } from "./support/report.ts";

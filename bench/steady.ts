@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { machine } from "./support/report.ts";
 import { throughput } from "./support/run-ottla.ts";
 

@@ -4,11 +4,11 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { type Click, clicks, counted, CountingProcess } from "../test/streams/counting-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine } from "./support/report.ts";
-import { untilTrue } from "../scripts/support/wait.ts";
+import { untilTrue } from "../test/support/wait.ts";
 
 const partitions = 4;
 const fillerBytes = 1_000;

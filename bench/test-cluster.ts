@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { startBilling } from "../examples/bill-orders/billing.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
-import { KafkaProcess } from "../scripts/support/kafka/kafka-process.ts";
+import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, median } from "./support/report.ts";
 import { capture } from "./support/run-ottla.ts";

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import type { SeedResult } from "../packages/quorum/src/raft/simulation/index.ts";
 import type { SimulationOptions } from "../packages/quorum/src/raft/simulation/simulation.ts";
-import { type Edit, edited } from "./support/edited-source.ts";
+import { type Edit, edited } from "../test/support/edited-source.ts";
 
 /**
  * The guards of the Raft core, by the rule that each keeps (docs/internals/invariants.md), with the edits that remove them. The files are

@@ -4,7 +4,7 @@
 import { parseArgs } from "node:util";
 import { runSeed, SABOTAGES, type Sabotage, type SeedResult } from "../packages/quorum/src/raft/simulation/index.ts";
 import { GUARD_NAMES, withoutGuard } from "./raft-guards.ts";
-import { wholeNumber } from "./support/whole-number.ts";
+import { wholeNumber } from "../test/support/whole-number.ts";
 
 const { values } = parseArgs({
   options: {

@@ -1,5 +1,5 @@
 import type { Producer } from "@ottla/client";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../../test/support/wait.ts";
 
 const everyMs = 5;
 

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { ClusterProcesses } from "../../test/rigs/cluster-processes.ts";
+import { freePort } from "../../test/rigs/ports.ts";
 import { createKafkaTopic } from "./kafka-topic.ts";
 import type { Subject } from "./kafka-subject.ts";
 import { usage } from "./process-usage.ts";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../../test/support/wait.ts";
 
 const workers = 10;
 const concurrency = 100;

@@ -1,8 +1,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { KafkaCluster } from "../../scripts/support/kafka/kafka-cluster.ts";
-import { KafkaProcess } from "../../scripts/support/kafka/kafka-process.ts";
+import { ClusterProcesses } from "../../test/rigs/cluster-processes.ts";
+import { KafkaCluster } from "../../test/rigs/kafka/kafka-cluster.ts";
+import { KafkaProcess } from "../../test/rigs/kafka/kafka-process.ts";
 import { usage } from "./process-usage.ts";
 
 /** `commit`: records are synced before their acknowledgement; `os`: they are not. */

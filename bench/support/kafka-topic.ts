@@ -1,5 +1,5 @@
 import { Kafka, logLevel } from "kafkajs";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../../test/support/wait.ts";
 
 /** Creates a topic through Kafka's protocol. Resolves once every partition has a leader.
  * @param brokers "host:port", separated by commas */

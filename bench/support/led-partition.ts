@@ -1,5 +1,5 @@
 import type { Admin } from "@ottla/client";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../../test/support/wait.ts";
 
 /** Partition 0 of a topic with three replicas, whose leader a benchmark kills. */
 export class LedPartition {

@@ -3,7 +3,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
+import { fetchKafka } from "../../test/rigs/kafka/jars.ts";
 
 export interface BenchOptions<Own extends string = never> {
   readonly rounds: number;

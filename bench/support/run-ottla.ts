@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { command } from "../../scripts/support/node-process.ts";
+import { command } from "../../test/rigs/node-process.ts";
 
 /** Runs one command of the built `ottla` and returns what it printed as JSON. */
 export async function runOttla(bootstrap: readonly string[], args: readonly string[]): Promise<unknown> {

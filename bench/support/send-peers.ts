@@ -2,10 +2,10 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { downloads } from "../../scripts/support/kafka/jars.ts";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { downloads } from "../../test/rigs/kafka/jars.ts";
+import { freePort } from "../../test/rigs/ports.ts";
 import { npm } from "../../scripts/support/npm.ts";
-import { canConnect, untilTrue } from "../../scripts/support/wait.ts";
+import { canConnect, untilTrue } from "../../test/support/wait.ts";
 
 const versions = { node: "24.24.0", platformatic: "2.15.0", natsClient: "3.4.0", natsServer: "2.15.1" };
 const GO_TIMEOUT_MS = 600_000;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { type Admin, Ottla } from "@ottla/client";
-import { ClusterProcesses, documentedSite } from "../support/cluster-processes.ts";
+import { ClusterProcesses, documentedSite } from "../../test/rigs/cluster-processes.ts";
 import { compare, datedFlights, digests, type Flight, undatedFlights } from "./flights.ts";
 import { readInOwnProcess, type ReadRecord } from "./reader.ts";
 import { Writer } from "./writer.ts";

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { command } from "../support/node-process.ts";
+import { command } from "../../test/rigs/node-process.ts";
 
 export interface ReadRecord {
   readonly partition: number;

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type BrowserContext, chromium, type Page } from "playwright-core";
 import { browserPath } from "../../test/console/browser.ts";
-import { ClusterProcesses, documentedSite } from "../support/cluster-processes.ts";
+import { ClusterProcesses, documentedSite } from "../../test/rigs/cluster-processes.ts";
 import { openShop, sendEmails, stockShop } from "./shop.ts";
 
 const MAX_BYTES = 100_000;

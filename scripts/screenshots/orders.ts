@@ -1,5 +1,5 @@
 // What the tea shop writes. An order's number decides everything about it, so a test knows what to expect.
-import { seeded } from "../support/seeded.ts";
+import { seeded } from "../../test/support/seeded.ts";
 
 export const CUSTOMERS = 5000;
 

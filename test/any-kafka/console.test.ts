@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { Ottla } from "@ottla/client";
 import { afterAll, describe, vi } from "vitest";
 import { stockShop } from "../../scripts/screenshots/shop.ts";
-import { command } from "../../scripts/support/node-process.ts";
+import { command } from "../rigs/node-process.ts";
 import { browserPath } from "../console/browser.ts";
 import { ShownNode } from "../console/browsing.test.kit.ts";
 import { testEverydayWork } from "../console/shop.test.kit.ts";

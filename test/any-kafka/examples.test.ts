@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { afterAll, assert, describe, test } from "vitest";
 import { Program } from "../../examples/example.test.kit.ts";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../support/wait.ts";
 import { bootstrap } from "./rig/cluster.ts";
 
 const ottla = new Ottla({ bootstrap });

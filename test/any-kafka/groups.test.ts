@@ -4,8 +4,8 @@ import { createInterface } from "node:readline";
 import { Ottla, type GroupConsumerOptions } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import { expect, onTestFinished, test } from "vitest";
-import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
-import { SMALL_JVM } from "../../scripts/support/kafka/kafka-process.ts";
+import { fetchKafka } from "../rigs/kafka/jars.ts";
+import { SMALL_JVM } from "../rigs/kafka/kafka-process.ts";
 import { bootstrap, createTopic, isLong, kafkajs, uniqueName, version, withKafkajsAdmin } from "./rig/cluster.ts";
 
 const PARTITIONS = 6;

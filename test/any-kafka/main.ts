@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
+import { fetchKafka } from "../rigs/kafka/jars.ts";
 import { NEWEST_KAFKA, OLDEST_KAFKA, startApacheKafka, startKfake } from "./rig/servers.ts";
 
 const { values } = parseArgs({

@@ -3,7 +3,7 @@ import type { Ottla } from "@ottla/client";
 import { groups, topics } from "../fault/jobs/job.ts";
 import type { JobEvent } from "../fault/jobs/journal.ts";
 import { judge, placeOf, type Verdict } from "../fault/jobs/verdict.ts";
-import { until } from "../fault/ground/in-sync.ts";
+import { until } from "../rigs/faulty/in-sync.ts";
 import { Load } from "../fault/load.ts";
 import { Programs } from "./programs.ts";
 import { checkTransactions, readAll } from "./restored.ts";

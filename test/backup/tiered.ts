@@ -3,12 +3,12 @@ import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { fetchKafka, KAFKA_VERSION } from "../../scripts/support/kafka/jars.ts";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
+import { fetchKafka, KAFKA_VERSION } from "../rigs/kafka/jars.ts";
+import { freePort } from "../rigs/ports.ts";
 import { runTool } from "../compat/rig/run-tool.ts";
 import { kafkaTool, whyNot } from "../compat/rig/tools.ts";
-import { allInSync, until } from "../fault/ground/in-sync.ts";
+import { allInSync, until } from "../rigs/faulty/in-sync.ts";
 import { Ext4Image } from "../powerloss/ext4-image.ts";
 import type { Store } from "./store.ts";
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { type Logger, silentLogger, ThreadFile } from "@ottla/host";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 
 async function startNode(lockMs = 60_000): Promise<NodeProcess> {
   const dataDir = await mkdtemp(join(tmpdir(), "ottla-busy-"));

@@ -5,7 +5,7 @@ import { Ottla } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import { Node, type Settings } from "@ottla/node";
 import { expect, test } from "vitest";
-import { freePorts } from "../../scripts/support/node-process.ts";
+import { freePorts } from "../rigs/ports.ts";
 
 test("real disks and sockets: three nodes found a cluster, a fourth joins it, and one restarts without a send that fails", async () => {
   const directory = await mkdtemp(join(tmpdir(), "ottla-cluster-"));

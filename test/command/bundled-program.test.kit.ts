@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Ottla } from "@ottla/client";
 import { expect, onTestFinished } from "vitest";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 
 const codecs = ["gzip", "snappy", "lz4", "zstd"] as const;
 const LOCK_MS = 4_000;

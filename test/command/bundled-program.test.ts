@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 import { expect, test } from "vitest";
-import { examplesOf } from "../stranger/examples.ts";
+import { examplesOf } from "../installed/examples.ts";
 import {
   emptyFolder,
   expectTraces,

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePort, NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 import { shows, ThreeNodes } from "./three-nodes.ts";
 

@@ -6,7 +6,8 @@ import { promisify } from "node:util";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { command, freeBasePort, NodeProcess } from "../../scripts/support/node-process.ts";
+import { command, NodeProcess } from "../rigs/node-process.ts";
+import { freeBasePort } from "../rigs/ports.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 interface ClusterEvent {

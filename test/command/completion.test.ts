@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Ottla } from "@ottla/client";
 import { expect, test } from "vitest";
-import { command, NodeProcess } from "../../scripts/support/node-process.ts";
+import { command, NodeProcess } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 /** Lines of a shell that print what it offers after a typed line, one word a line. The command that they call is the built one. */

@@ -2,7 +2,8 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { freePort, NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 const script = fileURLToPath(new URL("../../deploy/container-health.cjs", import.meta.url));

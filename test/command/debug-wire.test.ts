@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { command, NodeProcess } from "../../scripts/support/node-process.ts";
+import { command, NodeProcess } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { command } from "../../scripts/support/node-process.ts";
+import { command } from "../rigs/node-process.ts";
 
 export interface Outcome {
   readonly code: number | null;

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { command, NodeProcess } from "../../scripts/support/node-process.ts";
+import { command, NodeProcess } from "../rigs/node-process.ts";
 import { ottla as run, type Outcome } from "./ottla.ts";
 
 let directory: string;

@@ -1,7 +1,7 @@
 import { cp, mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 import { ThreeNodes } from "./three-nodes.ts";
 

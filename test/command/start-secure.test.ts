@@ -3,7 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { command } from "../../scripts/support/node-process.ts";
+import { command } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 const listeners = [

@@ -2,7 +2,8 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { chmod, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
-import { freePort, NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 
 const anyPorts = ["--grpc-listeners", "127.0.0.1:0", "--http-listeners", "127.0.0.1:0"];

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
 import { ottla, type Outcome } from "./ottla.ts";
 
 /** A cluster of three node processes, and the command with their addresses. */

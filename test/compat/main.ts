@@ -9,7 +9,7 @@
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { fetchKafka } from "../../scripts/support/kafka/jars.ts";
+import { fetchKafka } from "../rigs/kafka/jars.ts";
 import { document } from "./document.ts";
 import { install, installExactlyOnce, installRegistryClients, installShareGroups } from "./rig/install.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type Anomaly, check } from "@ottla/simulator";
-import { seeded } from "../../scripts/support/seeded.ts";
-import { allInSync } from "../fault/ground/in-sync.ts";
+import { seeded } from "../support/seeded.ts";
+import { allInSync } from "../rigs/faulty/in-sync.ts";
 import { Load, LOAD_GROUP } from "../fault/load.ts";
 import type { ManualSteps } from "../support/manual-steps.ts";
 import { Compose } from "./compose.ts";

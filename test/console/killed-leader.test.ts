@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { expect, test } from "vitest";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
 import { browserPath } from "./browser.ts";
 import { Browsing } from "./browsing.test.kit.ts";
 

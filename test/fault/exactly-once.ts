@@ -9,8 +9,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Anomaly, resultAnomalies } from "@ottla/simulator";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { seeded } from "../../scripts/support/seeded.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
+import { seeded } from "../support/seeded.ts";
 import { Load } from "./load.ts";
 
 const { values } = parseArgs({ options: { kills: { type: "string", default: "20" }, seed: { type: "string" } } });

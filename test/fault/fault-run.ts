@@ -1,10 +1,10 @@
 import { uuidFromText } from "@ottla/protocol";
 import { type Anomaly, check } from "@ottla/simulator";
-import { seeded } from "../../scripts/support/seeded.ts";
-import type { Edit } from "../../scripts/support/edited-source.ts";
+import { seeded } from "../support/seeded.ts";
+import type { Edit } from "../support/edited-source.ts";
 import type { Need } from "./faults/fault.ts";
 import { faults } from "./faults/all.ts";
-import { founders, Ground } from "./ground/ground.ts";
+import { founders, FaultyCluster } from "../rigs/faulty/faulty-cluster.ts";
 import { Load } from "./load.ts";
 import { dumpReplicas } from "./replicas.ts";
 import { choose, play } from "./round.ts";
@@ -53,13 +53,19 @@ export async function runFaults(run: FaultRun): Promise<FaultOutcome> {
   const random = seeded(seed);
   const startedMs = performance.now();
   const happened = new Map<string, number>();
-  await using ground = await Ground.make({ directory, whyTogether, print, sabotage: run.sabotage, ...(run.env ? { env: run.env } : {}) });
+  await using rig = await FaultyCluster.make({
+    directory,
+    whyTogether,
+    print,
+    sabotage: run.sabotage,
+    ...(run.env ? { env: run.env } : {}),
+  });
   const possible = faults
     .filter(({ name }) => run.only.length === 0 || run.only.includes(name))
-    .filter(({ needs }) => needs === undefined || !ground.lacks.has(needs));
+    .filter(({ needs }) => needs === undefined || !rig.lacks.has(needs));
   if (possible.length === 0)
     throw new Error(`No fault to choose from: --only is ${run.only.join(",")}, there are ${faults.map(({ name }) => name).join(", ")}`);
-  const { cluster } = ground;
+  const { cluster } = rig;
   await using load = new Load(cluster.bootstrap, topic, partitions);
   const { id } = await load.ottla.admin().createTopic({ name: topic, partitions, replicationFactor: founders });
   load.start(producers, 100, perSecond);
@@ -67,7 +73,7 @@ export async function runFaults(run: FaultRun): Promise<FaultOutcome> {
   try {
     for (let round = 1; round <= rounds && performance.now() - startedMs < run.minutes * 60_000; round += 1) {
       const chosen = choose(possible, random, round, run.pairs);
-      const told = await play(chosen, ground, load, random, print);
+      const told = await play(chosen, rig, load, random, print);
       for (const { name } of chosen) happened.set(name, (happened.get(name) ?? 0) + 1);
       print(`round ${round}/${rounds}: ${told}`);
     }
@@ -86,5 +92,5 @@ export async function runFaults(run: FaultRun): Promise<FaultOutcome> {
     happened.get("flipped-bit") ?? 0,
   );
   const unknown = load.events.filter((event) => event.kind === "send" && event.outcome === "unknown").length;
-  return { acknowledged: load.acknowledged, unknown, anomalies: check(load.events, drains, dumps), happened, lacks: ground.lacks };
+  return { acknowledged: load.acknowledged, unknown, anomalies: check(load.events, drains, dumps), happened, lacks: rig.lacks };
 }

@@ -6,7 +6,7 @@ import { parseArgs } from "node:util";
 import { SABOTAGE_NAMES, sabotages } from "../simulation/sabotages.ts";
 import { runFaults } from "./fault-run.ts";
 import { matrix, matrixLines } from "./matrix.ts";
-import { isApart, runApart, whyNotApart } from "./ground/apart.ts";
+import { isApart, runApart, whyNotApart } from "../rigs/faulty/apart.ts";
 
 const brokenSyncs = ["sync-is-a-lie", "answer-before-sync"];
 const usage = `npm run suite faults -- [options]

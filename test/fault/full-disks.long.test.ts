@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
 import { afterAll, expect, test } from "vitest";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
+import { freePort } from "../rigs/ports.ts";
 import { Ext4Image } from "../powerloss/ext4-image.ts";
 
 const imageBytes = 64 << 20;

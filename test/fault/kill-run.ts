@@ -1,8 +1,9 @@
 import { rm } from "node:fs/promises";
 import { check } from "@ottla/simulator";
 import type { Anomaly } from "@ottla/simulator";
-import { freePort, NodeProcess } from "../../scripts/support/node-process.ts";
-import { seeded } from "../../scripts/support/seeded.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
+import { seeded } from "../support/seeded.ts";
 import { Load } from "./load.ts";
 
 export interface KillRun {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Fault, Scene } from "./faults/fault.ts";
-import { founders, type Ground } from "./ground/ground.ts";
-import { allInSync, allVoting } from "./ground/in-sync.ts";
+import { founders, type FaultyCluster } from "../rigs/faulty/faulty-cluster.ts";
+import { allInSync, allVoting } from "../rigs/faulty/in-sync.ts";
 import type { Load } from "./load.ts";
 
 const mendedWithinMs = 90_000;
@@ -10,20 +10,20 @@ const progressWithinMs = 60_000;
 /** One round. @returns what to say of it */
 export async function play(
   chosen: readonly Fault[],
-  ground: Ground,
+  rig: FaultyCluster,
   load: Load,
   random: (bound: number) => number,
   print: (line: string) => void,
 ): Promise<string> {
-  const { cluster } = ground;
+  const { cluster } = rig;
   const victim = 1 + random(founders);
   const { inFlight, acknowledged } = load;
   load.takeLongestGapMs();
-  const scenes = await scenesOf(chosen, ground, load, random, victim);
+  const scenes = await scenesOf(chosen, rig, load, random, victim);
   // What has ended in a fault that is over is started again at once: the one beside it may wait for that.
   const over = new Set<number>();
   const done = new AbortController();
-  const supervised = supervise(ground, chosen, over, done.signal, print);
+  const supervised = supervise(rig, chosen, over, done.signal, print);
   const happening = Promise.all(
     scenes.map(async ({ fault, ...scene }) => {
       const said = await fault.happen(scene);
@@ -54,7 +54,7 @@ async function settled(load: Load, voters: readonly number[]): Promise<void> {
  * run.
  */
 async function supervise(
-  { cluster }: Ground,
+  { cluster }: FaultyCluster,
   chosen: readonly Fault[],
   nodeIds: ReadonlySet<number>,
   signal: AbortSignal,
@@ -95,7 +95,7 @@ function bothAre(what: "destroys" | "changesMembers", a: Fault, b: Fault): boole
 /** Each fault with a victim of its own: the one it aims at, unless another has it. */
 async function scenesOf(
   chosen: readonly Fault[],
-  ground: Ground,
+  rig: FaultyCluster,
   load: Load,
   random: (bound: number) => number,
   drawn: number,
@@ -104,7 +104,7 @@ async function scenesOf(
   for (const fault of chosen) {
     const isFree = (nodeId: number): boolean => nodeId >= 1 && nodeId <= founders && scenes.every(({ victim }) => victim !== nodeId);
     const at = (victim: number): Scene & { fault: Fault } => ({
-      ground,
+      rig,
       load,
       ottla: load.ottla,
       random,

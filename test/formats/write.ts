@@ -14,7 +14,7 @@ import {
 } from "@ottla/metadata";
 import { encodeBatchSync, kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { askRegistry } from "./registry.ts";
 import { hasLevel, recordsOf, served } from "./served.ts";
 

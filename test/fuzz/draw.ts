@@ -1,4 +1,4 @@
-import { seeded } from "../../scripts/support/seeded.ts";
+import { seeded } from "../support/seeded.ts";
 
 /** The choices of one case, which its number repeats. */
 export interface Draw {

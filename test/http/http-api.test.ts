@@ -9,7 +9,7 @@ import { Ottla } from "@ottla/client";
 import { releaseNeededForFix, silentLogger } from "@ottla/host";
 import { Node, type Settings } from "@ottla/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../scripts/support/node-process.ts";
+import { freePorts } from "../rigs/ports.ts";
 
 let directory = "";
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
-import { seeded } from "../../scripts/support/seeded.ts";
+import { seeded } from "../support/seeded.ts";
 import { untilAnswered } from "../compat/rig/until.ts";
-import { allInSync, until } from "../fault/ground/in-sync.ts";
-import type { Network } from "../fault/ground/network.ts";
+import { allInSync, until } from "../rigs/faulty/in-sync.ts";
+import type { Network } from "../rigs/faulty/network.ts";
 import { INPUT_TOPIC } from "./input.ts";
 import { PATIENCE_MS } from "./java.ts";
 import { NODE_IDS, type Nodes } from "./nodes.ts";

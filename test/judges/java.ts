@@ -4,8 +4,8 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import { downloads, fetchJars, fetchKafka } from "../../scripts/support/kafka/jars.ts";
-import { SMALL_JVM } from "../../scripts/support/kafka/kafka-process.ts";
+import { downloads, fetchJars, fetchKafka } from "../rigs/kafka/jars.ts";
+import { SMALL_JVM } from "../rigs/kafka/kafka-process.ts";
 
 /** Longer than the timeouts of Kafka's clients, with time to spare for a busy machine. */
 export const PATIENCE_MS = 180_000;

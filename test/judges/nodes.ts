@@ -1,11 +1,11 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterProcesses, type Site } from "../../scripts/support/cluster-processes.ts";
-import { KafkaCluster } from "../../scripts/support/kafka/kafka-cluster.ts";
-import { SMALL_JVM } from "../../scripts/support/kafka/kafka-process.ts";
-import { freePorts } from "../../scripts/support/node-process.ts";
-import type { Builds } from "../fault/ground/builds.ts";
-import { type Network, nodePort } from "../fault/ground/network.ts";
+import { ClusterProcesses, type Site } from "../rigs/cluster-processes.ts";
+import { KafkaCluster } from "../rigs/kafka/kafka-cluster.ts";
+import { SMALL_JVM } from "../rigs/kafka/kafka-process.ts";
+import { freePorts } from "../rigs/ports.ts";
+import type { Builds } from "../rigs/faulty/builds.ts";
+import { type Network, nodePort } from "../rigs/faulty/network.ts";
 
 export const NODE_IDS = [1, 2, 3];
 /** StreamsSmokeTest closes its windows with records that are dated two days ahead. */

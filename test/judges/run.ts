@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import type { Network } from "../fault/ground/network.ts";
+import type { Network } from "../rigs/faulty/network.ts";
 import { checkCompatibility } from "./compatibility.ts";
 import { consumerGroup, shareGroup } from "./consumers.ts";
 import { copier } from "./copier.ts";

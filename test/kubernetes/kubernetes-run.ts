@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { type Anomaly, check } from "@ottla/simulator";
 import { runTool } from "../compat/rig/run-tool.ts";
-import { allInSync } from "../fault/ground/in-sync.ts";
+import { allInSync } from "../rigs/faulty/in-sync.ts";
 import { Load, LOAD_GROUP } from "../fault/load.ts";
 import type { ManualSteps } from "../support/manual-steps.ts";
 import { runRestoreDrill } from "../support/restore-drill.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { nodeHost } from "@ottla/host";
 import { decodeBatchSync, encodeBatchSync } from "@ottla/protocol";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { ottla, type Outcome, temporaryDirectory } from "../command/ottla.ts";
 import { callFrame, fetchFrame, produceFrame, RawClient } from "../listeners/raw-client.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { nodeHost } from "@ottla/host";
 import { batches, encodeBatchSync, errorName, pb } from "@ottla/protocol";
 import { afterAll, expect, test } from "vitest";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { callFrame, fetchFrame, produceFrame, type RawStream, RawClient } from "../listeners/raw-client.ts";
 import { Ext4Image } from "../powerloss/ext4-image.ts";
 

@@ -6,7 +6,7 @@ import { Ottla } from "@ottla/client";
 import { nodeHost, silentLogger } from "@ottla/host";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { corruptBatch, oversizedBatch, rawBatch, rawRecords } from "../../packages/broker/src/partition/raw-batches.test.kit.ts";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { ottla as command, temporaryDirectory } from "../command/ottla.ts";
 import { produceFrame, RawClient } from "../listeners/raw-client.ts";
 

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { encodeBatchSync, kafka, type Uuid } from "@ottla/protocol";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 import { ListenerProcess } from "./listener-process.ts";
 
 const idleConnections = 2000;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { nodeHost } from "@ottla/host";
-import { NodeProcess } from "../../scripts/support/node-process.ts";
+import { NodeProcess } from "../rigs/node-process.ts";
 import { temporaryDirectory } from "../command/ottla.ts";
 import { RawClient } from "./raw-client.ts";
 

@@ -6,7 +6,7 @@ import { nodeHost, silentLogger, type Attributes, type Session } from "@ottla/ho
 import { Node } from "@ottla/node";
 import { errorName, pb, services, uuidFromBytes, uuidFromText, uuidToBytes } from "@ottla/protocol";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 
 /** The limit for a frame on the node listener. */
 const NODE_FRAME_BYTES = 64 << 20;

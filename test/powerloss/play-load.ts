@@ -1,6 +1,6 @@
 import type { DiskFault, DiskOperation } from "@ottla/host";
 import type { Node } from "@ottla/node";
-import { seeded } from "../../scripts/support/seeded.ts";
+import { seeded } from "../support/seeded.ts";
 import { Journal } from "./journal.ts";
 import { ObservedClient } from "./observed-client.ts";
 import { scriptedLoad } from "./scripted-load.ts";

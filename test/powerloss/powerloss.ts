@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { wholeNumber } from "../../scripts/support/whole-number.ts";
+import { wholeNumber } from "../support/whole-number.ts";
 import { BROKEN_BUILDS, type BrokenBuild } from "./play-load.ts";
 import { type Trial, trialName, Trials } from "./trials.ts";
 import { type Share, type TrialReport } from "./powerloss-worker.ts";

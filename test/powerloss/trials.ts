@@ -1,5 +1,5 @@
 import type { KeepUnsynced, MemoryHost } from "@ottla/host";
-import { seeded } from "../../scripts/support/seeded.ts";
+import { seeded } from "../support/seeded.ts";
 import { CODES, type FailureCode, tryDiskFailure } from "./disk-failure.ts";
 import { changesDisk, type BrokenBuild } from "./play-load.ts";
 import { type CutPoint, recordLoad, type RecordedLoad } from "./record-load.ts";

@@ -3,10 +3,10 @@ import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promi
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../scripts/support/node-process.ts";
+import { freePorts } from "../rigs/ports.ts";
 import { dependsOn, type PublicPackage, publicPackages } from "../../scripts/support/public-packages.ts";
 import { CertificateFiles } from "../security/secured-node.test.kit.ts";
-import { examplesOf } from "../stranger/examples.ts";
+import { examplesOf } from "../installed/examples.ts";
 import { startInBackground } from "./background.ts";
 import { newUser, packageManagers } from "./package-managers.ts";
 import { PROTECTED_PACKAGE, type Registry, startRegistry } from "./registry.ts";

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { freePort } from "../../scripts/support/node-process.ts";
+import { freePort } from "../rigs/ports.ts";
 import { startInBackground } from "./background.ts";
 import { run, tools } from "./tools.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { nodeHost } from "@ottla/host";
-import { wholeNumber } from "../../scripts/support/whole-number.ts";
+import { wholeNumber } from "../support/whole-number.ts";
 import { checkOut } from "./checkout.ts";
 import { isMachineQuiet, runIdle } from "./idle-run.ts";
 import { keep, replayCommands } from "./kept.ts";

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { TestAuthority } from "../../packages/runtime/src/node/network/tls/certificates.test.kit.ts";
 import { dialNode } from "../../packages/node/src/cluster/dial.ts";
 import type { NodeTls } from "../../packages/node/src/tls/listener-security.ts";
-import { freePorts } from "../../scripts/support/node-process.ts";
+import { freePorts } from "../rigs/ports.ts";
 import { CertificateFiles } from "./secured-node.test.kit.ts";
 
 const IDS = [1, 2, 3] as const;

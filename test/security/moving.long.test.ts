@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla, type OttlaOptions } from "@ottla/client";
 import { expect, test } from "vitest";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
 import { run } from "../../packages/cli/src/program.ts";
-import { allInSync } from "../fault/ground/in-sync.ts";
+import { allInSync } from "../rigs/faulty/in-sync.ts";
 
 const withinMs = 120_000;
 const [user, password] = ["billing", "correct horse"];

@@ -1,4 +1,4 @@
-import type { Edit } from "../../scripts/support/edited-source.ts";
+import type { Edit } from "../support/edited-source.ts";
 
 const CLAIM = "packages/controller/src/backup/store-claim.ts";
 const COLLECTOR = "packages/controller/src/backup/collector.ts";

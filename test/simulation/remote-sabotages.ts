@@ -1,4 +1,4 @@
-import type { Edit } from "../../scripts/support/edited-source.ts";
+import type { Edit } from "../support/edited-source.ts";
 
 const BARRIER = "packages/controller/src/backup/barrier.ts";
 const TIERED_LEADER = "packages/broker/src/tiered/tiered-leader.ts";

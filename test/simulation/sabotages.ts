@@ -1,5 +1,5 @@
 import type { SimulationOptions } from "@ottla/simulator";
-import type { Edit } from "../../scripts/support/edited-source.ts";
+import type { Edit } from "../support/edited-source.ts";
 import { incidentSabotages } from "./incident-sabotages.ts";
 import { remoteSabotages } from "./remote-sabotages.ts";
 

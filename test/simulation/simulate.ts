@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { parseArgs } from "node:util";
 import type { SimulationReport } from "@ottla/simulator";
-import { wholeNumber } from "../../scripts/support/whole-number.ts";
+import { wholeNumber } from "../support/whole-number.ts";
 import { checkGuards, GUARDS, isSafetyViolation } from "./guards.ts";
 import { commandFor, type Load, mixedLoad, regressionSeeds, seedsFrom } from "./seeds.ts";
 import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes, type SabotageName } from "./sabotages.ts";

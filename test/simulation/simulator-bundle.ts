@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { bundled } from "../../scripts/support/bundle-command.ts";
-import { edited } from "../../scripts/support/edited-source.ts";
+import { edited } from "../support/edited-source.ts";
 import { sabotages, type SabotageName } from "./sabotages.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));

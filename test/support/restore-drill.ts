@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { createHash } from "node:crypto";
 import { Ottla } from "@ottla/client";
-import { allInSync, until } from "../fault/ground/in-sync.ts";
+import { allInSync, until } from "../rigs/faulty/in-sync.ts";
 
 const NODES = 3;
 const WITHIN_MS = 120_000;

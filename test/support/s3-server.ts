@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { AwsClient } from "aws4fetch";
-import { downloads } from "../../scripts/support/kafka/jars.ts";
-import { freePorts } from "../../scripts/support/node-process.ts";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { downloads } from "../rigs/kafka/jars.ts";
+import { freePorts } from "../rigs/ports.ts";
+import { untilTrue } from "./wait.ts";
 
 const VERSION = "4.18";
 const installed = join(downloads, `seaweedfs-${VERSION}`);

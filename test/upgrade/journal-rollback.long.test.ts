@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { expect, test } from "vitest";
-import { NodeProcess, type NodeProcessOptions } from "../../scripts/support/node-process.ts";
+import { NodeProcess, type NodeProcessOptions } from "../rigs/node-process.ts";
 import { temporaryDirectory } from "../command/ottla.ts";
 import { recordsOf } from "../formats/served.ts";
 import { BEFORE_JOURNAL, earlierLauncher, whyNoEarlierBuild } from "./earlier-build.ts";

@@ -1,8 +1,8 @@
 import { Ottla } from "@ottla/client";
 import { metadataVersions } from "@ottla/metadata";
 import { expect, test } from "vitest";
-import { ClusterProcesses } from "../../scripts/support/cluster-processes.ts";
-import { command } from "../../scripts/support/node-process.ts";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
+import { command } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "../command/ottla.ts";
 import { NumberedLoad } from "./numbered-load.ts";
 import { readAsGroup } from "./read-as-group.ts";

@@ -4,7 +4,8 @@ import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { build, type Plugin } from "esbuild";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { command, freeBasePort } from "../../scripts/support/node-process.ts";
+import { command } from "../rigs/node-process.ts";
+import { freeBasePort } from "../rigs/ports.ts";
 import { Windows, type WindowsProcess } from "./windows.ts";
 
 const directory = dirname(fileURLToPath(import.meta.url));

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { freePort } from "../../../scripts/support/node-process.ts";
-import { LateWay } from "../../../test/fault/ground/late-way.ts";
+import { freePort } from "../../../test/rigs/ports.ts";
+import { LateWay } from "../../../test/rigs/faulty/late-way.ts";
 
 /** A proxy on loopback that delays each request to a server there. Responses are not slowed down.
  * @param endpoint the server's URL */

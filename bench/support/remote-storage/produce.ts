@@ -2,8 +2,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { ClusterProcesses } from "../../../scripts/support/cluster-processes.ts";
-import { untilTrue } from "../../../scripts/support/wait.ts";
+import { ClusterProcesses } from "../../../test/rigs/cluster-processes.ts";
+import { untilTrue } from "../../../test/support/wait.ts";
 import type { Store } from "../../../test/backup/store.ts";
 import { usage } from "../process-usage.ts";
 import { line, ratio } from "../report.ts";

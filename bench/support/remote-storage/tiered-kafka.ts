@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { KafkaProcess } from "../../../scripts/support/kafka/kafka-process.ts";
+import { KafkaProcess } from "../../../test/rigs/kafka/kafka-process.ts";
 
 /** Starts Kafka with the plugin of its own tests, LocalTieredStorage, which keeps segments in a directory. Maven downloads it. */
 export async function startTieredKafka(libs: string, directory: string): Promise<KafkaProcess> {

@@ -1,7 +1,7 @@
 // The cluster that the tests of this suite share.
 import { randomBytes } from "node:crypto";
 import { type Admin, type ITopicConfig, Kafka, logLevel } from "kafkajs";
-import { untilTrue } from "../../../scripts/support/wait.ts";
+import { untilTrue } from "../../support/wait.ts";
 
 const given = process.env["ANY_KAFKA"];
 if (given === undefined) throw new Error("These tests need a cluster: run them with `npm run suite any-kafka`");

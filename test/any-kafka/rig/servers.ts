@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { downloads, fetchKafka } from "../../../scripts/support/kafka/jars.ts";
-import { KafkaCluster } from "../../../scripts/support/kafka/kafka-cluster.ts";
-import { SMALL_JVM } from "../../../scripts/support/kafka/kafka-process.ts";
-import { freePorts } from "../../../scripts/support/node-process.ts";
+import { downloads, fetchKafka } from "../../rigs/kafka/jars.ts";
+import { KafkaCluster } from "../../rigs/kafka/kafka-cluster.ts";
+import { SMALL_JVM } from "../../rigs/kafka/kafka-process.ts";
+import { freePorts } from "../../rigs/ports.ts";
 
 /** It has only classic groups and transactions v1. */
 export const OLDEST_KAFKA = "3.9.1";

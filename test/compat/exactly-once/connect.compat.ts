@@ -2,7 +2,7 @@ import { appendFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freePort } from "../../../scripts/support/node-process.ts";
+import { freePort } from "../../rigs/ports.ts";
 import { Program } from "../rig/program.ts";
 import { untilEqual } from "../rig/until.ts";
 import { java, whyNoFrameworks } from "./java.ts";

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { fetchKafka, KAFKA_VERSION } from "../../../scripts/support/kafka/jars.ts";
+import { fetchKafka, KAFKA_VERSION } from "../../rigs/kafka/jars.ts";
 import {
   goClient,
   goRegistryClient,

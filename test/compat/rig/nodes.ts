@@ -2,8 +2,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { givenNodes } from "./given-nodes.ts";
-import { ClusterProcesses } from "../../../scripts/support/cluster-processes.ts";
-import { KafkaCluster } from "../../../scripts/support/kafka/kafka-cluster.ts";
+import { ClusterProcesses } from "../../rigs/cluster-processes.ts";
+import { KafkaCluster } from "../../rigs/kafka/kafka-cluster.ts";
 import type { Nodes } from "./cluster.ts";
 
 export interface NodesUnderTest {

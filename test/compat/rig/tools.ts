@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { downloads, KAFKA_VERSION, kafkaJars } from "../../../scripts/support/kafka/jars.ts";
+import { downloads, KAFKA_VERSION, kafkaJars } from "../../rigs/kafka/jars.ts";
 
 export const versions = {
   confluentKafka: "2.16.1",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Codec, Ottla, topic } from "@ottla/client";
 import { avro, jsonSchema, parseSchema, protobuf } from "@ottla/schemas";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ClusterProcesses } from "../../../scripts/support/cluster-processes.ts";
+import { ClusterProcesses } from "../../rigs/cluster-processes.ts";
 import { runTool } from "../rig/run-tool.ts";
 import { goRegistryClient, newerNode, npmRegistryClients, pythonSerializers, whyNot } from "../rig/tools.ts";
 

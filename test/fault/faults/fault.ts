@@ -1,9 +1,9 @@
 import type { Ottla } from "@ottla/client";
-import type { Ground } from "../ground/ground.ts";
+import type { FaultyCluster } from "../../rigs/faulty/faulty-cluster.ts";
 import type { Load } from "../load.ts";
 
 export interface Scene {
-  readonly ground: Ground;
+  readonly rig: FaultyCluster;
   readonly load: Load;
   readonly ottla: Ottla;
   readonly random: (bound: number) => number;

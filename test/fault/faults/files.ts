@@ -1,10 +1,10 @@
 import { cp, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Disks } from "../ground/disks.ts";
+import type { Disks } from "../../rigs/faulty/disks.ts";
 import type { Fault, Scene } from "./fault.ts";
 
-function disksOf({ ground: { disks } }: Scene): Disks {
+function disksOf({ rig: { disks } }: Scene): Disks {
   if (!disks) throw new Error("This machine gives no ext4 images");
   return disks;
 }
@@ -41,7 +41,7 @@ async function flipBit(path: string, { random }: Scene): Promise<void> {
   await file.close();
 }
 
-async function whileDown({ ground: { cluster }, victim, load }: Scene, work: (dataDir: string) => Promise<string>): Promise<string> {
+async function whileDown({ rig: { cluster }, victim, load }: Scene, work: (dataDir: string) => Promise<string>): Promise<string> {
   await load.someInFlight();
   await cluster.killNode(victim);
   try {
@@ -71,13 +71,13 @@ export const fileFaults: readonly Fault[] = [
     name: "power-cut",
     needs: "disks",
     async happen(scene) {
-      const { victim, ground, load, random } = scene;
+      const { victim, rig, load, random } = scene;
       await load.someInFlight();
       await disksOf(scene).cutPower(victim);
-      await ground.cluster.killNode(victim);
+      await rig.cluster.killNode(victim);
       await disksOf(scene).restore(victim);
       await delay(random(2_000));
-      await ground.cluster.startNode(victim);
+      await rig.cluster.startNode(victim);
       return `power of node ${victim} cut, its disk as it was synced`;
     },
   },
@@ -86,13 +86,13 @@ export const fileFaults: readonly Fault[] = [
     needs: "disks",
     alone: true,
     async happen(scene) {
-      const { ground, load } = scene;
+      const { rig, load } = scene;
       const disks = disksOf(scene);
       await load.someInFlight();
-      await Promise.all(ground.cluster.nodeIds.map((nodeId) => disks.cutPower(nodeId)));
-      await Promise.all(ground.cluster.nodeIds.map((nodeId) => ground.cluster.killNode(nodeId)));
-      for (const nodeId of ground.cluster.nodeIds) await disks.restore(nodeId);
-      await Promise.all(ground.cluster.nodeIds.map((nodeId) => ground.cluster.startNode(nodeId)));
+      await Promise.all(rig.cluster.nodeIds.map((nodeId) => disks.cutPower(nodeId)));
+      await Promise.all(rig.cluster.nodeIds.map((nodeId) => rig.cluster.killNode(nodeId)));
+      for (const nodeId of rig.cluster.nodeIds) await disks.restore(nodeId);
+      await Promise.all(rig.cluster.nodeIds.map((nodeId) => rig.cluster.startNode(nodeId)));
       return "power of all nodes cut at once, their disks as they were synced";
     },
   },
@@ -140,8 +140,8 @@ export const fileFaults: readonly Fault[] = [
     name: "stale-disk",
     destroys: true,
     async happen(scene) {
-      const { ground, load, victim } = scene;
-      const dataDir = ground.cluster.dataDir(victim);
+      const { rig, load, victim } = scene;
+      const dataDir = rig.cluster.dataDir(victim);
       const copy = `${dataDir}.copy`;
       await whileDown(scene, async () => {
         await cp(dataDir, copy, { recursive: true });

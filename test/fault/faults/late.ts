@@ -1,15 +1,15 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { seeded } from "../../../scripts/support/seeded.ts";
-import { Detour } from "../ground/detour.ts";
+import { seeded } from "../../support/seeded.ts";
+import { Detour } from "../../rigs/faulty/detour.ts";
 import type { Fault, Scene } from "./fault.ts";
 
 /** @param latestMs each piece takes between the two */
-function detourOf({ ground, victim, random }: Scene, leastMs: number, latestMs: number): Promise<Detour> {
-  if (!ground.network) throw new Error("This machine gives no network of its own");
-  const others = ground.cluster.nodeIds.filter((nodeId) => nodeId !== victim);
+function detourOf({ rig, victim, random }: Scene, leastMs: number, latestMs: number): Promise<Detour> {
+  if (!rig.network) throw new Error("This machine gives no network of its own");
+  const others = rig.cluster.nodeIds.filter((nodeId) => nodeId !== victim);
   // How many pieces there are is up to the nodes, and must not change what is drawn after them.
   const drawn = seeded(random(1 << 30));
-  return Detour.around(ground.network, victim, others, () => leastMs + drawn(latestMs - leastMs + 1));
+  return Detour.around(rig.network, victim, others, () => leastMs + drawn(latestMs - leastMs + 1));
 }
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;

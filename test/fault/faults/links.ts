@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Direction, Network } from "../ground/network.ts";
+import type { Direction, Network } from "../../rigs/faulty/network.ts";
 import type { Fault, Scene } from "./fault.ts";
 
-function networkOf({ ground: { network } }: Scene): Network {
+function networkOf({ rig: { network } }: Scene): Network {
   if (!network) throw new Error("This machine gives no network of its own");
   return network;
 }

@@ -3,12 +3,12 @@ import { readdir } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Ottla } from "@ottla/client";
-import type { Shim, Trouble } from "../ground/shim.ts";
+import type { Shim, Trouble } from "../../rigs/faulty/shim.ts";
 import type { Fault, Scene } from "./fault.ts";
 
 const run = promisify(execFile);
 
-function shimOf({ ground: { shim } }: Scene): Shim {
+function shimOf({ rig: { shim } }: Scene): Shim {
   if (!shim) throw new Error("This machine has no compiler for the shim");
   return shim;
 }
@@ -77,8 +77,8 @@ export const machineFaults: readonly Fault[] = [
     needs: "disks",
     mayEnd: true,
     async happen(scene) {
-      const { ground, victim, load, random } = scene;
-      const { disks, cluster } = ground;
+      const { rig, victim, load, random } = scene;
+      const { disks, cluster } = rig;
       if (!disks) throw new Error("This machine gives no ext4 images");
       await load.someInFlight();
       await disks.cutPower(victim);
@@ -93,7 +93,7 @@ export const machineFaults: readonly Fault[] = [
   },
   {
     name: "few-files",
-    async happen({ ground: { cluster }, random, victim, load, ottla }) {
+    async happen({ rig: { cluster }, random, victim, load, ottla }) {
       const { pid } = cluster.node(victim);
       const open = (await readdir(`/proc/${pid}/fd`)).length;
       // Anything between a few more and none at all, however many it closes.
@@ -123,7 +123,7 @@ export const machineFaults: readonly Fault[] = [
     name: "little-memory",
     needs: "memory",
     mayEnd: true,
-    async happen({ ground: { cluster, memory }, random, victim, load }) {
+    async happen({ rig: { cluster, memory }, random, victim, load }) {
       if (!memory) throw new Error("This machine gives no memory cgroups");
       await load.someInFlight();
       const spare = random(4 << 20);

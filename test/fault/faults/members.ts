@@ -1,5 +1,5 @@
-import { newBroker, newVoter } from "../ground/ground.ts";
-import { until } from "../ground/in-sync.ts";
+import { newBroker, newVoter } from "../../rigs/faulty/faulty-cluster.ts";
+import { until } from "../../rigs/faulty/in-sync.ts";
 import type { Fault, Scene } from "./fault.ts";
 
 /** Another fault may keep a node away for a minute of it. */
@@ -12,8 +12,8 @@ export const memberFaults: readonly Fault[] = [
     name: "join-and-drain",
     changesMembers: true,
     async happen(scene) {
-      const { ground, ottla, load, random } = scene;
-      await ground.cluster.join(newBroker);
+      const { rig, ottla, load, random } = scene;
+      await rig.cluster.join(newBroker);
       const admin = ottla.admin();
       const [topic] = await admin.describeTopics([load.topic]);
       const partition = random(topic?.partitions.length ?? 1);
@@ -34,8 +34,8 @@ export const memberFaults: readonly Fault[] = [
     name: "change-voters",
     changesMembers: true,
     async happen(scene) {
-      const { ground, ottla } = scene;
-      await ground.cluster.join(newVoter);
+      const { rig, ottla } = scene;
+      await rig.cluster.join(newVoter);
       const admin = ottla.admin();
       const votes = async (): Promise<boolean> =>
         (await admin.describeQuorum(call)).members.some(({ nodeId, voter }) => nodeId === newVoter && voter);
@@ -56,7 +56,7 @@ export const memberFaults: readonly Fault[] = [
   },
 ];
 
-async function drainAndRemove({ ground, ottla }: Scene, nodeId: number): Promise<void> {
+async function drainAndRemove({ rig, ottla }: Scene, nodeId: number): Promise<void> {
   const admin = ottla.admin();
   const nodes = async () => (await admin.describeCluster(call)).nodes;
   const away = async (): Promise<number> =>
@@ -75,7 +75,7 @@ async function drainAndRemove({ ground, ottla }: Scene, nodeId: number): Promise
     return `${replicasLeft} replicas left, stuck: ${reasons}`;
   });
   if (hopeless.length > 0) throw new Error(`The drain of node ${nodeId} is stuck although no broker is away: ${hopeless.join()}`);
-  await ground.leave(nodeId);
+  await rig.leave(nodeId);
   await until(withinMs, `Node ${nodeId} is not removed`, async () => {
     if (!(await nodes()).some(({ nodeId: id }) => id === nodeId)) return null;
     await admin.removeBroker(nodeId, call);

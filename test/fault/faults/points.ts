@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { LastCall } from "../ground/shim.ts";
+import type { LastCall } from "../../rigs/faulty/shim.ts";
 import type { Fault, Scene } from "./fault.ts";
 
 interface Point extends Pick<LastCall, "call" | "path"> {
@@ -26,8 +26,8 @@ const waitMs = 10_000;
 
 /** @returns whether the node came to the point */
 async function diesAt(scene: Scene, lastCall: LastCall, starting: boolean): Promise<boolean> {
-  const { victim, ground, load } = scene;
-  const { cluster, shim } = ground;
+  const { victim, rig, load } = scene;
+  const { cluster, shim } = rig;
   if (!shim) throw new Error("This machine has no compiler for the shim");
   await load.someInFlight();
   if (starting) await cluster.killNode(victim);
@@ -50,7 +50,7 @@ export const pointFaults: readonly Fault[] = [
     name: "kill-at-point",
     needs: "shim",
     async happen(scene) {
-      const { victim, ground, random } = scene;
+      const { victim, rig, random } = scene;
       const { what, latest, ...at } = points[random(points.length)] ?? points[0];
       const drawn = random(3);
       // A sync or a rename has no half.
@@ -59,7 +59,7 @@ export const pointFaults: readonly Fault[] = [
       const nth = 1 + random(latest);
       const starting = random(2) === 0;
       const reached = await diesAt(scene, { ...at, when, nth }, starting);
-      await ground.cluster.startNode(victim);
+      await rig.cluster.startNode(victim);
       const where = `${when} ${what} ${nth}${starting ? " since its start" : ""}`;
       return reached ? `node ${victim} died ${where}` : `node ${victim} was killed, as it did not come to the point ${where}`;
     },

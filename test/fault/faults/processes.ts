@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Fault, Scene } from "./fault.ts";
 
-async function killAndStart({ ground: { cluster }, random, load, beside }: Scene, nodeId: number): Promise<void> {
+async function killAndStart({ rig: { cluster }, random, load, beside }: Scene, nodeId: number): Promise<void> {
   // What goes on beside it has to have begun.
   if (beside) await delay(500 + random(1_500));
   await load.someInFlight();
@@ -16,7 +16,7 @@ export async function firstLeader({ ottla, load, victim }: Scene): Promise<numbe
   return topic?.partitions[0]?.leader ?? victim;
 }
 
-async function freeze({ ground: { cluster }, victim }: Scene, ms: number): Promise<string> {
+async function freeze({ rig: { cluster }, victim }: Scene, ms: number): Promise<string> {
   const node = cluster.node(victim);
   node.freeze();
   await delay(ms);
@@ -61,7 +61,7 @@ export const processFaults: readonly Fault[] = [
   {
     name: "kill-majority",
     alone: true,
-    async happen({ ground: { cluster }, random, load, ottla, victim, other }) {
+    async happen({ rig: { cluster }, random, load, ottla, victim, other }) {
       const killed = [victim, other];
       await load.someInFlight();
       await Promise.all(killed.map((nodeId) => cluster.killNode(nodeId)));
@@ -82,7 +82,7 @@ export const processFaults: readonly Fault[] = [
   {
     name: "kill-all",
     alone: true,
-    async happen({ ground: { cluster }, random, load }) {
+    async happen({ rig: { cluster }, random, load }) {
       await load.someInFlight();
       await Promise.all(cluster.nodeIds.map((nodeId) => cluster.killNode(nodeId)));
       await delay(random(1_000));

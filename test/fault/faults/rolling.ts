@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { Ottla } from "@ottla/client";
-import { allInSync } from "../ground/in-sync.ts";
+import { allInSync } from "../../rigs/faulty/in-sync.ts";
 import type { Load } from "../load.ts";
 import type { Fault } from "./fault.ts";
 
@@ -27,7 +27,7 @@ export const rollingFaults: readonly Fault[] = [
   {
     name: "rolling-restart",
     alone: true,
-    async happen({ ground: { cluster }, ottla, load }) {
+    async happen({ rig: { cluster }, ottla, load }) {
       await withoutFailedSends(load, async () => {
         for (const nodeId of cluster.nodeIds) {
           await cluster.stopNode(nodeId);
@@ -41,7 +41,7 @@ export const rollingFaults: readonly Fault[] = [
   {
     name: "rolling-upgrade",
     alone: true,
-    async happen({ ground: { cluster, builds }, ottla, load }) {
+    async happen({ rig: { cluster, builds }, ottla, load }) {
       const former = builds.level;
       const launcher = await builds.makeNext();
       const { level } = builds;

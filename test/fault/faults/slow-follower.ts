@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { memoryBudgets } from "../ground/ground.ts";
+import { memoryBudgets } from "../../rigs/faulty/faulty-cluster.ts";
 import type { Fault, Scene } from "./fault.ts";
 
 const recordBytes = 32 << 10;
@@ -11,7 +11,7 @@ const allowanceBytes = (8 + 64 + 32) << 20;
 const boundBytes = 1.5 * memoryBudgets["queued.max.request.bytes"] + memoryBudgets["log.cache.bytes"] + allowanceBytes;
 
 /** What the node says of itself. */
-async function residentBytes({ ground: { cluster } }: Scene, nodeId: number): Promise<number> {
+async function residentBytes({ rig: { cluster } }: Scene, nodeId: number): Promise<number> {
   const node = cluster.node(nodeId);
   if (node.hasEnded) throw new Error(`Node ${nodeId} ended while another was slow:\n${node.errors.slice(-2_000)}`);
   const response = await fetch(`http://${node.http}/metrics`, { signal: AbortSignal.timeout(10_000) });
@@ -41,8 +41,8 @@ export const slowFollowerFault: Fault = {
   needs: "network",
   alone: true,
   async happen(scene) {
-    const { ground, ottla, random, victim } = scene;
-    const { cluster, network } = ground;
+    const { rig, ottla, random, victim } = scene;
+    const { cluster, network } = rig;
     if (!network) throw new Error("This machine gives no network of its own");
     const leaders = cluster.nodeIds.filter((nodeId) => nodeId !== victim);
     const topic = `slow-${random(1_000_000)}`;

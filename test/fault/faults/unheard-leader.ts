@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { allInSync, until } from "../ground/in-sync.ts";
-import { founders } from "../ground/ground.ts";
+import { allInSync, until } from "../../rigs/faulty/in-sync.ts";
+import { founders } from "../../rigs/faulty/faulty-cluster.ts";
 import type { Load } from "../load.ts";
 import type { Fault } from "./fault.ts";
 import { firstLeader } from "./processes.ts";
@@ -27,8 +27,8 @@ export const unheardLeaderFault: Fault = {
   needs: "network",
   alone: true,
   async happen(scene) {
-    const { ground, load } = scene;
-    const { cluster, network } = ground;
+    const { rig, load } = scene;
+    const { cluster, network } = rig;
     if (!network) throw new Error("This machine gives no network of its own");
     for (let attempt = 1; ; attempt += 1) {
       // Until its followers have come even a leader that will not wait for them acknowledges nothing.

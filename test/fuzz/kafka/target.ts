@@ -1,5 +1,5 @@
 import { encodeBatchSync, kafka, type Uuid } from "@ottla/protocol";
-import { NodeProcess } from "../../../scripts/support/node-process.ts";
+import { NodeProcess } from "../../rigs/node-process.ts";
 import { KafkaWire } from "../../compat/rig/wire.ts";
 import { type Seeds, seedsFor } from "./seeds.ts";
 

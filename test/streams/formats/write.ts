@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as Client from "@ottla/client";
 import type * as Streams from "@ottla/streams";
-import { NodeProcess } from "../../../scripts/support/node-process.ts";
+import { NodeProcess } from "../../rigs/node-process.ts";
 import { visitsProgram } from "./visits-program.ts";
 
 // Lets a built checkout write the state directory of a small stream program: write.ts CHECKOUT FOLDER

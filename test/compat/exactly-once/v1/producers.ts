@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Ottla } from "@ottla/client";
-import { kafkaJars } from "../../../../scripts/support/kafka/jars.ts";
+import { kafkaJars } from "../../../rigs/kafka/jars.ts";
 import { Driver } from "../../rig/driver.ts";
 import { goSteps, isOnPath, LAST_KAFKA_WITH_TRANSACTIONS_V1, python, whyNot } from "../../rig/tools.ts";
 

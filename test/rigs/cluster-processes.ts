@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { freePort, NodeProcess } from "./node-process.ts";
+import { NodeProcess } from "./node-process.ts";
+import { freePort } from "./ports.ts";
 
 export interface ClusterOptions {
   /** Each node gets a directory of its own below it. */

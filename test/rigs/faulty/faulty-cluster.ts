@@ -1,9 +1,9 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { ClusterProcesses, type Site } from "../../../scripts/support/cluster-processes.ts";
-import { freePort } from "../../../scripts/support/node-process.ts";
-import type { Edit } from "../../../scripts/support/edited-source.ts";
-import type { Need } from "../faults/fault.ts";
+import { ClusterProcesses, type Site } from "../cluster-processes.ts";
+import { freePort } from "../ports.ts";
+import type { Edit } from "../../support/edited-source.ts";
+import type { Need } from "../../fault/faults/fault.ts";
 import { Builds } from "./builds.ts";
 import { Disks } from "./disks.ts";
 import { Memory } from "./memory.ts";
@@ -19,7 +19,7 @@ export const newVoter = 5;
 /** What a node may hold for its clients and its logs. */
 export const memoryBudgets = { "queued.max.request.bytes": 16 << 20, "log.cache.bytes": 12 << 20 } as const;
 
-export interface GroundOptions {
+export interface FaultyClusterOptions {
   readonly directory: string;
   /** Why this process does not live apart from others; null: it does. */
   readonly whyTogether: string | null;
@@ -49,7 +49,7 @@ interface Parts {
 }
 
 /** Where faults happen: three node processes, and, where the machine allows it, a network and a disk for each that can be made to fail. */
-export class Ground implements AsyncDisposable {
+export class FaultyCluster implements AsyncDisposable {
   readonly cluster: ClusterProcesses;
   readonly builds: Builds;
   /** null: this machine gives none. */
@@ -70,7 +70,7 @@ export class Ground implements AsyncDisposable {
     this.lacks = parts.lacks;
   }
 
-  static async make({ directory, whyTogether, env, sabotage, print }: GroundOptions): Promise<Ground> {
+  static async make({ directory, whyTogether, env, sabotage, print }: FaultyClusterOptions): Promise<FaultyCluster> {
     const builds = await Builds.make(sabotage);
     const lacks = new Map<Need, string>();
     const orNull = async <T>(need: Need, make: () => Promise<T>): Promise<T | null> => {
@@ -118,12 +118,12 @@ export class Ground implements AsyncDisposable {
         return site;
       },
     });
-    const ground = new Ground(cluster, { builds, network, disks, shim, memory, lacks });
+    const rig = new FaultyCluster(cluster, { builds, network, disks, shim, memory, lacks });
     try {
       await Promise.all(cluster.nodeIds.map((nodeId) => cluster.startNode(nodeId)));
-      return ground;
+      return rig;
     } catch (error) {
-      await ground[Symbol.asyncDispose]();
+      await rig[Symbol.asyncDispose]();
       throw error;
     }
   }

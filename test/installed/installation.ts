@@ -59,8 +59,8 @@ export async function installFromGit(): Promise<Installation> {
 }
 
 async function emptyProject(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), "ottla-stranger-"));
-  await writeFile(join(folder, "package.json"), JSON.stringify({ name: "stranger", private: true, type: "module" }));
+  const folder = await mkdtemp(join(tmpdir(), "ottla-installed-"));
+  await writeFile(join(folder, "package.json"), JSON.stringify({ name: "application", private: true, type: "module" }));
   return folder;
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { type KafkaOptions, KafkaProcess, randomClusterId } from "./kafka-process.ts";
-import { untilTrue } from "../wait.ts";
+import { untilTrue } from "../../support/wait.ts";
 
 interface NodeOptions extends Pick<KafkaOptions, "jvm" | "ports" | "siteOf"> {
   readonly settingsOf?: (nodeId: number) => Readonly<Record<string, string>>;

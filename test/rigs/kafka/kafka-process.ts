@@ -4,7 +4,7 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Site } from "../cluster-processes.ts";
-import { canConnect, untilTrue } from "../wait.ts";
+import { canConnect, untilTrue } from "../../support/wait.ts";
 
 const firstPort = 6_692;
 /** What Kafka's own start script uses. */

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { metadataVersions } from "@ottla/metadata";
 import { bundleCommand } from "../../../scripts/support/bundle-command.ts";
-import { command } from "../../../scripts/support/node-process.ts";
-import { type Edit, edited } from "../../../scripts/support/edited-source.ts";
+import { command } from "../node-process.ts";
+import { type Edit, edited } from "../../support/edited-source.ts";
 
 /** Inside the repository, where the command finds its addons. */
 const cache = fileURLToPath(new URL("../../../node_modules/.cache/ottla-builds", import.meta.url));

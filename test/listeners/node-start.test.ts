@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Controller } from "@ottla/controller";
 import { type Disk, nodeHost, silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Node } from "./node.ts";
+import { freePort } from "../rigs/ports.ts";
 
 let directory: string;
 
@@ -14,15 +15,6 @@ beforeEach(async () => {
 });
 
 afterEach(() => rm(directory, { recursive: true, force: true }));
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const address = server.address();
-  const port = typeof address === "object" && address ? address.port : 0;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 function settings(port: number): { [name: string]: string } {
   return { "data.dir": join(directory, "data"), "grpc.listeners": `127.0.0.1:${port}`, "http.listeners": "127.0.0.1:0" };

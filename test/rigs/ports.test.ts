@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { PortBlock } from "../../packages/testbed/src/brokers/port-block.ts";
-import { freeBasePort, freePorts } from "./node-process.ts";
+import { freeBasePort, freePorts } from "./ports.ts";
 
 test("a port that was found for a node is given to no other node and to no test cluster, also before the node listens", async () => {
   const found = [...(await freePorts(100)), await freeBasePort(), await freeBasePort()];
