@@ -4786,7 +4786,7 @@ export interface LogDirPartition {
   logEndOffset: number;
   /** Offsets that are damaged and quarantined, [from, until). */
   damaged: OffsetRange[];
-  /** Why this replica cannot follow its leader at present. Empty if it can, or leads. */
+  /** Why this replica cannot follow its leader at present, or lead although it is elected. Empty if it follows or leads. */
   hindered: string;
 }
 export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirPartition>({
