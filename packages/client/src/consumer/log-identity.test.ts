@@ -85,13 +85,18 @@ test.each([{}, { start: 2 }, { leaderEpoch: 1 }])("it reads nothing twice from t
 });
 
 test.each([
-  { firstMs: 1_000, change: null },
-  { firstMs: 1_001, change: "recreated" },
-])("a batch that is cut differently, and begins at the time $firstMs where the known one ends at 1000: $change", ({ firstMs, change }) => {
+  { timeMs: 899, change: "recreated" },
+  { timeMs: 1_000, change: null },
+  { timeMs: 1_001, change: "recreated" },
+])("a batch that is cut differently, with the time $timeMs where the known one has 900 to 1000: $change", ({ timeMs, change }) => {
   const identity = new LogIdentity();
-  identity.batch = { ...readBatchHeader(emptyBatch({ baseOffset: 0, lastOffset: 4, leaderEpoch: 0 })), maxTimestamp: 1_000 };
+  identity.batch = {
+    ...readBatchHeader(emptyBatch({ baseOffset: 0, lastOffset: 4, leaderEpoch: 0 })),
+    baseTimestamp: 900,
+    maxTimestamp: 1_000,
+  };
   const found = Buffer.from(emptyBatch({ baseOffset: identity.onFetch(5, 0, 500), lastOffset: 9, leaderEpoch: 0 }));
-  const baseTimestampAt = 27;
-  found.writeBigInt64BE(BigInt(firstMs), baseTimestampAt);
+  const timestampPositions = [27, 35];
+  for (const at of timestampPositions) found.writeBigInt64BE(BigInt(timeMs), at);
   expect(identity.onFetched(found, 0)).toBe(change);
 });

@@ -69,8 +69,10 @@ function firstBatchFrom(records: Uint8Array, offset: number): BatchHeader | null
 /** Compaction keeps the offsets of a batch, but changes its checksum, and with fewer records its timestamps. */
 function mayBeSame(known: BatchHeader, found: BatchHeader): boolean {
   // A server that stores records in a format of its own may cut its batches differently in each response.
-  if (found.baseOffset !== known.baseOffset || found.lastOffset !== known.lastOffset)
-    return found.producerId === known.producerId && found.baseTimestamp <= known.maxTimestamp;
+  if (found.baseOffset !== known.baseOffset || found.lastOffset !== known.lastOffset) {
+    const overlapsInTime = found.baseTimestamp <= known.maxTimestamp && found.maxTimestamp >= known.baseTimestamp;
+    return overlapsInTime && found.producerId === known.producerId && found.leaderEpoch === known.leaderEpoch;
+  }
   if (found.recordCount !== known.recordCount) return found.recordCount < known.recordCount;
   return found.producerId === known.producerId && (found.isControl ? known.isControl : found.maxTimestamp === known.maxTimestamp);
 }
