@@ -24,3 +24,16 @@ test.each([
   await expect(server.host.clock.run(producer.send("orders", { value: "after" }), 6_000)).resolves.toMatchObject({ topic: "orders" });
   expect(server.connections.length > before).toBe(isDead);
 });
+
+test("a connection keeps its batches with acks: 0 while the broker reads nothing", async () => {
+  await using server = await ScriptedKafka.start();
+  server.acceptRecords();
+  const producer = server.client().producer({ acks: 0 });
+  await server.run(producer.send("orders", { value: "a" }));
+  for (const connection of server.connections) server.deadConnections.add(connection);
+  for (const value of "bc") {
+    await server.run(producer.send("orders", { value }));
+    await server.host.clock.advance(7_000);
+  }
+  expect(JSON.stringify(server.logged)).not.toContain("may be lost");
+});

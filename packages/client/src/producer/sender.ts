@@ -105,7 +105,9 @@ export class Sender {
     if (connection === undefined) return this.#reportUnreachable();
     if (!connection.produce.isOpen) return this.#connect(connection);
     // A batch that cannot be retried early must not be the one to find out that its connection is dead.
-    const probe = this.#options.retriesEarly ? null : connection.produce.probeIfIdle?.();
+    // Behind batches with `acks: 0` that a throttling broker has not read yet, a probe would time out and lose them.
+    const mayHaveBacklog = this.#requestsBeingWritten > 0 || UnacknowledgedBatches.of(connection).areInDoubt;
+    const probe = this.#options.retriesEarly || mayHaveBacklog ? null : connection.produce.probeIfIdle?.();
     if (probe) return void probe.then(() => this.#schedule());
     while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
   }
