@@ -228,6 +228,23 @@ describe("a transaction that stays open", () => {
   });
 });
 
+test("a transaction with two commits of a member that has left since is not taken for a restored one", async () => {
+  await using cluster = await restorable();
+  await cluster.create("orders", "payments");
+  await cluster.send("orders", records("old", 2));
+  const ottla = cluster.client();
+  const consumer = ottla.consumer({ group: "billing", topics: ["orders"], autoCommit: false });
+  const values = collect(consumer);
+  await cluster.clock.runUntil(() => values.length === 2);
+  const committed = ottla.producer({ transactionalId: "billing" }).transaction(async (tx) => {
+    await tx.send("payments", { value: "paid" });
+    for (const offset of [1, 2]) await tx.commitOffsets(consumer, [{ topic: "orders", partition: 0, offset }]);
+    await consumer.close();
+  });
+  await cluster.clock.run(committed);
+  expect(await cluster.read("payments")).toMatchObject([{ value: "paid" }]);
+});
+
 test("restarts without a restore make no consumer read a record again", async () => {
   await using cluster = await restorable();
   await cluster.create("orders");

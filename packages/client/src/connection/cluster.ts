@@ -88,6 +88,7 @@ export class Cluster {
   shutdownSinceMs: number | null = null;
   /** The producers that have records whose outcome is open. */
   readonly busyProducers = new Set<object>();
+  connectionFailureCount = 0;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #closing = new AbortController();
@@ -127,7 +128,10 @@ export class Cluster {
       protocol: () => this.#protocol,
       createTransport: (link) => this.#createTransport(link),
       brokers: () => this.metadata.brokers,
-      onFailure: () => !this.closing.aborted && this.metadata.requestRefresh(),
+      onFailure: () => {
+        this.connectionFailureCount++;
+        if (!this.closing.aborted) this.metadata.requestRefresh();
+      },
       onRequest: () => this.#failureDetector.start(),
     });
     this.metadata = new Metadata({

@@ -39,11 +39,13 @@ export class AcknowledgedParts implements RestoreCheck {
   readonly #callsByGroup = new Map<string, number>();
   /** The metadata's `invalidationCount` at the last check. */
   #checkedAt: number;
+  readonly #connectionFailuresBefore: number;
 
   constructor(cluster: Cluster, producer: pb.TransactionalProducer, describe: Describe) {
     this.#cluster = cluster;
     this.#producer = producer;
     this.#describe = describe;
+    this.#connectionFailuresBefore = cluster.connectionFailureCount;
     this.#checkedAt = cluster.metadata.invalidationCount;
   }
 
@@ -82,9 +84,12 @@ export class AcknowledgedParts implements RestoreCheck {
 
   /** The cluster names only the groups of a transaction. That does not show whether it has all calls for a group, so these are repeated. */
   async #findLostOffsets(storedGroups: readonly string[], limits: CallLimits): Promise<string | null> {
+    // A repetition is rejected if the member has left meanwhile, which must not abort a transaction in a healthy cluster.
+    const mayHaveRestarted = this.#cluster.connectionFailureCount > this.#connectionFailuresBefore;
     for (const added of this.#offsets.values()) {
       const { group } = added.lastCall;
-      const areStored = this.#callsByGroup.get(group) === 1 ? storedGroups.includes(group) : await this.#storeAgain(added, limits);
+      const repeats = mayHaveRestarted && this.#callsByGroup.get(group) !== 1;
+      const areStored = repeats ? await this.#storeAgain(added, limits) : storedGroups.includes(group);
       if (!areStored) return `its offsets of group "${group}"`;
     }
     return null;
