@@ -8,9 +8,10 @@ import {
   type TopicPartition,
   type TopicPartitionOffset,
 } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
+import { type Clock, delay, type Logger } from "@ottla/host";
 import { partitionName } from "./input.ts";
 import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
+import { warnUser } from "./warnings.ts";
 import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
@@ -72,10 +73,19 @@ export class SavedOffsets {
 
   /** The saved offsets of those partitions that have one. Waits for the transactions that are open or whose markers are missing.
    * @throws OptionError if an offset may be that of a deleted topic with the same name */
-  async find(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<TopicPartitionOffset[]> {
+  async find(partitions: readonly TopicPartition[], logger: Logger, signal: AbortSignal): Promise<TopicPartitionOffset[]> {
     const found: TopicPartitionOffset[] = [];
     for (const saved of await this.#read(partitions, signal)) {
-      if (!(await this.#fitsLog(saved, signal))) continue;
+      if (!(await this.#fitsLog(saved, signal))) {
+        const why = `${partitionName(saved)} ends before its saved offset ${saved.offset}, because it was created again or truncated`;
+        warnUser(
+          logger,
+          this.#options.id,
+          {},
+          `${why}. The program reads it as a new partition, so after a truncation its records count twice`,
+        );
+        continue;
+      }
       this.#found.set(partitionName(saved), saved);
       found.push({ topic: saved.topic, partition: saved.partition, offset: saved.offset });
     }

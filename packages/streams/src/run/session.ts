@@ -142,7 +142,7 @@ export class Session implements AsyncDisposable {
     const savedOffsets = layout.savesOffsets ? new SavedOffsets({ ottla, clock, id, layout }) : null;
     if (savedOffsets !== null)
       this.#consumer.startUncommittedAt(async (partitions, limit) => {
-        const found = await savedOffsets.find(partitions, limit);
+        const found = await savedOffsets.find(partitions, logger, limit);
         if (found.length > 0) warnOfSavedOffsets(found, id, logger);
         return found;
       });
