@@ -37,6 +37,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
   jobs: { about: "share groups whose workers and nodes are killed", needsBuild: true, run: () => import("./fault/jobs.ts") },
   judges: { about: "the programs of Kafka's system tests, under faults", needsBuild: true, run: () => import("./judges/main.ts") },
   backup: { about: "a lost cluster that is restored from S3, and tiered storage", needsBuild: true, run: () => import("./backup/main.ts") },
+  soak: {
+    about: "hours of steady load or a simulated month, in which nothing may keep growing",
+    needsBuild: true,
+    run: () => import("./soak/main.ts"),
+  },
   compose: { about: "the containers of both compose files", needsBuild: false, run: () => import("./compose/composes.ts") },
   "from-kafka": { about: "compose files written for Kafka", needsBuild: false, run: () => import("./compose/coming-from-kafka/main.ts") },
   kubernetes: { about: "the pods of deploy/kubernetes, as containers", needsBuild: false, run: () => import("./kubernetes/kubernetes.ts") },

@@ -1,0 +1,46 @@
+import { spawnSync } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { wholeNumber } from "../../scripts/support/whole-number.ts";
+import { bundleProgram, LEAKS } from "./leaks.ts";
+import { soakProcesses } from "./processes.ts";
+import { judge } from "./samples.ts";
+
+const USAGE = `npm run suite soak -- [options]
+  --minutes N      how long real processes run (120); below 30, the warm-up may look like growth
+  --days N         simulate this many days in place of that
+  --sabotage NAME  plant a leak (${Object.keys(LEAKS).join(", ")}); the run should fail
+  --judge FILE     only judge the samples of another run`;
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: "string", default: "120" },
+    days: { type: "string" },
+    sabotage: { type: "string" },
+    judge: { type: "string" },
+  },
+});
+const minutes = wholeNumber("minutes", values.minutes, USAGE);
+const days = values.days === undefined ? null : wholeNumber("days", values.days, USAGE);
+const leaks = Object.entries(LEAKS).flatMap(([name, leak]) => (name === values.sabotage ? [leak] : []));
+if (values.sabotage !== undefined && leaks.length === 0) {
+  console.error(`There is no leak "${values.sabotage}"\n${USAGE}`);
+  process.exit(2);
+}
+
+judge(values.judge ?? (await soak()));
+
+/** @returns the file of the samples */
+async function soak(): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), "ottla-soak-"));
+  const file = join(directory, "samples.jsonl");
+  console.log(`Samples are written to ${file}`);
+  if (days === null) await soakProcesses(directory, file, minutes, leaks);
+  else {
+    const { status } = spawnSync(process.execPath, [await bundleProgram("simulated", leaks), String(days), file], { stdio: "inherit" });
+    if (status !== 0) process.exit(1);
+  }
+  return file;
+}
