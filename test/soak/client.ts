@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nodeHost } from "@ottla/host";
 import { Load } from "./load.ts";
 
-const ROUND_MS = 2_500;
+const ROUND_MS = 7_500;
 const LOCAL_RETENTION_MS = 20_000;
 
 async function main(): Promise<void> {

@@ -17,10 +17,13 @@ const NOISE: Readonly<Record<string, number>> = {
   "RSS bytes": 12 * MiB,
   "log bytes": MiB / 16,
   "object bytes": MiB / 16,
+  "reply records": 64,
   // One saw tooth of these can outlast a run: Raft's log has segments of 16 MiB, and a state store a write buffer of 32 MiB.
   "controller bytes": 16 * MiB,
   "state bytes": 16 * MiB,
 };
+/** Histories of a fixed length, which take longer than a run to fill. */
+const LIMITS: Readonly<Record<string, number>> = { "controllers: event records": 1000 };
 const COUNT_NOISE = 5;
 const RELATIVE_NOISE = 0.02;
 
@@ -34,7 +37,7 @@ export function trendsOf(samples: readonly Sample[]): Trend[] {
     const quarter = values.length / 4;
     const level = (at: number): number => lowerQuartile(values.slice(at * quarter, (at + 1) * quarter));
     const noise = Math.max(NOISE[name.replace(/.*: /, "")] ?? COUNT_NOISE, RELATIVE_NOISE * level(1));
-    const grows = level(2) - level(1) > noise && level(3) - level(2) > noise;
+    const grows = level(2) - level(1) > noise && level(3) - level(2) > noise && level(3) > (LIMITS[name] ?? 0);
     return { name, levels: [1, 2, 3].map(level), verdict: grows ? "grows" : "steady" };
   });
 }

@@ -39,7 +39,11 @@ async function soak(): Promise<string> {
   console.log(`Samples are written to ${file}`);
   if (days === null) await soakProcesses(directory, file, minutes, leaks);
   else {
-    const { status } = spawnSync(process.execPath, [await bundleProgram("simulated", leaks), String(days), file], { stdio: "inherit" });
+    const { status } = spawnSync(
+      process.execPath,
+      ["--max-semi-space-size=64", await bundleProgram("simulated", leaks), String(days), file],
+      { stdio: "inherit" },
+    );
     if (status !== 0) process.exit(1);
   }
   return file;

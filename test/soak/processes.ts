@@ -20,7 +20,7 @@ const STALL_MS = 360_000;
 const SETTINGS = {
   "auto.create.topics.enable": "false",
   "log.retention.ms": "120000",
-  "log.roll.ms": "20000",
+  "log.roll.ms": "30000",
   "log.retention.check.interval.ms": "5000",
   "log.cleaner.delete.retention.ms": "60000",
   "log.cache.bytes": "1048576",
@@ -29,9 +29,9 @@ const SETTINGS = {
   "offsets.retention.check.interval.ms": "5000",
   "transactional.id.expiration.ms": "60000",
   "producer.id.expiration.ms": "120000",
-  "group.lag.sample.interval.ms": "2000",
+  "group.lag.sample.interval.ms": "5000",
   "controller.log.checkpoint.records": "200",
-  "remote.backup.interval.ms": "10000",
+  "remote.backup.interval.ms": "15000",
   "remote.backup.retention.ms": "120000",
   "remote.backup.check.interval.ms": "120000",
   "remote.storage.cache.bytes": "1048576",
@@ -90,7 +90,7 @@ export async function soakProcesses(directory: string, file: string, minutes: nu
   console.log(`Process ids: node 1 ${cluster.node(1).pid}, grpc client ${grpc.pid}, kafka client ${kafka.pid}`);
   await Promise.all([grpc.finishRound(), kafka.finishRound()]);
 
-  const everyMs = Math.min(20_000, minutes * 2_000);
+  const everyMs = Math.min(20_000, minutes * 1_000);
   const untilMs = performance.now() + minutes * 60_000;
   let restarts = 0;
   const printTotals = (): void => console.log(`${new Date().toISOString()} ${restarts} restarts; ${grpc.summary}; ${kafka.summary}`);

@@ -12,19 +12,21 @@ import { Load } from "./load.ts";
 import { appendSample, countFacts, ownedBy } from "./samples.ts";
 
 const DAY_MS = 86_400_000;
-const ROUNDS_PER_DAY = 24;
-/** The part of each round's hour that is simulated. */
-const ROUND_MS = 5_000;
+const ROUNDS_PER_DAY = 6;
+/** The part of each round's four hours that is simulated. */
+const ROUND_MS = 3_000;
 
 /** Timers do not notice the jumps, so periodic work is made more frequent. */
 const SETTINGS = {
   "remote.storage.url": STORE_URL,
+  "log.journal.bytes": 1_048_576,
   "remote.storage.cache.bytes": 1_048_576,
   "remote.backup.interval.ms": ROUND_MS,
   "remote.backup.check.interval.ms": ROUNDS_PER_DAY * ROUND_MS,
+  "log.cleaner.backoff.ms": ROUND_MS,
   "log.retention.check.interval.ms": ROUND_MS,
   "offsets.retention.check.interval.ms": ROUND_MS,
-  "group.lag.sample.interval.ms": ROUND_MS,
+  "group.lag.sample.interval.ms": ROUND_MS / 3,
   // Retention and compaction wait for a segment to be closed. With the default of a week, the warm-up would take most of the month.
   "log.roll.ms": DAY_MS,
 };

@@ -50,6 +50,11 @@ export async function visit(ottla: Ottla, name: string, lasting: string, groupPr
 export async function cleanUp(ottla: Ottla, prefix: string): Promise<void> {
   const admin = ottla.admin();
   await admin.deleteTopics((await admin.listTopics()).filter((name) => name.startsWith(prefix)));
-  for (const { group, state } of await admin.listGroups())
-    if (group.startsWith(prefix) && group.endsWith("-workers") && state === "Empty") await admin.deleteGroups([group]);
+  for (const { group, type, state } of await admin.listGroups()) {
+    if (!group.startsWith(prefix) || type !== "share" || state !== "Empty") continue;
+    // The settings that the first worker has stored would outlast the group.
+    const settings = await admin.describeGroupConfigs(group);
+    await admin.alterGroupConfigs(group, Object.fromEntries(settings.map(({ name }) => [name, null])));
+    await admin.deleteGroups([group]);
+  }
 }
