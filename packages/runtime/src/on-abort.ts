@@ -1,20 +1,31 @@
-/** The callbacks registered for each signal. */
-const waitingFor = new WeakMap<AbortSignal, Set<() => void>>();
+/** The callbacks registered for a signal, and the listener that calls them. */
+interface Waiting {
+  readonly callbacks: Set<() => void>;
+  readonly listener: () => void;
+}
+
+const waitingFor = new WeakMap<AbortSignal, Waiting>();
 
 /**
  * Calls `run` when the signal aborts. The returned function unregisters it. All callbacks of a signal share one listener, because Node
  * warns of a leak when a signal has more than ten listeners.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
-  const waiting = waitingFor.get(signal) ?? listen(signal);
-  waiting.add(run);
-  return () => void waiting.delete(run);
+  const { callbacks, listener } = waitingFor.get(signal) ?? listen(signal);
+  callbacks.add(run);
+  return () => {
+    if (!callbacks.delete(run) || callbacks.size > 0 || signal.aborted) return;
+    // Node never collects a signal from `AbortSignal.any` while it has a listener.
+    signal.removeEventListener("abort", listener);
+    waitingFor.delete(signal);
+  };
 }
 
-function listen(signal: AbortSignal): Set<() => void> {
-  const waiting = new Set<() => void>();
+function listen(signal: AbortSignal): Waiting {
+  const callbacks = new Set<() => void>();
+  const waiting: Waiting = { callbacks, listener: () => callbacks.forEach((run) => run()) };
   waitingFor.set(signal, waiting);
-  signal.addEventListener("abort", () => waiting.forEach((run) => run()), { once: true });
+  signal.addEventListener("abort", waiting.listener, { once: true });
   return waiting;
 }
 
