@@ -1,4 +1,4 @@
-import { type Clock, delay, type Logger } from "@ottla/host";
+import { abortable, type Clock, delay, type Logger } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
@@ -22,16 +22,10 @@ export class TopicDeletions {
   readonly #stop = new AbortController();
   /** The topics whose removal has begun. */
   readonly #begun = new Set<Uuid>();
-  /** Rejects when `close` is called. */
-  readonly #stopped: Promise<never>;
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: TopicDeletionsOptions) {
     this.#options = options;
-    this.#stopped = new Promise((_, reject) =>
-      this.#stop.signal.addEventListener("abort", () => reject(this.#stop.signal.reason), { once: true }),
-    );
-    this.#stopped.catch(() => {});
   }
 
   /** Starts to remove the logs of the topics that the image lists as deleted. Called after each change of the image. */
@@ -59,7 +53,7 @@ export class TopicDeletions {
       try {
         for (const id of ids) await partitions.remove(id);
         // A shutdown does not wait for the controllers' reply. If the confirmation is lost, the broker confirms again after its next start.
-        await Promise.race([confirm(ids.map(uuidToBytes)), this.#stopped]);
+        await abortable(confirm(ids.map(uuidToBytes)), this.#stop.signal);
         return;
       } catch (error) {
         if (this.#stop.signal.aborted) return;
