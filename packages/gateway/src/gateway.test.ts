@@ -69,3 +69,14 @@ test("a node that is starting sends an EventSource an empty stream, because it w
   expect([response.status, response.headers.get("content-type")]).toEqual([200, "text/event-stream"]);
   expect(await response.text()).toMatch(/^:.*not ready.*\n$/);
 });
+
+test("finished requests leave nothing in the signal of a login session", async () => {
+  const { signal } = new AbortController();
+  const { url } = await open(() => Promise.resolve({ ...caller, signal }));
+  const sizesAfterRequest = async (): Promise<unknown[]> => {
+    await (await fetch(`${url}/api`)).json();
+    // An entry is too small to show in the heap's size, so this looks at the collections that Node.js keeps in the signal.
+    return Object.getOwnPropertySymbols(signal).map((key) => Reflect.get(signal, key)?.size);
+  };
+  expect(await sizesAfterRequest()).toEqual(await sizesAfterRequest());
+});

@@ -7,6 +7,7 @@ import { AnswerCache } from "./answer-cache.ts";
 import { closeIfBodyStalls, readJsonBody } from "./body.ts";
 import { callByName } from "./calls.ts";
 import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
+import { forwardAbort } from "./forward-abort.ts";
 import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./log-in.ts";
 import { crossOriginHeaders, crossOriginError } from "./origin.ts";
 import { sendPageFile } from "./page.ts";
@@ -163,17 +164,17 @@ export class Gateway {
 
   async #answer(received: GatewayRequest): Promise<void> {
     const { request, response, url } = received;
-    const disconnected = new AbortController();
-    response.once("close", () => disconnected.abort(new Error("the client has gone")));
-    const abortSignals = [disconnected.signal, this.#closed.signal];
-    if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
-      return answerLogIn(received, this.#options.host.clock, AbortSignal.any(abortSignals));
+    const ended = new AbortController();
+    response.once("close", () => ended.abort(new Error("the client has gone")));
+    const { signal } = ended;
+    using _closing = forwardAbort(this.#closed.signal, ended);
+    if (request.method === "POST" && LOGIN_PATH.test(url.pathname)) return await answerLogIn(received, this.#options.host.clock, signal);
     const caller = await received.authenticate();
     using client = this.#clients.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
     if (request.method === "POST") closeIfBodyStalls(request, response, BODY_TIMEOUT_MS);
     else request.resume();
-    const signal = AbortSignal.any(caller.signal === undefined ? abortSignals : [...abortSignals, caller.signal]);
+    using _caller = caller.signal && forwardAbort(caller.signal, ended);
     await this.#route({ request, response, url, caller, client, signal });
   }
 

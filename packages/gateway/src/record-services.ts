@@ -2,6 +2,7 @@ import { NetworkError, type Session } from "@ottla/host";
 import { type OutgoingRecord, SendAllError } from "@ottla/client";
 import { limits, pb, ProtocolError, type RecordView, services } from "@ottla/protocol";
 import type { ConnectedClient } from "./callers.ts";
+import { forwardAbort } from "./forward-abort.ts";
 import { failureOf, unexpectedFailure } from "./reply.ts";
 import { readBatches, planRead } from "./reading.ts";
 
@@ -22,10 +23,13 @@ export async function answerRecordCall(session: Session, client: ConnectedClient
   using _ = client; // releases the client when the call ends
   const disconnected = new AbortController();
   void session.closed.then((reason) => disconnected.abort(new NetworkError(reason)));
+  const ended = new AbortController();
+  using _disconnecting = forwardAbort(disconnected.signal, ended);
+  using _closing = forwardAbort(closing, ended);
   try {
     // A call has a single request: its first frame.
     for await (const request of session.frames) {
-      await handlers[session.service]?.(client, request, session, AbortSignal.any([disconnected.signal, closing]));
+      await handlers[session.service]?.(client, request, session, ended.signal);
       break;
     }
     session.close();
