@@ -1,7 +1,7 @@
 export interface Event {
   readonly atMs: number;
   readonly sequence: number;
-  readonly run: () => void;
+  run: () => void;
   cancelled: boolean;
 }
 

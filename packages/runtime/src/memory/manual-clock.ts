@@ -6,6 +6,8 @@ import { type Event, EventQueue } from "./event-queue.ts";
 /** The wall-clock time at which virtual time starts: 1 January 2026. */
 const START_MS = 1_767_225_600_000;
 
+function doNothing(): void {}
+
 /** The virtual time that all machines of a simulation share. */
 export class Timeline {
   nowMs = 0;
@@ -70,6 +72,8 @@ export class ManualClock implements Clock {
     return {
       cancel() {
         event.cancelled = true;
+        // The event stays queued until its time, and must not keep what the callback refers to.
+        event.run = doNothing;
       },
     };
   }
