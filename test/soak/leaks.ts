@@ -28,7 +28,7 @@ export const LEAKS = {
 
 /** Bundles a program of this folder, so that it can have a leak and no TypeScript loader is measured.
  * @returns a file that exists until this process ends */
-export async function bundleProgram(name: string, leaks: readonly Edit[]): Promise<string> {
+export async function bundleProgram(name: string, edits: readonly Edit[]): Promise<string> {
   const outfile = fileURLToPath(new URL(`../../node_modules/.cache/ottla-soak/${name}-${process.pid}.cjs`, import.meta.url));
   process.once("exit", () => rmSync(outfile, { force: true }));
   await build({
@@ -36,7 +36,7 @@ export async function bundleProgram(name: string, leaks: readonly Edit[]): Promi
     entryPoints: [fileURLToPath(new URL(`${name}.ts`, import.meta.url))],
     outfile,
     external: [...bundled.external, "level", "@ottla/gateway", "@ottla/registry"],
-    plugins: [edited("Sabotage", leaks), ...bundled.plugins],
+    plugins: [edited("Soak", edits), ...bundled.plugins],
   });
   return outfile;
 }

@@ -3,6 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import type { Edit } from "../../scripts/support/edited-source.ts";
 import { wholeNumber } from "../../scripts/support/whole-number.ts";
 import { bundleProgram, LEAKS } from "./leaks.ts";
 import { soakProcesses } from "./processes.ts";
@@ -14,19 +15,26 @@ const USAGE = `npm run suite soak -- [options]
   --sabotage NAME  plant a leak (${Object.keys(LEAKS).join(", ")}); the run should fail
   --judge FILE     only judge the samples of another run`;
 
+/** A new active controller waits for three such periods before it deletes objects, and jumps of the wall clock do not count. */
+const SHORT_STORE_WATCH: Edit = {
+  file: "packages/controller/src/backup/store-claim.ts",
+  intact: "MAX_WATCH_MS = 600_000",
+  broken: "MAX_WATCH_MS = 3_000",
+};
+
 const { values } = parseArgs({
   options: {
     minutes: { type: "string", default: "120" },
     days: { type: "string" },
-    sabotage: { type: "string" },
+    sabotage: { type: "string", multiple: true, default: [] },
     judge: { type: "string" },
   },
 });
 const minutes = wholeNumber("minutes", values.minutes, USAGE);
 const days = values.days === undefined ? null : wholeNumber("days", values.days, USAGE);
-const leaks = Object.entries(LEAKS).flatMap(([name, leak]) => (name === values.sabotage ? [leak] : []));
-if (values.sabotage !== undefined && leaks.length === 0) {
-  console.error(`There is no leak "${values.sabotage}"\n${USAGE}`);
+const leaks = Object.entries(LEAKS).flatMap(([name, leak]) => (values.sabotage.includes(name) ? [leak] : []));
+if (leaks.length < values.sabotage.length) {
+  console.error(`--sabotage ${values.sabotage.join(", ")}: a leak is unknown or repeated\n${USAGE}`);
   process.exit(2);
 }
 
@@ -41,7 +49,7 @@ async function soak(): Promise<string> {
   else {
     const { status } = spawnSync(
       process.execPath,
-      ["--max-semi-space-size=64", await bundleProgram("simulated", leaks), String(days), file],
+      ["--max-semi-space-size=64", await bundleProgram("simulated", [...leaks, SHORT_STORE_WATCH]), String(days), file],
       { stdio: "inherit" },
     );
     if (status !== 0) process.exit(1);

@@ -80,7 +80,7 @@ export async function soakProcesses(directory: string, file: string, minutes: nu
   );
   await using builds = await Builds.make(leaks.filter((leak) => leak !== LEAKS.client));
   const probe = await bundleProgram("probe", []);
-  const env = { SOAK_PROBES: directory, NODE_OPTIONS: `--require "${probe}" --heapsnapshot-signal=SIGURG --diagnostic-dir="${directory}"` };
+  const env = { SOAK_PROBES: directory, NODE_OPTIONS: `--require "${probe}"` };
   await using store = await Store.start("directory", join(directory, "store"));
   const settings = { ...SETTINGS, "remote.storage.url": store.url };
   await using cluster = await ClusterProcesses.plan({ directory, env, settings, launcher: (nodeId) => builds.launcher(nodeId) });

@@ -6,14 +6,14 @@ import { TestCluster } from "../../packages/simulator/src/cluster/cluster.test.k
 import { KAFKA_PORT } from "../../packages/simulator/src/cluster/settings.ts";
 import { DATA_DIRECTORY } from "../../packages/simulator/src/machine/machine.ts";
 import { STORE_URL } from "../../packages/simulator/src/remote/remote-scenario.ts";
-import { collectGarbage } from "./collect-garbage.ts";
+import { countLiveObjects } from "./live-objects.ts";
 import type { Sample } from "./growth.ts";
 import { Load } from "./load.ts";
 import { appendSample, countFacts, ownedBy } from "./samples.ts";
 
 const DAY_MS = 86_400_000;
-const ROUNDS_PER_DAY = 6;
-/** The part of each round's four hours that is simulated. */
+const ROUNDS_PER_DAY = 4;
+/** The part of each round's six hours that is simulated. */
 const ROUND_MS = 3_000;
 
 /** Timers do not notice the jumps, so periodic work is made more frequent. */
@@ -26,7 +26,7 @@ const SETTINGS = {
   "log.cleaner.backoff.ms": ROUND_MS,
   "log.retention.check.interval.ms": ROUND_MS,
   "offsets.retention.check.interval.ms": ROUND_MS,
-  "group.lag.sample.interval.ms": ROUND_MS / 3,
+  "group.lag.sample.interval.ms": ROUND_MS / 4,
   // Retention and compaction wait for a segment to be closed. With the default of a week, the warm-up would take most of the month.
   "log.roll.ms": DAY_MS,
 };
@@ -46,7 +46,9 @@ async function main(): Promise<void> {
   for (let day = 1; day <= Number(days); day += 1) {
     for (let round = 1; round <= ROUNDS_PER_DAY; round += 1) {
       await simulated.run(() => Promise.all([...loads.map((load) => load.round()), delay(clock, ROUND_MS)]));
-      clock.shiftWall(Math.round(startMs + (day - 1 + round / ROUNDS_PER_DAY) * DAY_MS) - clock.wallMs());
+      const jumpMs = startMs + (day - 1 + round / ROUNDS_PER_DAY) * DAY_MS - clock.wallMs();
+      clock.shiftWall(jumpMs);
+      simulated.driver.objectStores.shared.clockErrorMs += jumpMs;
     }
     const measures = measure(simulated);
     const facts = await simulated.run(() => restartAndCountFacts(simulated, 2 + (day % 2)));
@@ -61,9 +63,9 @@ function measure({ cluster, driver }: TestCluster): Sample {
   const producers = broker?.inspect().replicas.reduce((sum, replica) => sum + [...replica.producers.entries()].length, 0) ?? 0;
   const { content } = host.disk;
   const sizes = sizesIn(content.directory("list", `${DATA_DIRECTORY}/log`));
-  collectGarbage();
   return {
-    ...ownedBy("all machines", { "heap bytes": process.memoryUsage().heapUsed }),
+    // The size of the heap says little here: it includes the simulated disks and the history that the simulator keeps.
+    ...ownedBy("all machines", { signals: countLiveObjects().signals }),
     ...ownedBy("store", { "object files": bucket.keys().length, "object bytes": bucket.sizeBytes }),
     ...ownedBy("node 1", {
       producers,
