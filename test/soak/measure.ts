@@ -31,12 +31,11 @@ export function measureControllers(dataDir: string, copy: string): Promise<Sampl
     rmSync(copy, { recursive: true, force: true });
     cpSync(join(dataDir, "controller/checkpoint-a"), copy, { recursive: true });
     const store = new ClassicLevel(copy, { createIfMissing: false });
-    return countFacts(
-      await store
-        .keys()
-        .all()
-        .finally(() => store.close()),
-    );
+    try {
+      return countFacts(await store.keys().all());
+    } finally {
+      await store.close();
+    }
   });
 }
 
