@@ -1,0 +1,20 @@
+// Preloaded into each measured process. On SIGUSR2 it writes its measures to the file $SOAK_PROBES/PID.
+import { readdirSync, renameSync, writeFileSync } from "node:fs";
+import { countLiveObjects } from "./live-objects.ts";
+
+const file = `${process.env["SOAK_PROBES"]}/${process.pid}`;
+
+process.on("SIGUSR2", () => {
+  const live = countLiveObjects();
+  const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
+  const measures = {
+    "heap bytes": heapUsed,
+    "buffer bytes": arrayBuffers,
+    "RSS bytes": rss,
+    "open files": readdirSync("/dev/fd").length,
+    handles: process.getActiveResourcesInfo().length,
+    ...live,
+  };
+  writeFileSync(`${file}.new`, JSON.stringify(measures));
+  renameSync(`${file}.new`, file);
+});
