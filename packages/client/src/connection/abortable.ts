@@ -4,8 +4,10 @@ export { abortable, onAbort };
 
 /**
  * Creates a child signal for one call, which aborts when `signal` does. The call adds its listeners to the child, so that many calls can
- * share `signal`.
+ * share `signal`. The child also belongs in `AbortSignal.any`, which on Node.js 20 leaves an entry in its sources for ever.
  */
+export function createChildSignal(signal: AbortSignal): Disposable & { readonly signal: AbortSignal };
+export function createChildSignal(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined };
 export function createChildSignal(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined } {
   if (signal === undefined) return { signal, [Symbol.dispose]: () => {} };
   const own = new AbortController();

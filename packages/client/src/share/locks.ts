@@ -1,5 +1,6 @@
 import { delay } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
+import { createChildSignal } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { Outcome, Acknowledger } from "./outcomes.ts";
@@ -59,7 +60,8 @@ export class LockRenewer {
     while (!signal.aborted) {
       const pauseMs = this.#lockMs / ROUNDS_PER_LOCK;
       const changed = (this.#lockMsChanged = new AbortController()).signal;
-      await delay(clock, pauseMs, AbortSignal.any([signal, changed])).catch(() => {});
+      using round = createChildSignal(signal);
+      await delay(clock, pauseMs, AbortSignal.any([round.signal, changed])).catch(() => {});
       // A new lock duration cuts the pause short, because the old pause may be too long for it. Start over with a pause that fits.
       if (changed.aborted) continue;
       this.#round++;

@@ -1,4 +1,5 @@
 import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { createChildSignal } from "../../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
@@ -18,7 +19,9 @@ export async function withTopics<T>(
 ): Promise<T> {
   const names = [...new Set(wanted.map(({ topic }) => checkedName(topic)))];
   const unwatchers = names.map((name) => cluster.metadata.watch(name));
-  const { timeoutMs = cluster.requestTimeoutMs, signal } = limits;
+  const { timeoutMs = cluster.requestTimeoutMs } = limits;
+  using child = createChildSignal(limits.signal);
+  const { signal } = child;
   const limit = new AbortController();
   const timer = cluster.host.clock.after(timeoutMs, () =>
     limit.abort(new ProtocolError("REQUEST_TIMED_OUT", `no broker returned its metadata within ${timeoutMs} ms`)),
