@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { bundled } from "../../scripts/support/bundle-command.ts";
-import { type Edit, edited } from "../../scripts/support/edited-source.ts";
+import { type Edit, edited } from "../support/edited-source.ts";
 
 /** Leaks that `--sabotage` plants. */
 export const LEAKS = {

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { ClassicLevel } from "classic-level";
-import { untilTrue } from "../../scripts/support/wait.ts";
+import { untilTrue } from "../support/wait.ts";
 import type { Sample } from "./growth.ts";
 import { countFacts } from "./samples.ts";
 
