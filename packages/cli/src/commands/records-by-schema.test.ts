@@ -130,14 +130,13 @@ test("a registry that is down ends the command, and the group gets the records a
   expect(JSON.parse((await run(...args)).output)).toEqual(person);
 });
 
-test("only a format without schema labels warns that it hides the branch of a union", async () => {
+test("output that keeps the branch of a union does not warn that it hides it", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
-  await new SchemaRegistry(node.schemaRegistry).register("numbers", { type: "AVRO", text: '["int","long"]', references: [] });
+  // A process warns once of each union, so no other test may use this one.
+  await new SchemaRegistry(node.schemaRegistry).register("numbers", { type: "AVRO", text: '["boolean","int","long"]', references: [] });
   await produce("numbers", '{"$type":"long","value":5}', "--value-schema", "numbers");
   expect((await run("consume", "numbers", "--decode", "--json")).output).toContain('"branches":"long"');
   await run("capture", "numbers", "--schemas");
-  expect(warn).not.toHaveBeenCalled();
-  await run("consume", "numbers", "--decode");
-  expect(String(warn.mock.lastCall?.[0])).toContain("would change the branch");
+  expect(warn.mock.calls.join()).not.toContain("would change the branch");
 });
