@@ -5,7 +5,7 @@ const PAUSE_MS = 20_000;
 const OLD_JOBS = [0, 1, 2, 3, 4, 5, 6, 7];
 
 /** A cluster in which each of the old jobs has failed once, and is only in an object of its own when its retry is due. */
-async function withTieredRetries(settings: Record<string, number> = {}) {
+async function withTieredRetries(settings: Record<string, number> = {}, options: { order?: "key" } = {}) {
   const nodes = await cluster({
     "remote.storage.url": "memory://bucket",
     "remote.backup.interval.ms": 1000,
@@ -16,11 +16,12 @@ async function withTieredRetries(settings: Record<string, number> = {}) {
   const configs = { "remote.storage.enable": "true", "local.retention.bytes": "0", "retention.ms": "-1" };
   await clock.run(ottla.admin().createTopic({ name: "jobs", assignments: [IDS], configs }));
   const producer = ottla.producer({ compression: "none" });
-  const send = (job: number): Promise<unknown> => clock.run(producer.send("jobs", { value: String(job).padEnd(900) }));
+  const send = (job: number): Promise<unknown> => clock.run(producer.send("jobs", { key: String(job), value: String(job).padEnd(900) }));
   for (const job of OLD_JOBS) await send(job);
 
   const failing = ottla.consumer({ shareGroup: "workers", topics: ["jobs"] });
   const running = failing.run({
+    ...options,
     retry: { attempts: 5, backoffMs: PAUSE_MS, maxBackoffMs: PAUSE_MS },
     eachRecord: () => Promise.reject(new Error("not now")),
   });
@@ -40,7 +41,7 @@ async function withTieredRetries(settings: Record<string, number> = {}) {
     /** Runs workers for that long. @returns all jobs that are done by then */
     async work(count: number, forMs: number): Promise<number[]> {
       const workers = Array.from({ length: count }, () => ottla.consumer({ shareGroup: "workers", topics: ["jobs"] }));
-      const runs = workers.map((worker) => worker.run({ eachRecord: ({ value }) => void done.push(Number(String(value))) }));
+      const runs = workers.map((worker) => worker.run({ ...options, eachRecord: ({ value }) => void done.push(Number(String(value))) }));
       await clock.advance(forMs);
       await clock.run(Promise.all([...workers.map((worker) => worker.close()), ...runs]));
       return done.toSorted((one, other) => one - other);
@@ -65,4 +66,10 @@ test("workers leave no download unread, which would block a full cache for secon
   await using t = await withTieredRetries({ "remote.storage.cache.bytes": 1024 });
   t.stores.latencyMs = 100;
   expect(await t.work(4, 10_000)).toEqual(OLD_JOBS);
+});
+
+test("a new leader gets the keys of ordered jobs from a slow store, although its cache cannot hold them all", async () => {
+  await using t = await withTieredRetries({ "remote.storage.cache.bytes": 1024 }, { order: "key" });
+  t.stores.latencyMs = 400;
+  expect(await t.work(1, 60_000)).toEqual(OLD_JOBS);
 });

@@ -1,6 +1,7 @@
 import type { Log } from "@ottla/log";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
+import type { Leader } from "../partition/leader/leader.ts";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../tiered/waiting.ts";
 import { isBacklogRun } from "./backlog.ts";
@@ -11,6 +12,17 @@ import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** The fetch that opens a share partition waits this long for a download. Then it serves its other partitions, and tries again. */
 const DOWNLOAD_WAIT_MS = 500;
+
+interface KeyScan {
+  /** Identifies the records whose keys are wanted. */
+  readonly goal: string;
+  readonly keys: Map<number, number | null>;
+  /** The first offset that was not scanned. A scan may pass the end of its run, and so cover the next runs too. */
+  at: number;
+}
+
+/** The scans that wait for a download, by group. One that began again each time would never end if the cache cannot hold its records. */
+const unfinishedScans = new WeakMap<Leader, Map<string, KeyScan>>();
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
  * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists
@@ -31,7 +43,7 @@ export async function restoreDeliveries(
     const survivingLength = Math.min(offset + length, end) - from;
     return survivingLength > 0 ? [{ ...run, offset: from, length: survivingLength }] : [];
   });
-  const keys = source.keepsOrder ? await keysOf(components, source, survivingRuns) : new Map<number, number | null>();
+  const keys = source.keepsOrder ? await keysOf(components, source, progress.group, survivingRuns) : new Map<number, number | null>();
   const now = { monotonicMs: components.clock.monotonicMs(), wallMs: components.clock.wallMs() };
   const deliveries = new Deliveries(Math.max(end, startOffset), { runs: survivingRuns, now, keyOf: (offset) => keys.get(offset) ?? null });
   deliveries.removedCount = runs.reduce(
@@ -96,15 +108,20 @@ async function firstOffset(components: ShareComponents, { partition, isolation }
 async function keysOf(
   { records: reader, clock }: ShareComponents,
   { partition, isolation }: ShareSource,
+  group: string,
   runs: readonly UnfinishedRun[],
 ): Promise<Map<number, number | null>> {
-  const keys = new Map<number, number | null>();
+  const wanted = runs.filter((run) => !isBacklogRun(run)).sort((one, other) => one.offset - other.offset);
+  const goal = `${isolation} ${wanted.map(({ offset, length }) => `${offset}+${length}`).join()}`;
+  const leader = partition.requireLeader();
+  const scans = unfinishedScans.get(leader) ?? new Map<string, KeyScan>();
+  const earlier = scans.get(group);
+  const scan: KeyScan = earlier?.goal === goal ? earlier : { goal, keys: new Map(), at: 0 };
+  unfinishedScans.set(leader, scans.set(group, scan));
   // The scan is limited by the end of the log, not of the run: a run may end inside a batch, and the log returns whole batches only.
   const { endOffset } = partition.log;
-  // The first offset that was not scanned. A scan may pass the end of its run, and so cover the next runs too.
-  let at = 0;
-  for (const { offset, length } of runs.filter((run) => !isBacklogRun(run)).sort((one, other) => one.offset - other.offset))
-    for (at = Math.max(at, offset); at < Math.min(offset + length, endOffset);) {
+  for (const { offset, length } of wanted)
+    for (let at = Math.max(scan.at, offset); at < Math.min(offset + length, endOffset); at = scan.at) {
       const { records, until } = await afterDownloads(clock, clock.monotonicMs() + DOWNLOAD_WAIT_MS, () =>
         reader.find(partition, isolation, at, endOffset),
       );
@@ -113,8 +130,9 @@ async function keysOf(
           "OFFSET_NOT_AVAILABLE",
           `Partition ${partition.index} of topic ${partition.topicName} is still writing offset ${at} to its log: try again`,
         );
-      for (const record of records) keys.set(record.offset, record.key);
-      at = until;
+      for (const record of records) scan.keys.set(record.offset, record.key);
+      scan.at = until;
     }
-  return keys;
+  scans.delete(group);
+  return scan.keys;
 }
