@@ -64,7 +64,7 @@ async function main(): Promise<number> {
 async function asClient(): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), "ottla-kubernetes-"));
   try {
-    const names = new Names(directory);
+    using names = new Names(directory);
     names.mountHere();
     const addresses = Array.from({ length: 5 }, (_, at) => `${subnet}.${at + 10}`);
     const print = (line: string): void => console.log(line);

@@ -12,10 +12,11 @@ interface Published {
 }
 
 /** The names that the DNS of a Kubernetes cluster would answer with, in a file that stands in for `/etc/hosts`. */
-export class Names {
+export class Names implements Disposable {
   /** For `docker run --volume`. */
   readonly mounts: readonly string[];
   readonly #hosts: string;
+  #isClosed = false;
 
   constructor(directory: string) {
     this.#hosts = join(directory, "hosts");
@@ -35,7 +36,12 @@ export class Names {
   }
 
   publish(published: readonly Published[]): void {
-    setTimeout(() => this.#write(published), LAG_MS).unref();
+    setTimeout(() => this.#isClosed || this.#write(published), LAG_MS).unref();
+  }
+
+  /** Drops the pending changes, because the directory is about to be removed. */
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
   }
 
   #write(published: readonly Published[]): void {
