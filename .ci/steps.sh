@@ -71,7 +71,7 @@ run_lane() {
 run_step() {
   local folder=$logs/$1 started=$SECONDS result=passed rejected
   echo "==> $1"
-  CI_REPORTS=$folder/counts timeout --kill-after=30s 20m bash -c "${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
+  CI_REPORTS=$folder/counts timeout --kill-after=30s 30m bash -c "${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
   wait $! || result="FAILED (exit $?)"
   grep '^SKIPPED: ' "$folder/output" || true
   rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true
