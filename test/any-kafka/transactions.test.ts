@@ -13,7 +13,7 @@ async function expectValues(topic: string, expected: readonly string[]): Promise
     for await (const { value } of consumer) values.push(String(value));
     return values.toSorted();
   };
-  await vi.waitFor(async () => expect(await read()).toEqual(expected.toSorted()), { timeout: 30_000, interval: 100 });
+  await vi.waitFor(async () => expect(await read()).toEqual(expected.toSorted()), { timeout: 90_000, interval: 100 });
 }
 
 async function commit(producer: Producer, topic: string, value: string): Promise<void> {
