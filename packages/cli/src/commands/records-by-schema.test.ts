@@ -138,5 +138,5 @@ test("output that keeps the branch of a union does not warn that it hides it", a
   await produce("numbers", '{"$type":"long","value":5}', "--value-schema", "numbers");
   expect((await run("consume", "numbers", "--decode", "--json")).output).toContain('"branches":"long"');
   await run("capture", "numbers", "--schemas");
-  expect(warn.mock.calls.join()).not.toContain("would change the branch");
+  expect(warn.mock.calls.map(([warning]) => String(warning)).join()).not.toContain("would change the branch");
 });
