@@ -1,4 +1,5 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { cpSync, mkdirSync, readdirSync, renameSync } from "node:fs";
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -237,19 +238,30 @@ test("the banner of a start names the store only if the cluster has it", async (
   await vi.waitFor(async () => expect(await banner(second)).toMatch(/needs attention: .* has claimed it/), { timeout: 20_000 });
 });
 
-test("a directory that has lost the whole backup, as if it were not mounted, gets a new one only on request", async () => {
-  const store = join(directory, "mounted");
-  await using own = await TestNode.start({ "remote.storage.url": pathToFileURL(store).href, "remote.backup.interval.ms": 100 });
-  const admin = own.ottla.admin();
-  const waiting = { timeout: 20_000 };
-  await vi.waitFor(async () => expect((await admin.describeBackup()).checkedMs).not.toBeNull(), waiting);
-  await rename(store, `${store}-gone`);
-  // What a node that starts makes of an empty mount point.
-  await mkdir(join(store, ".uploads"), { recursive: true });
-  await admin.createTopic({ name: "later" });
-  await vi.waitFor(async () => expect((await admin.describeBackup()).problems[0]?.reason).toContain("mount it"), waiting);
-  expect(await command(own, "backup", "take-over").code).toBe(0);
-});
+test.each(["nothing", "a restore point"])(
+  "a directory that is unmounted while %s is written gets a new backup only on request",
+  async (written) => {
+    const store = await mkdtemp(join(directory, "mounted-"));
+    await using own = await TestNode.start({ "remote.storage.url": pathToFileURL(store).href, "remote.backup.interval.ms": 100 });
+    const admin = own.ottla.admin();
+    const waiting = { timeout: 20_000 };
+    const idle = { checkedMs: expect.any(Number), newestPointMs: expect.any(Number), lagMs: 0, working: false };
+    await vi.waitFor(async () => expect(await admin.describeBackup()).toMatchObject(idle), waiting);
+    // The node runs in this thread, and must not see the steps in between.
+    renameSync(store, `${store}-gone`);
+    mkdirSync(join(store, ".uploads"), { recursive: true });
+    const newest = join(
+      "points",
+      readdirSync(join(`${store}-gone`, "points"))
+        .sort()
+        .at(-1)!,
+    );
+    if (written !== "nothing") cpSync(join(`${store}-gone`, newest), join(store, newest));
+    await admin.createTopic({ name: "later" });
+    await vi.waitFor(async () => expect((await admin.describeBackup()).problems[0]?.reason).toContain("mount it"), waiting);
+    expect(await command(own, "backup", "take-over").code).toBe(0);
+  },
+);
 
 test("only the newest restore points are listed", async () => {
   await createWith("listed", []);

@@ -73,8 +73,12 @@ export class StoreAdoption {
     const manifests = logs.filter(({ upload }) => upload?.manifest !== undefined).length;
     const hasManifests = findings.filter(({ isManifestLost }) => isManifestLost).length < manifests;
     const points = await listPoints(store, signal);
-    const isUnknown = listed.claims.length + listed.owners.length + points.length === 0 && !hasManifests;
-    if (isUnknown && !adoption.takesOver) await this.#rejectUnknownStore(adoption.place);
+    if (!adoption.takesOver && listed.claims.length === 0) {
+      const traces = listed.owners.length + points.length;
+      // A write that was under way when a directory was unmounted ends up in the mount point.
+      if (traces <= 1) this.#rejectUnmountedDirectory(adoption.place);
+      if (traces === 0 && !hasManifests) await this.#rejectUnknownObjects();
+    }
     const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
     // A partition that has lost its replicas needs the former store, and has yet to say so.
     const leaderless = continues || manifests === 0 ? [] : leaderlessPartitions(state);
@@ -126,14 +130,18 @@ export class StoreAdoption {
     throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
   }
 
-  async #rejectUnknownStore(place: number): Promise<void> {
-    const { store, replica, signal } = this.#options;
-    // The backup would go to the local disk, and be hidden by the next mount.
+  /** The backup would go to the local disk, and be hidden by the next mount. */
+  #rejectUnmountedDirectory(place: number): void {
+    const { store, replica } = this.#options;
     if (isDirectory(store) && replica.state.backup?.ownership?.place === place)
       throw this.#conflict(
         "it no longer has this cluster's backup; mount it, or if the backup is gone for good, begin a new one with ottla backup take-over",
       );
-    // They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans.
+  }
+
+  /** They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans. */
+  async #rejectUnknownObjects(): Promise<void> {
+    const { store, signal } = this.#options;
     for (const prefix of [LOGS, PACKS])
       for await (const { key } of store.list(prefix, "", signal))
         throw this.#conflict(
