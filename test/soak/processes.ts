@@ -35,8 +35,6 @@ const SETTINGS = {
   "remote.backup.retention.ms": "120000",
   "remote.backup.check.interval.ms": "120000",
   "remote.storage.cache.bytes": "1048576",
-  // A compacted partition is uploaded again once it wastes an eighth of this. Until then it keeps every object that it shares.
-  "remote.storage.object.bytes": "16384",
 };
 
 class ClientProcess implements Disposable {

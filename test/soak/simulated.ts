@@ -21,8 +21,6 @@ const SETTINGS = {
   "remote.storage.url": STORE_URL,
   "log.journal.bytes": 1_048_576,
   "remote.storage.cache.bytes": 1_048_576,
-  // A compacted partition is uploaded again once it wastes an eighth of this. Until then it keeps every object that it shares.
-  "remote.storage.object.bytes": 4096,
   "remote.backup.interval.ms": ROUND_MS,
   "remote.backup.check.interval.ms": ROUNDS_PER_DAY * ROUND_MS,
   "log.cleaner.backoff.ms": ROUND_MS,

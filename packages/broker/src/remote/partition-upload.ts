@@ -8,6 +8,8 @@ import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 
 /** One partition gets at most this many extents in a round, so that it does not hold up the others. */
 const EXTENTS_PER_ROUND = 16;
+/** The small extents that a compacted log may keep after they can no longer be merged. */
+const MAX_STRANDED_EXTENTS = 2;
 
 /** The offsets that the remote log of a partition should have. */
 export interface UploadGoal {
@@ -111,7 +113,7 @@ export async function uploadPartition(
   // A lost page must not stop the uploads of new records.
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
-  if (isBloated(goal, sizeBytes, round.objectBytes)) {
+  if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
@@ -164,7 +166,18 @@ function fillsObject({ leader, endOffset }: UploadGoal, from: number, objectByte
 }
 
 /** Whether compaction has removed most of what the remote log has. */
-function isBloated({ leader, remote }: UploadGoal, remoteBytes: number, objectBytes: number): boolean {
-  const { log, settings } = leader.replica;
-  return isCompacted(settings) && remote?.tiered !== true && remoteBytes > 2 * log.sizeBytes + smallExtentBytes(objectBytes);
+function isBloated(goal: UploadGoal, remoteBytes: number, objectBytes: number): boolean {
+  return isReplaceable(goal) && remoteBytes > 2 * goal.leader.replica.log.sizeBytes + smallExtentBytes(objectBytes);
+}
+
+/** Whether uploading the log again is cheap, compared with the records of other partitions that its small extents keep in the store. */
+function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBytes: number): boolean {
+  const { log } = goal.leader.replica;
+  const smallBytes = smallExtentBytes(objectBytes);
+  const stranded = extents.filter(({ level, sizeBytes, baseOffset }) => level === 0 && sizeBytes < smallBytes && baseOffset < log.sparseTo);
+  return isReplaceable(goal) && stranded.length > MAX_STRANDED_EXTENTS && log.sizeBytes <= stranded.length * smallBytes;
+}
+
+function isReplaceable({ leader, remote }: UploadGoal): boolean {
+  return isCompacted(leader.replica.settings) && remote?.tiered !== true;
 }

@@ -152,6 +152,17 @@ test("a compacted log is uploaded again once the store has twice its size", asyn
   );
 });
 
+test("a quiet compacted log does not keep the objects that it shares with other partitions", async () => {
+  const rig = await uploading(8 << 20, { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" });
+  for (let count = 1; count <= 300; count++) {
+    await rig.produce(keyed(`k${count % 5}`, `v${count}`));
+    await rig.upload();
+    if (count % 10 === 0) await rig.compact();
+  }
+  expect(new Set((await rig.manifest()).log.extents.map(({ blob }) => blob?.key)).size).toBeLessThanOrEqual(20);
+  expect((await rig.stored()).slice(-5).map(({ value }) => value)).toEqual(["v296", "v297", "v298", "v299", "v300"]);
+});
+
 test("a key that was deleted while the backup was off does not come back", async () => {
   const rig = await uploading(1 << 20, {
     "cleanup.policy": "compact",
