@@ -201,22 +201,22 @@ describe("a transaction that stays open", () => {
     "debit credit backup debit restore",
     "debit backup credit restore-while-committing",
   ])
-    grpcTest(`is aborted if a restore loses a part of it: ${script}`, async () => {
+    test(`is aborted if a restore loses a part of it: ${script}`, async () => {
       await using cluster = await begin();
       expect(await cluster.play(script)).toEqual(["TRANSACTION_ABORTABLE aborted", "next"]);
     });
 
-  grpcTest("commits although one of its records was deleted on purpose", async () => {
+  test("commits although one of its records was deleted on purpose", async () => {
     await using cluster = await begin();
     expect(await cluster.play("debit delete-debit backup credit")).toEqual(["committed", "credit", "next"]);
   });
 
-  grpcTest("commits although one of its topics was created again", async () => {
+  test("commits although one of its topics was created again", async () => {
     await using cluster = await begin();
     expect(await cluster.play("debit recreate-debits backup credit")).toEqual(["committed", "credit", "next"]);
   });
 
-  grpcTest("commits its last offsets although the backup has only its first", async () => {
+  test("commits its last offsets although the backup has only its first", async () => {
     await using cluster = await begin();
     expect(await cluster.play("debit first-offsets backup offsets restore")).toEqual(["committed", "debit", "next"]);
     expect(await cluster.committed()).toMatchObject([{ offset: 1 }]);

@@ -88,6 +88,7 @@ export class Cluster {
   shutdownSinceMs: number | null = null;
   /** The producers that have records whose outcome is open. */
   readonly busyProducers = new Set<object>();
+  /** Rises whenever a connection breaks or falls silent, so also at each restart of the cluster. */
   connectionFailureCount = 0;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
@@ -121,17 +122,14 @@ export class Cluster {
     this.#failureDetector = new FailureDetector(
       options.host.clock,
       () => this.#connections.knownBrokers,
-      () => this.metadata.requestRefresh(),
+      () => this.#onConnectionFailure(),
     );
     this.#connections = new BrokerConnections({
       ...options,
       protocol: () => this.#protocol,
       createTransport: (link) => this.#createTransport(link),
       brokers: () => this.metadata.brokers,
-      onFailure: () => {
-        this.connectionFailureCount++;
-        if (!this.closing.aborted) this.metadata.requestRefresh();
-      },
+      onFailure: () => this.#onConnectionFailure(),
       onRequest: () => this.#failureDetector.start(),
     });
     this.metadata = new Metadata({
@@ -292,6 +290,11 @@ export class Cluster {
     this.#failureDetector.close();
     this.#closing.abort(new ClosedError("continue", "this client"));
     this.#connections.close();
+  }
+
+  #onConnectionFailure(): void {
+    this.connectionFailureCount++;
+    if (!this.closing.aborted) this.metadata.requestRefresh();
   }
 
   #onMetadataFrom(connection: BrokerConnection): void {

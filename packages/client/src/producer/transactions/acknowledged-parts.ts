@@ -4,7 +4,7 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connect
 import type { RestoreCheck } from "../../connection/restore-check.ts";
 import type { PartitionQueue } from "../partition-queue.ts";
 import type { BatchStart } from "../pending-records.ts";
-import type { OffsetsToCommit } from "./coordinator.ts";
+import type { Coordinator, OffsetsToCommit } from "./coordinator.ts";
 
 /** No cluster is stopped, restored and started again between the requests of a check that takes less than this. */
 const QUICK_CHECK_MS = 500;
@@ -12,7 +12,7 @@ const QUICK_CHECK_MS = 500;
 const MAX_ROUNDS = 3;
 
 type Place = Pick<PartitionQueue, "topic" | "partition">;
-type Describe = (limits: CallLimits) => Promise<pb.TransactionDescription | undefined>;
+type Ends = Place & { first: BatchStart; last: BatchStart };
 
 /** The last offset of each partition that one consumer has added. */
 interface AddedOffsets {
@@ -31,26 +31,24 @@ export class AcknowledgedParts implements RestoreCheck {
   lost: string | null = null;
   readonly #cluster: Cluster;
   readonly #producer: pb.TransactionalProducer;
-  readonly #describe: Describe;
+  readonly #coordinator: Coordinator;
   /** A loss between the first and the last batch would have left a gap in the sequences, which a leader rejects. */
-  readonly #ends = new Map<string, Place & { first: BatchStart; last: BatchStart }>();
+  readonly #ends = new Map<string, Ends>();
   /** By group and member. */
   readonly #offsets = new Map<string, AddedOffsets>();
   readonly #callsByGroup = new Map<string, number>();
-  /** The metadata's `invalidationCount` at the last check. */
+  /** The cluster's `connectionFailureCount` at the last check. */
   #checkedAt: number;
-  readonly #connectionFailuresBefore: number;
 
-  constructor(cluster: Cluster, producer: pb.TransactionalProducer, describe: Describe) {
+  constructor(cluster: Cluster, producer: pb.TransactionalProducer, coordinator: Coordinator) {
     this.#cluster = cluster;
     this.#producer = producer;
-    this.#describe = describe;
-    this.#connectionFailuresBefore = cluster.connectionFailureCount;
-    this.#checkedAt = cluster.metadata.invalidationCount;
+    this.#coordinator = coordinator;
+    this.#checkedAt = cluster.connectionFailureCount;
   }
 
   get isDue(): boolean {
-    return this.lost === null && this.#checkedAt !== this.#cluster.metadata.invalidationCount;
+    return this.lost === null && this.#checkedAt !== this.#cluster.connectionFailureCount;
   }
 
   addBatch({ topic, partition }: Place, batch: BatchStart): void {
@@ -61,67 +59,101 @@ export class AcknowledgedParts implements RestoreCheck {
     else if (batch.offset < ends.first.offset) ends.first = batch;
   }
 
-  addOffsets(cluster: Cluster, call: OffsetsToCommit): void {
+  addOffsets(cluster: Cluster, call: OffsetsToCommit, answer: pb.CommitOffsetsAnswer): void {
+    const stored = new Set(answer.offsets.filter(({ errorCode }) => errorCode === 0).map(keyOf));
+    if (stored.size === 0) return;
     const key = JSON.stringify([call.group, call.member?.memberId]);
     const byPartition = this.#offsets.get(key)?.byPartition ?? new Map<string, pb.OffsetCommit>();
-    for (const offset of call.offsets) byPartition.set(`${uuidFromBytes(offset.topicId)}-${offset.partition}`, offset);
+    for (const offset of call.offsets) if (stored.has(keyOf(offset))) byPartition.set(keyOf(offset), offset);
     this.#offsets.set(key, { cluster, lastCall: call, byPartition });
     this.#callsByGroup.set(call.group, (this.#callsByGroup.get(call.group) ?? 0) + 1);
   }
 
   async check(limits: CallLimits): Promise<void> {
-    const { host, metadata } = this.#cluster;
+    const cluster = this.#cluster;
+    const { clock } = cluster.host;
     for (let round = 1; round <= MAX_ROUNDS && this.isDue; round++) {
-      const startedMs = host.clock.monotonicMs();
-      const countAtStart = metadata.invalidationCount;
-      const stored = await this.#describe(limits);
+      const startedMs = clock.monotonicMs();
+      const countAtStart = cluster.connectionFailureCount;
+      const stored = await unlessRejected(this.#coordinator.describe(limits));
       // With another identity the transaction has ended, and the response to its commit says how.
       if (stored?.producerId === this.#producer.producerId && stored.producerEpoch === this.#producer.producerEpoch)
         this.lost = (await this.#findLostOffsets(stored.groups, limits)) ?? (await this.#findLostBatch(limits));
-      this.#checkedAt = host.clock.monotonicMs() - startedMs < QUICK_CHECK_MS ? metadata.invalidationCount : countAtStart;
+      this.#checkedAt = clock.monotonicMs() - startedMs < QUICK_CHECK_MS ? cluster.connectionFailureCount : countAtStart;
     }
   }
 
-  /** The cluster names only the groups of a transaction. That does not show whether it has all calls for a group, so these are repeated. */
-  async #findLostOffsets(storedGroups: readonly string[], limits: CallLimits): Promise<string | null> {
-    // A repetition is rejected if the member has left meanwhile, which must not abort a transaction in a healthy cluster.
-    const mayHaveRestarted = this.#cluster.connectionFailureCount > this.#connectionFailuresBefore;
+  /** The cluster shows only that a group has offsets in a transaction, and not of which call. So several calls are repeated as one. */
+  async #findLostOffsets(storedGroups: readonly string[] | undefined, limits: CallLimits): Promise<string | null> {
     for (const added of this.#offsets.values()) {
       const { group } = added.lastCall;
-      const repeats = mayHaveRestarted && this.#callsByGroup.get(group) !== 1;
-      const areStored = repeats ? await this.#storeAgain(added, limits) : storedGroups.includes(group);
+      const areStored =
+        this.#callsByGroup.get(group) === 1
+          ? (storedGroups?.includes(group) ?? (await arePending(added, limits)))
+          : await this.#storeAgain(added, limits);
       if (!areStored) return `its offsets of group "${group}"`;
     }
     return null;
   }
 
   async #storeAgain({ cluster, lastCall, byPartition }: AddedOffsets, limits: CallLimits): Promise<boolean> {
-    const value = { ...lastCall, offsets: [...byPartition.values()], transaction: this.#producer };
-    try {
-      const { offsets } = await cluster.call("commitOffsets", { case: "commitOffsets", value }, limits);
-      return offsets.every(({ errorCode }) => errorCode === 0);
-    } catch (error) {
-      if (error instanceof ProtocolError && !error.retriable) return false;
-      throw error;
-    }
+    const call = { ...lastCall, offsets: [...byPartition.values()] };
+    const answer = await unlessRejected(this.#coordinator.commitOffsets(this.#producer, cluster, call, limits));
+    return answer?.offsets.every(({ errorCode }) => errorCode === 0) === true;
   }
 
   async #findLostBatch(limits: CallLimits): Promise<string | null> {
-    const { metadata } = this.#cluster;
-    // A topic may be deleted during a transaction, and so may its oldest records.
-    const exists = ({ topic }: Place): boolean => metadata.topic(topic.name)?.id === topic.id;
-    const requests = [...this.#ends.values()].flatMap(({ topic, partition, first, last }) =>
-      Array.from(new Set([first, last]), (batch) => ({ topic, partition, timestamp: LATEST_TIMESTAMP, atOffset: batch.offset, batch })),
+    const places = [...this.#ends.values()];
+    // A new leader of Kafka tells its end only once it serves all committed records. That needs no permission to read, either.
+    for (const [place, end] of await this.#list(places, LATEST_TIMESTAMP, limits))
+      if (end.offset <= place.last.offset) return recordAt(place, place.last);
+    const batches = places.flatMap((place) =>
+      Array.from(new Set([place.first, place.last]), (batch) => ({ ...place, atOffset: batch.offset, batch })),
     );
-    for (const [{ topic, partition, batch }, found] of await listOffsets(this.#cluster, requests.filter(exists), 0, limits)) {
-      if (found instanceof ProtocolError && found.retriable && exists({ topic, partition })) throw found;
-      if (found instanceof ProtocolError || (found.offset === batch.offset && found.timestamp === batch.timestamp)) continue;
+    for (const [{ topic, partition, batch }, found] of await this.#list(batches, LATEST_TIMESTAMP, limits)) {
+      if (found.offset === batch.offset && batch.timestamps.includes(found.timestamp)) continue;
       // An older broker ignores `atOffset`, and responds with the end of the log.
       if (found.offset > batch.offset && found.timestamp === -1) continue;
-      const [start] = (await listOffsets(this.#cluster, [{ topic, partition, timestamp: EARLIEST_TIMESTAMP }], 0, limits)).values();
-      if (start instanceof ProtocolError) throw start;
-      if (start === undefined || start.offset <= batch.offset) return `its record at offset ${batch.offset} of ${topic.name}-${partition}`;
+      // The oldest records of a topic may be deleted during a transaction.
+      for (const [place, start] of await this.#list([{ topic, partition }], EARLIEST_TIMESTAMP, limits))
+        if (start.offset <= batch.offset) return recordAt(place, batch);
     }
     return null;
   }
+
+  /** Leaves out deleted topics, and what this user may not see. */
+  async #list<P extends Place>(places: readonly P[], timestamp: number, limits: CallLimits): Promise<[P, pb.ListedOffset][]> {
+    const exists = ({ topic }: Place): boolean => this.#cluster.metadata.topic(topic.name)?.id === topic.id;
+    const requests = places.filter(exists).map((place) => ({ ...place, timestamp }));
+    const listed: [P, pb.ListedOffset][] = [];
+    for (const [place, found] of await listOffsets(this.#cluster, requests, 0, limits)) {
+      if (!exists(place)) continue;
+      if (!(found instanceof ProtocolError)) listed.push([place, found]);
+      else if (found.retriable) throw found;
+    }
+    return listed;
+  }
+}
+
+async function arePending({ cluster, lastCall, byPartition }: AddedOffsets, limits: CallLimits): Promise<boolean> {
+  const value = { group: lastCall.group, partitions: [...byPartition.values()] };
+  const { offsets } = await cluster.call("fetchOffsets", { case: "fetchOffsets", value }, limits);
+  return offsets.some(({ pending }) => pending);
+}
+
+async function unlessRejected<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof ProtocolError && !error.retriable) return undefined;
+    throw error;
+  }
+}
+
+function keyOf({ topicId, partition }: Pick<pb.OffsetCommit, "topicId" | "partition">): string {
+  return `${uuidFromBytes(topicId)}-${partition}`;
+}
+
+function recordAt({ topic, partition }: Place, { offset }: BatchStart): string {
+  return `its record at offset ${offset} of ${topic.name}-${partition}`;
 }

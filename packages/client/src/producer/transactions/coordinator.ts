@@ -1,10 +1,14 @@
 import type { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { PartitionQueue } from "../partition-queue.ts";
-import type { BatchStart } from "../pending-records.ts";
 
 /** The producer id and epoch of a transactional producer. */
 export type Identity = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
+
+interface StoredTransaction extends Identity {
+  /** The groups that have offsets in it. Kafka does not tell. */
+  readonly groups?: readonly string[];
+}
 
 export type OffsetsToCommit = Omit<pb.CommitOffsetsCall, "transaction">;
 
@@ -55,16 +59,17 @@ export interface Coordinator {
   readonly partitions: TransactionPartitions | null;
   /** Whether a delayed request of the last transaction could still act on the next one. {@link abort} prevents that. */
   readonly needsNewEpoch: boolean;
-  /** Whether a successful {@link abort} proves that an earlier attempt to commit has failed. */
-  readonly abortDisprovesCommit: boolean;
+  /**
+   * Whether each transaction has an epoch of its own. Then a successful {@link abort} proves that an earlier attempt to commit has failed,
+   * and a request that is repeated cannot join the next transaction.
+   */
+  readonly hasEpochPerTransaction: boolean;
   /** Whether a delayed request could make the group's coordinator forget the offsets of a transaction, which commits all the same. */
   mayLoseOffsets(group: string): boolean;
   /** Fences all earlier producers with this id, and aborts the transaction that they left open. */
   initialize(limits: CallLimits): Promise<Identity>;
   /** Called before each transaction. */
-  onBegin(producer: pb.TransactionalProducer): void;
-  /** Called for each acknowledged batch of the transaction. */
-  onAcknowledged?(queue: PartitionQueue, batch: BatchStart): void;
+  onBegin?(producer: pb.TransactionalProducer): void;
   commitOffsets(
     producer: pb.TransactionalProducer,
     cluster: Cluster,
@@ -74,8 +79,7 @@ export interface Coordinator {
   /**
    * May be repeated after a failure.
    * @returns the identity for the next transaction
-   * @throws ProtocolError PRODUCER_FENCED if the cluster has aborted the transaction, or another instance has started;
-   * TransactionError if this call has aborted it instead
+   * @throws ProtocolError PRODUCER_FENCED if the cluster has aborted the transaction, or another instance has started
    */
   commit(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity>;
   /**
@@ -85,7 +89,7 @@ export interface Coordinator {
    */
   abort(producer: pb.TransactionalProducer, limits: CallLimits): Promise<Identity>;
   /** @returns undefined if the transactional id has expired, as it does after some days without a transaction */
-  describe(limits: CallLimits): Promise<Identity | undefined>;
+  describe(limits: CallLimits): Promise<StoredTransaction | undefined>;
   /** Whether the cluster has issued `identity` before `other`, as far as that can be told. */
   isOlder(identity: Identity, other: Identity): boolean;
 }

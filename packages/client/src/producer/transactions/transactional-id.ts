@@ -1,10 +1,12 @@
 import { messageOf } from "@ottla/runtime";
 import { type ErrorName, ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { withRestoreCheck } from "../../connection/restore-check.ts";
 import { TransactionError } from "../../errors.ts";
 import type { PartitionQueue, ProducerId } from "../partition-queue.ts";
 import type { BatchStart } from "../pending-records.ts";
 import { isFencing } from "../produce-response.ts";
+import { AcknowledgedParts } from "./acknowledged-parts.ts";
 import { chooseCoordinator } from "./choose-coordinator.ts";
 import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
 
@@ -42,6 +44,8 @@ export class TransactionalId {
   /** The commit or abort of the last transaction, if the cluster has not confirmed it yet. */
   #unconfirmedEnd: "nothing" | "abort" | "commit" = "nothing";
   #lastUsedMs = 0;
+  /** Those of the current transaction; null if they cannot be checked. */
+  #parts: AcknowledgedParts | null = null;
   /** The error that every later transaction gets, once another instance has fenced this producer. */
   #fenced: TransactionError | null = null;
 
@@ -63,14 +67,19 @@ export class TransactionalId {
   /** Commits offsets in the current transaction. */
   get offsetTransaction(): OffsetTransaction {
     const producer = this.#producer;
+    const parts = this.#parts;
     return {
       stored: new Set(),
-      commitOffsets: (cluster, offsets, limits) => this.#coordinator.commitOffsets(producer, cluster, offsets, limits),
+      commitOffsets: async (cluster, offsets, limits) => {
+        const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, limits);
+        parts?.addOffsets(cluster, offsets, answer);
+        return answer;
+      },
     };
   }
 
   onAcknowledged(queue: PartitionQueue, batch: BatchStart): void {
-    this.#coordinator.onAcknowledged?.(queue, batch);
+    this.#parts?.addBatch(queue, batch);
   }
 
   /** See {@link Coordinator.mayLoseOffsets}. */
@@ -102,7 +111,8 @@ export class TransactionalId {
     if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing" || this.#coordinator.needsNewEpoch))
       await this.#abort(timeoutMs, signal);
     if (this.#identity === null) await this.#initialize({ timeoutMs, signal });
-    this.#coordinator.onBegin(this.#producer);
+    this.#coordinator.onBegin?.(this.#producer);
+    this.#parts = this.#coordinator.hasEpochPerTransaction ? new AcknowledgedParts(cluster, this.#producer, this.#coordinator) : null;
   }
 
   async #initialize(limits: CallLimits): Promise<void> {
@@ -126,20 +136,16 @@ export class TransactionalId {
     };
     this.#unconfirmedEnd = "commit";
     try {
-      this.#setIdentity(await this.#coordinator.commit(this.#producer, { timeoutMs, onRetry }));
+      this.#setIdentity(await this.#commitIfWhole({ timeoutMs, onRetry }));
     } catch (error) {
-      if (error instanceof TransactionError) {
-        // The next transaction repeats the abort, and so learns its epoch.
-        this.#unconfirmedEnd = "abort";
-        throw error;
-      }
+      if (error instanceof TransactionError) throw error;
       if (isFencing(error)) {
         // The epoch is stale: either the cluster has aborted the transaction, or another instance has fenced this producer. An abort tells
         // which, because it succeeds in the first case and throws in the second. If no attempt can have committed, forget the commit first,
         // so that a refused abort reports "aborted" instead of "unknown".
         if (!mayBeCommitted) this.#unconfirmedEnd = "abort";
         await this.#abort(timeoutMs);
-        if (!mayBeCommitted || this.#coordinator.abortDisprovesCommit) throw this.#abortedByClusterError(error);
+        if (!mayBeCommitted || this.#coordinator.hasEpochPerTransaction) throw this.#abortedByClusterError(error);
       }
       const isRefused = error instanceof ProtocolError && !error.retriable && error.error !== "UNKNOWN_SERVER_ERROR" && !mayBeCommitted;
       const code = error instanceof ProtocolError && !isFencing(error) ? error.error : "REQUEST_TIMED_OUT";
@@ -147,6 +153,28 @@ export class TransactionalId {
       const outcome = isRefused ? "aborted" : "unknown";
       throw new TransactionError(code, name, outcome, `The transaction of "${name}" ${what}: ${messageOf(error)}`, error);
     }
+  }
+
+  #commitIfWhole(limits: CallLimits): Promise<Identity> {
+    const parts = this.#parts;
+    if (parts === null) return this.#coordinator.commit(this.#producer, limits);
+    return withRestoreCheck(this.#options.cluster, parts, limits, async (attempt) => {
+      if (parts.lost !== null) await this.#abortIncomplete(parts.lost, attempt);
+      return this.#coordinator.commit(this.#producer, attempt);
+    });
+  }
+
+  /** Returns only if the transaction has ended meanwhile, perhaps by an earlier attempt to commit it. */
+  async #abortIncomplete(lost: string, limits: CallLimits): Promise<void> {
+    try {
+      this.#setIdentity(await this.#coordinator.abort(this.#producer, limits));
+    } catch (error) {
+      if (isFencing(error)) return;
+      throw error;
+    }
+    const { name } = this.#options;
+    const text = `The transaction of "${name}" was aborted: the cluster cannot confirm ${lost}, as after a restore from a backup. Run it again`;
+    throw new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text);
   }
 
   /**

@@ -36,8 +36,7 @@ interface Added {
  * whenever such a request may exist: after an abort, and after a request that had to be repeated.
  */
 export class CoordinatorV1 implements Coordinator {
-  /** The epoch of a committed transaction may also have been ended by the abort of a later one. */
-  readonly abortDisprovesCommit = false;
+  readonly hasEpochPerTransaction = false;
   readonly #options: CoordinatorOptions;
   readonly #calls: CoordinatorCalls;
   readonly #bump: EpochBump;

@@ -13,7 +13,7 @@ export const V2_VERSIONS = { produce: 12, endTxn: 5, txnOffsetCommit: 5 };
 export class CoordinatorV2 implements Coordinator {
   readonly partitions = null;
   readonly needsNewEpoch = false;
-  readonly abortDisprovesCommit = true;
+  readonly hasEpochPerTransaction = true;
   readonly #options: CoordinatorOptions;
   readonly #calls: CoordinatorCalls;
   readonly #bump: EpochBump;
