@@ -38,7 +38,7 @@ export type {
 } from "./admin/cluster/api.ts";
 export { summarizeCluster } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
-export { countTroubles, needsPreferredElection, troubleOf, troubleTexts } from "./admin/cluster/partition-trouble.ts";
+export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./admin/configs/api.ts";
 export type {
   GroupConfigEntry,

@@ -1,13 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
-import type { Attributes, Host, Session } from "@ottla/host";
+import { type Attributes, forwardAbort, type Host, type Session } from "@ottla/host";
 import { callNames, ProtocolError } from "@ottla/protocol";
 import { adminMethods, callAdminMethod } from "./administer.ts";
 import { AnswerCache } from "./answer-cache.ts";
 import { closeIfBodyStalls, readJsonBody } from "./body.ts";
 import { callByName } from "./calls.ts";
 import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
-import { forwardAbort } from "./forward-abort.ts";
 import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./log-in.ts";
 import { crossOriginHeaders, crossOriginError } from "./origin.ts";
 import { sendPageFile } from "./page.ts";

@@ -1,8 +1,7 @@
-import { NetworkError, type Session } from "@ottla/host";
+import { forwardAbort, NetworkError, type Session } from "@ottla/host";
 import { type OutgoingRecord, SendAllError } from "@ottla/client";
 import { limits, pb, ProtocolError, type RecordView, services } from "@ottla/protocol";
 import type { ConnectedClient } from "./callers.ts";
-import { forwardAbort } from "./forward-abort.ts";
 import { failureOf, unexpectedFailure } from "./reply.ts";
 import { readBatches, planRead } from "./reading.ts";
 

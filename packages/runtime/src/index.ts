@@ -39,7 +39,7 @@ export {
 } from "./network.ts";
 export { type ByteRange, type ListedObject, type ObjectStore, ObjectStoreError, type ObjectStoreFactory } from "./object-store.ts";
 export { isEndpoint, isRegion, type ObjectStoreLocation, parseObjectStoreUrl, type S3Location } from "./object-store-url.ts";
-export { abortable, onAbort } from "./on-abort.ts";
+export { abortable, createChildSignal, forwardAbort, onAbort } from "./on-abort.ts";
 export { isThenable } from "./is-thenable.ts";
 export { messageOf } from "./message-of.ts";
 export { counter, gauge, type Labels, type Metric } from "./metrics.ts";

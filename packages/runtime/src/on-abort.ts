@@ -41,3 +41,22 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefine
     promise.then(resolve, reject).finally(removeListener);
   });
 }
+
+/**
+ * Aborts `target` when a longer-lived signal aborts, until the result is disposed. With `AbortSignal.any`, Node.js 20 would keep an entry in
+ * that signal for ever.
+ */
+export function forwardAbort(signal: AbortSignal, target: AbortController): Disposable {
+  const abort = (): void => target.abort(signal.reason);
+  if (signal.aborted) abort();
+  return { [Symbol.dispose]: onAbort(signal, abort) };
+}
+
+/** A signal for one call, which aborts when `signal` does. The call adds its listeners to it, so that many calls can share `signal`. */
+export function createChildSignal(signal: AbortSignal): Disposable & { readonly signal: AbortSignal };
+export function createChildSignal(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined };
+export function createChildSignal(signal: AbortSignal | undefined): Disposable & { readonly signal: AbortSignal | undefined } {
+  if (signal === undefined) return { signal, [Symbol.dispose]: () => {} };
+  const own = new AbortController();
+  return { signal: own.signal, [Symbol.dispose]: forwardAbort(signal, own)[Symbol.dispose] };
+}

@@ -1,4 +1,4 @@
-import { coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
+import { BoundedMap, coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
 import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { ProtocolError, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { Partition } from "../partition/partition.ts";
@@ -18,6 +18,8 @@ const OPEN_TIMEOUT_MS = 10_000;
 const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
+/** A group that stops fetching leaves its scan behind. */
+const MAX_KEY_SCANS = 1000;
 
 interface FetchingMember {
   /** Aborts when the member's connection closes. */
@@ -45,8 +47,8 @@ export class ShareGroups {
   #timer: Timer | null = null;
   #closed = false;
 
-  constructor(components: ShareComponents & DeadLetterComponents) {
-    this.#components = components;
+  constructor(components: Omit<ShareComponents, "keyScans"> & DeadLetterComponents) {
+    this.#components = { ...components, keyScans: new BoundedMap(MAX_KEY_SCANS) };
     this.removedRecords = new RemovedRecords(components.logger);
     this.#writer = new ProgressWriter(components.controllerLink);
     this.#deadLetters = new DeadLetters(components);

@@ -1,28 +1,16 @@
 import type { Log } from "@ottla/log";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
-import type { Leader } from "../partition/leader/leader.ts";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../tiered/waiting.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";
-import type { ShareSource, ShareComponents } from "./share-components.ts";
+import type { KeyScan, ShareComponents, ShareSource } from "./share-components.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** The fetch that opens a share partition waits this long for a download. Then it serves its other partitions, and tries again. */
 const DOWNLOAD_WAIT_MS = 500;
-
-interface KeyScan {
-  /** Identifies the records whose keys are wanted. */
-  readonly goal: string;
-  readonly keys: Map<number, number | null>;
-  /** The first offset that was not scanned. A scan may pass the end of its run, and so cover the next runs too. */
-  at: number;
-}
-
-/** The scans that wait for a download, by group. One that began again each time would never end if the cache cannot hold its records. */
-const unfinishedScans = new WeakMap<Leader, Map<string, KeyScan>>();
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
  * @param progress every record before `progress.end` is finished (never delivered again), except those that `blocks` lists
@@ -106,18 +94,17 @@ async function firstOffset(components: ShareComponents, { partition, isolation }
  * delivered before an earlier one with the same key
  */
 async function keysOf(
-  { records: reader, clock }: ShareComponents,
+  { records: reader, clock, keyScans }: ShareComponents,
   { partition, isolation }: ShareSource,
   group: string,
   runs: readonly UnfinishedRun[],
 ): Promise<Map<number, number | null>> {
   const wanted = runs.filter((run) => !isBacklogRun(run)).sort((one, other) => one.offset - other.offset);
-  const goal = `${isolation} ${wanted.map(({ offset, length }) => `${offset}+${length}`).join()}`;
-  const leader = partition.requireLeader();
-  const scans = unfinishedScans.get(leader) ?? new Map<string, KeyScan>();
-  const earlier = scans.get(group);
+  const goal = `${partition.requireLeader().epoch} ${isolation} ${wanted.map(({ offset, length }) => `${offset}+${length}`).join()}`;
+  const name = `${partition.topicId}-${partition.index} ${group}`;
+  const earlier = keyScans.get(name);
   const scan: KeyScan = earlier?.goal === goal ? earlier : { goal, keys: new Map(), at: 0 };
-  unfinishedScans.set(leader, scans.set(group, scan));
+  keyScans.set(name, scan);
   // The scan is limited by the end of the log, not of the run: a run may end inside a batch, and the log returns whole batches only.
   const { endOffset } = partition.log;
   for (const { offset, length } of wanted)
@@ -133,6 +120,6 @@ async function keysOf(
       for (const record of records) scan.keys.set(record.offset, record.key);
       scan.at = until;
     }
-  scans.delete(group);
+  keyScans.delete(name);
   return scan.keys;
 }

@@ -1,4 +1,4 @@
-import { needsPreferredElection, type Ottla, troubleOf } from "@ottla/client";
+import { type Admin, type LogDirDescription, needsPreferredElection, troubleOf, withUnreadyLeader } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
 import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts";
@@ -30,14 +30,14 @@ export function partitionListCommand(context: CommandContext): Command {
         // says so.
         if (topics.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
         else if (names.length === 0) await noteHiddenTopics(admin, context);
-        const hindered = options.unhealthy ? await hinderedReplicas(ottla, context.signal) : new Set();
+        const unready = withUnreadyLeader(topics, options.unhealthy ? await logDirsIfPermitted(admin, context.signal) : []);
         const rows = topics
           .toSorted((one, other) => (one.name < other.name ? -1 : 1))
           .flatMap(({ name: topic, partitions }) =>
             partitions.map((one) => ({
               topic,
               ...one,
-              trouble: hindered.has(`${one.leader} ${topic} ${one.partition}`) ? "offline" : troubleOf(one),
+              trouble: unready.has(one) ? "offline" : troubleOf(one),
               away: needsPreferredElection(one),
             })),
           )
@@ -58,19 +58,10 @@ export function partitionListCommand(context: CommandContext): Command {
     });
 }
 
-/** Only its broker knows that an elected leader cannot lead yet, as while it copies lost records back from the object store. */
-async function hinderedReplicas(ottla: Ottla, signal: AbortSignal): Promise<Set<string>> {
-  const directories = await ottla
-    .admin()
-    .describeLogDirs({ signal })
-    .catch((error: unknown) => {
-      // The list needs no permission on the cluster, and managed services reject this request.
-      if (error instanceof ProtocolError) return [];
-      throw error;
-    });
-  return new Set(
-    directories.flatMap(({ nodeId, partitions }) =>
-      partitions.flatMap((log) => (log.hindered ? `${nodeId} ${log.topic} ${log.partition}` : [])),
-    ),
-  );
+/** The list needs no permission on the cluster, and managed services reject this request. */
+function logDirsIfPermitted(admin: Admin, signal: AbortSignal): Promise<LogDirDescription[]> {
+  return admin.describeLogDirs({ signal }).catch((error: unknown) => {
+    if (error instanceof ProtocolError) return [];
+    throw error;
+  });
 }

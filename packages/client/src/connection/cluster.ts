@@ -1,4 +1,4 @@
-import { type Address, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
+import { abortable, type Address, createChildSignal, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
 import { assert, formatAddress, ProtocolError } from "@ottla/protocol";
 import { CallbackScope } from "../callback-scope.ts";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
@@ -6,7 +6,6 @@ import { backoffMs } from "./backoff.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 import { BrokerConnections } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
-import { abortable, createChildSignal } from "./abortable.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import type { OttlaOptions } from "../ottla.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";

@@ -1,7 +1,15 @@
-import { type Address, deadline, DETECTION_CLIENT_ID, type DialledConnection, NetworkError, onAbort, type Reason } from "@ottla/runtime";
+import {
+  abortable,
+  type Address,
+  deadline,
+  DETECTION_CLIENT_ID,
+  type DialledConnection,
+  NetworkError,
+  onAbort,
+  type Reason,
+} from "@ottla/runtime";
 import { explainNoAnswer } from "../kafka/connection/dial-errors.ts";
 import { dial, negotiate, type Target } from "../kafka/connection/dial.ts";
-import { abortable } from "./abortable.ts";
 import type { Protocol } from "./transport.ts";
 
 /** The preface of an HTTP/2 client, with an empty SETTINGS frame (RFC 9113 §3.4). */

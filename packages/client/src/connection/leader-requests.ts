@@ -1,6 +1,5 @@
-import { delay, messageOf } from "@ottla/runtime";
+import { createChildSignal, delay, messageOf } from "@ottla/runtime";
 import { errorName, type pb, ProtocolError, uuidFromBytes, type ErrorFields } from "@ottla/protocol";
-import { createChildSignal } from "./abortable.ts";
 import { backoffMs } from "./backoff.ts";
 import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";

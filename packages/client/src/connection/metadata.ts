@@ -1,10 +1,9 @@
-import { type Address, type Clock, delay, type Logger, messageOf, type Timer } from "@ottla/runtime";
+import { abortable, type Address, type Clock, createChildSignal, delay, type Logger, messageOf, type Timer } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
 import { isWholeClusterError } from "./connect-errors.ts";
 import { LeaderSearch } from "./leader-search.ts";
-import { abortable, createChildSignal } from "./abortable.ts";
 import { Topics, type PartitionInfo, type TopicInfo } from "./topics.ts";
 import { WatchedTopics } from "./watched-topics.ts";
 

@@ -1,5 +1,4 @@
-import type { Clock } from "@ottla/runtime";
-import { onAbort } from "./abortable.ts";
+import { type Clock, onAbort } from "@ottla/runtime";
 
 const MAX_CORRELATION_ID = 2 ** 31 - 1;
 /**

@@ -1,6 +1,5 @@
-import { deadline, type Timer } from "@ottla/runtime";
+import { abortable, deadline, type Timer } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
-import { abortable } from "../connection/abortable.ts";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { LateCommits } from "../kafka/groups/late-commits.ts";

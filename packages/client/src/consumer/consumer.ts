@@ -1,9 +1,8 @@
-import { deadline, messageOf } from "@ottla/runtime";
+import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
 import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
-import { abortable, onAbort } from "../connection/abortable.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import { limitSilence } from "../connection/silence-limit.ts";

@@ -1,4 +1,4 @@
-import { abortable } from "../connection/abortable.ts";
+import { abortable } from "@ottla/runtime";
 import { RecordDecodeError } from "../errors.ts";
 import type { ConsumerBatch, ReceivedRecord } from "./api.ts";
 import type { BadRecords } from "./bad-records.ts";

@@ -1,7 +1,6 @@
-import { messageOf } from "@ottla/runtime";
+import { abortable, messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { abortable } from "../connection/abortable.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "./api.ts";
 import { Fetcher } from "./fetcher.ts";

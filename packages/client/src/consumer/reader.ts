@@ -1,6 +1,5 @@
-import { isThenable } from "@ottla/runtime";
+import { isThenable, onAbort } from "@ottla/runtime";
 import { ClosedError } from "../errors.ts";
-import { onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { withProcessSpans } from "../telemetry/exactly-once.ts";
 import type { Delivered } from "../telemetry/telemetry.ts";

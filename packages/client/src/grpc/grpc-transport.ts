@@ -1,6 +1,5 @@
-import type { Runtime, Session } from "@ottla/runtime";
+import { abortable, type Runtime, type Session } from "@ottla/runtime";
 import { pb, ProtocolError, services } from "@ottla/protocol";
-import { abortable } from "../connection/abortable.ts";
 import { timeoutForBroker } from "../connection/patience.ts";
 import type { RequestOptions } from "../connection/pending-requests.ts";
 import { MAX_FRAME_BYTES, RequestStream } from "../connection/request-stream.ts";

@@ -1,6 +1,5 @@
-import { deadline, Limiter } from "@ottla/runtime";
+import { abortable, deadline, Limiter } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
-import { abortable } from "../connection/abortable.ts";
 import type { RequestOptions } from "../connection/pending-requests.ts";
 import type {
   AnswerTo,

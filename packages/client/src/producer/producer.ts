@@ -1,8 +1,7 @@
-import { deadline, messageOf, type Timer } from "@ottla/runtime";
+import { abortable, createChildSignal, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import { limitSilence } from "../connection/silence-limit.ts";
 import { ClosedError, OptionError } from "../errors.ts";
-import { abortable, createChildSignal, onAbort } from "../connection/abortable.ts";
 import { wholeNumberOption } from "../options.ts";
 import type { SendSpan } from "../telemetry/send-span.ts";
 import { topicName, type Topic, type TopicAccepting } from "../topic/topic.ts";

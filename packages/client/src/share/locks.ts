@@ -1,6 +1,5 @@
-import { delay } from "@ottla/runtime";
+import { createChildSignal, delay } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { createChildSignal } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { Outcome, Acknowledger } from "./outcomes.ts";

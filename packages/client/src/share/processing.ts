@@ -1,7 +1,6 @@
-import { isThenable, messageOf } from "@ottla/runtime";
+import { isThenable, messageOf, onAbort } from "@ottla/runtime";
 import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
-import { onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { BadRecords } from "../consumer/bad-records.ts";
 import { codecFailedError, decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";

@@ -1,5 +1,5 @@
+import { onAbort } from "@ottla/runtime";
 import type { CallbackScope } from "../callback-scope.ts";
-import { onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { ClosedError, OptionError } from "../errors.ts";

@@ -1,7 +1,6 @@
-import type { Timer } from "@ottla/runtime";
+import { abortable, onAbort, type Timer } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
-import { abortable, onAbort } from "../connection/abortable.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { MissingTopicsWatch } from "../consumer/group/missing-watch.ts";

@@ -1,5 +1,4 @@
-import { deadline } from "@ottla/runtime";
-import { abortable, createChildSignal } from "../connection/abortable.ts";
+import { abortable, createChildSignal, deadline } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import type { TopicPartition } from "../consumer/api.ts";

@@ -1,5 +1,4 @@
-import { delay, errorLogger, type Logger, messageOf, type Runtime } from "@ottla/runtime";
-import { abortable } from "../connection/abortable.ts";
+import { abortable, delay, errorLogger, type Logger, messageOf, type Runtime } from "@ottla/runtime";
 import { backoffMs } from "../connection/backoff.ts";
 import type { Codec } from "./codec.ts";
 import { StalledSends } from "./stalled-sends.ts";

@@ -1,7 +1,7 @@
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BrokerUsage, ClusterHealth, ClusterSummary } from "./api.ts";
 import type { ClusterView } from "./health-view.ts";
-import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts } from "./partition-trouble.ts";
+import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts, withUnreadyLeader } from "./partition-trouble.ts";
 
 /** A voter counts as silent when the leader has not heard from it for this long. */
 const SILENT_VOTER_MS = 3_000;
@@ -21,14 +21,7 @@ export function summarizeCluster(
 ): ClusterSummary {
   const silent = mayDescribeNodes ? view.silent : [];
   const partitions = topics.flatMap((topic) => topic.partitions);
-  const hindered = new Set(
-    directories.flatMap(({ nodeId, partitions: logs }) =>
-      logs.flatMap((log) => (log.hindered ? `${nodeId} ${log.topic} ${log.partition}` : [])),
-    ),
-  );
-  const unready = new Set(
-    topics.flatMap((topic) => topic.partitions.filter((one) => hindered.has(`${one.leader} ${topic.name} ${one.partition}`))),
-  );
+  const unready = withUnreadyLeader(topics, directories);
   const troubleCounts = countTroubles(partitions.filter((one) => !unready.has(one)));
   const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);

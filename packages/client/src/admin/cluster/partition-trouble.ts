@@ -1,4 +1,5 @@
-import type { PartitionDescription } from "../topics/api.ts";
+import type { PartitionDescription, TopicDescription } from "../topics/api.ts";
+import type { LogDirDescription } from "./api.ts";
 
 type Trouble = "offline" | "below-min-isr" | "under-replicated";
 
@@ -42,4 +43,20 @@ export function partitionCountTexts(count: number, one: string, several: string)
 export function needsPreferredElection({ leader, replicas, inSyncReplicas }: PartitionDescription): boolean {
   const [preferred] = replicas;
   return leader >= 0 && preferred !== undefined && leader !== preferred && inSyncReplicas.includes(preferred);
+}
+
+/** Only its broker knows that an elected leader cannot lead yet, as while it copies lost records back from the object store.
+ * @internal */
+export function withUnreadyLeader(
+  topics: readonly TopicDescription[],
+  directories: readonly LogDirDescription[],
+): Set<PartitionDescription> {
+  const hindered = new Set(
+    directories.flatMap(({ nodeId, partitions }) =>
+      partitions.flatMap((log) => (log.hindered ? `${nodeId} ${log.topic} ${log.partition}` : [])),
+    ),
+  );
+  return new Set(
+    topics.flatMap(({ name, partitions }) => partitions.filter((one) => hindered.has(`${one.leader} ${name} ${one.partition}`))),
+  );
 }

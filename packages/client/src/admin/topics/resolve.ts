@@ -1,5 +1,5 @@
 import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import { createChildSignal } from "../../connection/abortable.ts";
+import { createChildSignal } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartition } from "../../consumer/api.ts";

@@ -1,6 +1,5 @@
-import { deadline, messageOf } from "@ottla/runtime";
+import { abortable, deadline, messageOf } from "@ottla/runtime";
 import type { CallbackScope } from "../../callback-scope.ts";
-import { abortable } from "../../connection/abortable.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { Consumer } from "../consumer.ts";
 import type { Partition } from "../partition.ts";

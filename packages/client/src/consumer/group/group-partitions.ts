@@ -1,6 +1,5 @@
-import { deadline, messageOf } from "@ottla/runtime";
+import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
 import { ProtocolError, type pb } from "@ottla/protocol";
-import { abortable, onAbort } from "../../connection/abortable.ts";
 import { GroupError } from "../../errors.ts";
 import type { ClassicAssignor } from "../../kafka/groups/assignor.ts";
 import { chooseGroupProtocol, offeredAssignors } from "../../kafka/groups/choose-protocol.ts";

@@ -1,6 +1,5 @@
-import { delay } from "@ottla/runtime";
+import { abortable, delay } from "@ottla/runtime";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
-import { abortable } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { Isolation } from "../../connection/list-offsets.ts";

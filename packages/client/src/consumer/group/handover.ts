@@ -1,7 +1,6 @@
-import { deadline, delay, messageOf } from "@ottla/runtime";
+import { abortable, deadline, delay, messageOf } from "@ottla/runtime";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
-import { abortable } from "../../connection/abortable.ts";
 import { AdminError } from "../../errors.ts";
 import type { AssignmentOptions } from "../assignment.ts";
 import type { Commits } from "../commits.ts";

@@ -1,6 +1,5 @@
-import { delay } from "@ottla/runtime";
+import { abortable, delay } from "@ottla/runtime";
 import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } from "@ottla/protocol";
-import { abortable } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";
 import { SUSPECT_AFTER_MS } from "../../connection/pending-requests.ts";
 import type { Committer } from "../commits.ts";

@@ -1,5 +1,4 @@
-import { delay, messageOf } from "@ottla/runtime";
-import { onAbort } from "../../connection/abortable.ts";
+import { delay, messageOf, onAbort } from "@ottla/runtime";
 import { withJitter } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";

@@ -1,6 +1,5 @@
-import { delay, isThenable, messageOf } from "@ottla/runtime";
+import { delay, isThenable, messageOf, onAbort } from "@ottla/runtime";
 import { ProtocolError, type ErrorName } from "@ottla/protocol";
-import { onAbort } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ConsumeError, TransactionError } from "../../errors.ts";

@@ -1,5 +1,4 @@
-import { Fifo } from "@ottla/runtime";
-import { onAbort } from "../../connection/abortable.ts";
+import { Fifo, onAbort } from "@ottla/runtime";
 import type { RecordBudget } from "../delivery-tracker.ts";
 import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";

@@ -1,6 +1,5 @@
 // The rules for attempts, which ordinary consumers and share consumers have in common.
-import { type Clock, deadline, type Logger, messageOf } from "@ottla/runtime";
-import { abortable } from "../../connection/abortable.ts";
+import { abortable, type Clock, deadline, type Logger, messageOf } from "@ottla/runtime";
 import { ClosedError, OptionError } from "../../errors.ts";
 import { describeValue, rejectUnknownOptions, wholeNumberOption } from "../../options.ts";
 import type { RetryOptions } from "../api.ts";

@@ -1,6 +1,5 @@
-import { deadline, delay, onAbort } from "@ottla/runtime";
+import { abortable, deadline, delay, onAbort } from "@ottla/runtime";
 import { ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
-import { abortable } from "../../connection/abortable.ts";
 import { backoffMs } from "../../connection/backoff.ts";
 import type { TopicPartition } from "../../consumer/api.ts";
 import type { Committer } from "../../consumer/commits.ts";

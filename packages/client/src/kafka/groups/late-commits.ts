@@ -1,5 +1,4 @@
-import { deadline } from "@ottla/runtime";
-import { abortable } from "../../connection/abortable.ts";
+import { abortable, deadline } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
 import { GroupError } from "../../errors.ts";
 

@@ -1,6 +1,5 @@
-import { deadline } from "@ottla/runtime";
+import { abortable, deadline, onAbort } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
-import { abortable, onAbort } from "../../connection/abortable.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Transaction } from "../api.ts";

@@ -1,5 +1,5 @@
 import { errors, kafka, ProtocolError, type pb } from "@ottla/protocol";
-import { abortable } from "../../../connection/abortable.ts";
+import { abortable } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
 import type { PartitionQueue } from "../../partition-queue.ts";
 import { isFencing } from "../../produce-response.ts";
