@@ -1,6 +1,8 @@
 # How .ci/run runs its steps. The lanes "first" and "alone" run one after the other, and then "computing" beside "waiting".
 # Only a failure in the first lane ends the run. No step is retried.
 export CI=true CI_IS_BUILT=true
+# The last line of a step's output.
+export TIMEFORMAT='Processor time: %0U s in programs, %0S s in the kernel'
 logs=$PWD/.ci/logs
 names=()
 chosen=()
@@ -71,7 +73,7 @@ run_lane() {
 run_step() {
   local folder=$logs/$1 started=$SECONDS result=passed rejected
   echo "==> $1"
-  CI_REPORTS=$folder/counts timeout --kill-after=30s 30m bash -c "${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
+  CI_REPORTS=$folder/counts timeout --kill-after=30s 30m bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
   wait $! || result="FAILED (exit $?)"
   grep '^SKIPPED: ' "$folder/output" || true
   rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true

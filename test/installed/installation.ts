@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { createHash } from "node:crypto";
 
 const run = promisify(execFile);
 export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
@@ -20,9 +21,27 @@ export interface Installation {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Packs all packages and installs them in an empty project. Packs the existing build, because other tests may use it at the same time. */
+/** Packing and installing take longer than most tests, so the files of one process copy the same installation. */
+let original: Promise<Installation> | undefined;
+
+/** A new project in which the tarballs of all packages are installed. */
 export async function installPackedFile(): Promise<Installation> {
-  const folder = await emptyProject();
+  const { folder: from, contents } = await (original ??= packAndInstall());
+  const folder = await mkdtemp(join(tmpdir(), "ottla-installed-"));
+  await run("cp", ["-a", `${from}/.`, folder]);
+  return installation(folder, contents);
+}
+
+/** Packs the existing build, because other tests may use it at the same time. */
+async function packAndInstall(): Promise<Installation> {
+  // Vitest kills its workers, so the folder is left for the next run to replace.
+  const folder = join(
+    tmpdir(),
+    `ottla-packed-${createHash("sha256").update(root).digest("hex").slice(0, 8)}-${process.env["VITEST_POOL_ID"]}`,
+  );
+  await rm(folder, { recursive: true, force: true });
+  await mkdir(folder);
+  await writeManifest(folder);
   const tarballs = join(folder, "tarballs");
   await mkdir(tarballs);
   const env = { ...process.env, INIT_CWD: root, npm_config_pack_destination: tarballs };
@@ -45,7 +64,8 @@ export async function installPackedFile(): Promise<Installation> {
  * Installs the repository from a git address. The address is that of a new repository with the files of this checkout, committed or not.
  */
 export async function installFromGit(): Promise<Installation> {
-  const folder = await emptyProject();
+  const folder = await mkdtemp(join(tmpdir(), "ottla-installed-"));
+  await writeManifest(folder);
   const repository = join(folder, "repository");
   const { stdout } = await run("git", ["ls-files", "--cached", "--others", "--exclude-standard"], { cwd: root, maxBuffer: 64 << 20 });
   for (const file of stdout.split("\n"))
@@ -58,10 +78,8 @@ export async function installFromGit(): Promise<Installation> {
   return installation(folder, new Map());
 }
 
-async function emptyProject(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), "ottla-installed-"));
+async function writeManifest(folder: string): Promise<void> {
   await writeFile(join(folder, "package.json"), JSON.stringify({ name: "application", private: true, type: "module" }));
-  return folder;
 }
 
 export async function npmInstall(folder: string, ...packages: string[]): Promise<void> {
