@@ -329,7 +329,7 @@ export const sabotages = {
   /** On Kafka, a member that has lost its partitions can still commit their offsets in its transaction. */
   "commit-without-generation": [
     {
-      file: "packages/client/src/producer/transactions/kafka/txn-offset-commit.ts",
+      file: "packages/client/src/producer/transactions/coordinators/txn-offset-commit.ts",
       intact: "generationId: member?.generation ?? -1,",
       broken: "generationId: -1,",
     },

@@ -15,8 +15,8 @@ export const LEAKS = {
   /** A client keeps its closed consumers. */
   client: {
     file: "packages/client/src/ottla.ts",
-    intact: "new Consumer<unknown>(this.#cluster, options, (consumer) => open.delete(consumer))",
-    broken: "new Consumer<unknown>(this.#cluster, options, () => {})",
+    intact: "new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer))",
+    broken: "new Consumer<unknown>(this.#client, options, () => {})",
   },
   /** The offsets of empty groups never expire. */
   offsets: {

@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/runtime";
 import { ProtocolError, type ErrorName, type ErrorDetails } from "@ottla/protocol";
-import type { RecordMetadata } from "./producer/api.ts";
+import type { RecordMetadata } from "./records.ts";
 
 /** An invalid option or argument. It is thrown before anything is sent. */
 export class OptionError extends Error {

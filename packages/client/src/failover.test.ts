@@ -1,7 +1,7 @@
 import { NetworkError } from "@ottla/runtime";
 import { services } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
-import type { RecordMetadata } from "./producer/api.ts";
+import type { RecordMetadata } from "./records.ts";
 import { FakeCluster } from "./testing/fake-cluster.test.kit.ts";
 
 const three = { brokers: 3 };

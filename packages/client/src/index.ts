@@ -73,21 +73,14 @@ export type { TransactionDescription, TransactionListing, TransactionState } fro
 export type {
   Assignable,
   Attempt,
-  ConsumerBatch,
   ConsumerLag,
   ConsumerStall,
-  ConsumerRecord,
   ExactlyOnceOptions,
   OnDecodeError,
-  ReceivedRecord,
-  RecordHeader,
   RecordOf,
-  RecordWithValue,
   RetryOptions,
   RunOptions,
   SeekTarget,
-  TopicPartition,
-  TopicPartitionOffset,
 } from "./consumer/api.ts";
 export type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
 export type { UnreadBatch } from "./consumer/unread-batch.ts";
@@ -107,10 +100,21 @@ export {
   UnrecoverableError,
   type Failure,
 } from "./errors.ts";
-export type { SecurityOptions, TlsOptions } from "./connection/security.ts";
-export type { Protocol } from "./connection/transport.ts";
+export type { OttlaOptions } from "./ottla-options.ts";
+export type {
+  ConsumerBatch,
+  ConsumerRecord,
+  ReceivedRecord,
+  RecordHeader,
+  RecordMetadata,
+  RecordWithValue,
+  TopicPartition,
+  TopicPartitionOffset,
+} from "./records.ts";
+export type { SecurityOptions, TlsOptions } from "./transport/security.ts";
+export type { Protocol } from "./transport/transport.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";
-export { Ottla, type OttlaOptions } from "./ottla.ts";
+export { Ottla } from "./ottla.ts";
 export type {
   OffsetSource,
   OutgoingRecord,
@@ -118,7 +122,6 @@ export type {
   Partitioner,
   PartitionerInput,
   ProducerOptions,
-  RecordMetadata,
   SendOptions,
   Transaction,
   TransactionOptions,
@@ -133,7 +136,7 @@ export { Telemetry } from "./telemetry/telemetry.ts";
 export { standardSchemaValues, type StoredValues } from "./topic/stored-values.ts";
 export { bytes, encoded, json, string, writesText, type Codec, type SchemaCodec } from "./topic/codec.ts";
 export type { HeadersInput } from "./topic/headers.ts";
-export { RecordConverter } from "./topic/record-converter.ts";
+export { RecordConverter } from "./record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator, type StandardSchema } from "./topic/standard-schema.ts";
 export { tombstoneError, topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";

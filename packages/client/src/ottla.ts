@@ -1,12 +1,17 @@
-import { errorLogger, type Host, type Logger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
+import { errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
+import { CallbackScope } from "./callback-scope.ts";
+import type { ClientContext } from "./client-context.ts";
 import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
 import { canDetectProtocol } from "./connection/own-network.ts";
-import { parseSecurity, securityOptionNames, type SecurityOptions } from "./connection/security.ts";
-import type { Protocol } from "./connection/transport.ts";
+import type { OttlaOptions } from "./ottla-options.ts";
+import { Shutdown } from "./shutdown.ts";
+import { TopicCodecs } from "./topic/topic-codecs.ts";
+import { parseSecurity, securityOptionNames } from "./transport/security.ts";
+import type { Protocol } from "./transport/transport.ts";
 import type { Assignable, RecordOf } from "./consumer/api.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
 import { Consumer } from "./consumer/consumer.ts";
@@ -17,42 +22,11 @@ import { Producer } from "./producer/producer.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
 import { ShareConsumer } from "./share/share-consumer.ts";
 import { StandIn } from "./share/stand-in.ts";
-import type { OpenTelemetryApi } from "./telemetry/api.ts";
 import { Telemetry } from "./telemetry/telemetry.ts";
 import type { Codec } from "./topic/codec.ts";
 import { parseSchemaRegistry } from "./topic/registry-options.ts";
-import type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic/topic-codec.ts";
+import type { CodecContext, CodecStep, TopicCodec } from "./topic/topic-codec.ts";
 import type { Topic } from "./topic/topic.ts";
-
-export interface OttlaOptions extends SecurityOptions {
-  /**
-   * Addresses of some brokers, as `host:port`. Name two or three, so that one may be down; the client finds all others through them, and
-   * returns to them when no broker that it knows answers.
-   */
-  readonly bootstrap: string | readonly string[];
-  /** What the brokers speak: `grpc` is Ottla's own protocol, `kafka` works with any Kafka. By default the client detects it. */
-  readonly protocol?: Protocol | undefined;
-  /** The name of this program in logs and metrics of the brokers. `ottla-client` by default. */
-  readonly clientId?: string;
-  /** Clock, network and other services of the machine; tests pass their own. */
-  readonly host?: Host;
-  /** A pino logger, or any object with its methods. By default only errors are reported, as process warnings; `false` disables logging. */
-  readonly logger?: Logger | false;
-  /** The timeout of one call, with all its retries. 30 000 ms by default. */
-  readonly requestTimeoutMs?: number;
-  /**
-   * The longest time between two refreshes of the metadata, after which new partitions are noticed. A change of leaders is noticed at once,
-   * by the error of the former leader. 60 000 ms by default.
-   */
-  readonly metadataMaxAgeMs?: number;
-  /**
-   * Turns on spans, metrics and trace headers: pass the module from `import * as opentelemetry from "@opentelemetry/api"`. Start the SDK
-   * before creating the client, or metrics are not recorded.
-   */
-  readonly opentelemetry?: OpenTelemetryApi | undefined;
-  /** The schema registry for the codecs of `@ottla/schemas`: a URL, which may contain `user:password@`, or an object with `url`. */
-  readonly schemaRegistry?: string | SchemaRegistryOptions | undefined;
-}
 
 /**
  * A client of one cluster, from which producers, consumers and admins are created. It connects when it is first used.
@@ -69,6 +43,7 @@ export class Ottla implements AsyncDisposable {
   readonly #host: Runtime;
   readonly #ownsHost: boolean;
   readonly #cluster: Cluster;
+  readonly #client: ClientContext;
   readonly #consumers = new Set<AsyncDisposable>();
   readonly #transactionalProducers = new Set<AsyncDisposable>();
   readonly #producers = new Set<AsyncDisposable>();
@@ -134,10 +109,15 @@ export class Ottla implements AsyncDisposable {
       security,
       requestTimeoutMs,
       metadataMaxAgeMs,
-      schemaRegistry,
+    });
+    this.#client = {
+      cluster: this.#cluster,
+      topicCodecs: new TopicCodecs(this.#host, logger, schemaRegistry),
+      callbacks: new CallbackScope(this.#host.clock, logger),
+      shutdown: new Shutdown(this.#cluster),
       telemetry: options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, this.#host.clock, clientId),
       threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : "own-host",
-    });
+    };
   }
 
   /** Resolves once a broker has answered. Calling it is optional: it lets a program notice at its start that no broker can be reached.
@@ -158,7 +138,7 @@ export class Ottla implements AsyncDisposable {
   /** The result of the codec's `forTopic` that this client's producers and consumers use too; null if it has no such method.
    * @internal */
   topicCodec<T, Input>(codec: Codec<T, Input>, topic: string, part: CodecContext["part"]): TopicCodec<T, Input> | null {
-    return this.#cluster.topicCodecs.bind(codec, topic, part);
+    return this.#client.topicCodecs.bind(codec, topic, part);
   }
 
   /** Keeps this client from auto-creating the topic, so that sends to it fail once it is deleted.
@@ -171,13 +151,13 @@ export class Ottla implements AsyncDisposable {
    * @throws the first other error; the reason of the signal
    * @internal */
   runCodecStep<R>(step: CodecStep<R>, topic: string, signal: AbortSignal): Promise<R> {
-    return this.#cluster.topicCodecs.run(step, topic, signal);
+    return this.#client.topicCodecs.run(step, topic, signal);
   }
 
   producer(options: ProducerOptions = {}): Producer {
     this.#checkOpen("create a producer");
     const open = options.transactionalId === undefined ? this.#producers : this.#transactionalProducers;
-    return addTo(open, new Producer(this.#cluster, options, (producer) => open.delete(producer)));
+    return addTo(open, new Producer(this.#client, options, (producer) => open.delete(producer)));
   }
 
   /** Creates a consumer that shares the partitions of `topics` with the other members of its group. */
@@ -194,8 +174,8 @@ export class Ottla implements AsyncDisposable {
   ): Consumer<unknown> | ShareConsumer {
     if (!this.#acceptsConsumers) throw new ClosedError("create a consumer", "this client");
     const open = this.#consumers;
-    if ("shareGroup" in options) return addTo(open, new ShareConsumer(this.#cluster, options, (consumer) => open.delete(consumer)));
-    return addTo(open, new Consumer<unknown>(this.#cluster, options, (consumer) => open.delete(consumer)));
+    if ("shareGroup" in options) return addTo(open, new ShareConsumer(this.#client, options, (consumer) => open.delete(consumer)));
+    return addTo(open, new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer)));
   }
 
   admin(): Admin {
@@ -218,7 +198,7 @@ export class Ottla implements AsyncDisposable {
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
-    return this.#cluster.callbacks.waitUnlessAwaitedByCallback(this.#closed);
+    return this.#client.callbacks.waitUnlessAwaitedByCallback(this.#closed);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -226,7 +206,7 @@ export class Ottla implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#cluster.shutdownSinceMs = this.#host.clock.monotonicMs();
+    this.#client.shutdown.begin();
     if (this.#consumers.size > 0) await closeAll(this.#consumers);
     this.#acceptsConsumers = false;
     // Those that callbacks have created meanwhile.

@@ -1,7 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import type { TopicPartition, TopicPartitionOffset } from "../consumer/api.ts";
-import { requireGrpc } from "./require-grpc.ts";
+import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
+import { requireExtensions } from "./require-extensions.ts";
 import { wholeNumberOption } from "../options.ts";
 import { createAcls, deleteAcls, describeAcls, explainAccess } from "./access/acls.ts";
 import type {
@@ -227,7 +227,7 @@ export class Admin {
    * @throws ProtocolError UNSUPPORTED_VERSION from Kafka and from older brokers
    */
   async groupLagHistory(groups: string | readonly string[], options: CallOptions & { sinceMs?: number } = {}): Promise<LagHistory[]> {
-    await requireGrpc(this.#cluster, "groupLagHistory", callLimits(options));
+    await requireExtensions(this.#cluster, "groupLagHistory", callLimits(options));
     return await fetchLagHistory(this.#cluster, typeof groups === "string" ? [groups] : groups, options.sinceMs ?? 0, callLimits(options));
   }
 
@@ -270,7 +270,7 @@ export class Admin {
   /** Returns the progress of share groups in each partition.
    * @throws ProtocolError GROUP_ID_NOT_FOUND if there is no such share group */
   async shareProgress(groups: string | readonly string[], options: CallOptions = {}): Promise<ShareProgress[]> {
-    await requireGrpc(this.#cluster, "shareProgress", callLimits(options));
+    await requireExtensions(this.#cluster, "shareProgress", callLimits(options));
     return await fetchShareProgress(this.#cluster, typeof groups === "string" ? [groups] : groups, callLimits(options));
   }
 
@@ -280,7 +280,7 @@ export class Admin {
    * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
    */
   async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions = {}): Promise<void> {
-    await requireGrpc(this.#cluster, "resetShareGroup", callLimits(options));
+    await requireExtensions(this.#cluster, "resetShareGroup", callLimits(options));
     await resetShareGroup(this.#cluster, group, offsets, callLimits(options));
   }
 
@@ -385,14 +385,14 @@ export class Admin {
    */
   async *drainingBroker(nodeId: number, options: MoveOptions & { intervalMs?: number } = {}): AsyncGenerator<DrainProgress, void> {
     const intervalMs = wholeNumberOption("intervalMs", options.intervalMs, 1_000, { min: 10, max: 3_600_000, unit: "ms" });
-    await requireGrpc(this.#cluster, "drainingBroker", callLimits(options));
+    await requireExtensions(this.#cluster, "drainingBroker", callLimits(options));
     yield* drainUntilDone(this.#cluster, checkNode(nodeId), rateOf(options), intervalMs, callLimits(options));
   }
 
   /** Lets the broker receive new replicas again. Replicas that have moved stay where they are. */
   async cancelDrain(nodeId: number, options: CallOptions = {}): Promise<DrainProgress> {
     checkNode(nodeId);
-    await requireGrpc(this.#cluster, "cancelDrain", callLimits(options));
+    await requireExtensions(this.#cluster, "cancelDrain", callLimits(options));
     return await drain(this.#cluster, { nodeId, rate: 0, cancel: true }, callLimits(options));
   }
 

@@ -8,8 +8,7 @@ const FIRST_PAUSE_MS = 5;
 const MAX_PAUSE_MS = 250;
 
 /**
- * Kafka responds to a change before its brokers have replayed it, so the next call could find the state before it. This waits until every
- * live broker shows the change. Over gRPC it does nothing, because those brokers catch up before they respond.
+ * Waits until every live broker shows a change, so that the next call does not find the state before it.
  * @param isShown asks one broker, with the limits that it is given
  */
 export async function waitForBrokers(
@@ -17,7 +16,7 @@ export async function waitForBrokers(
   { timeoutMs = cluster.requestTimeoutMs, signal }: CallLimits,
   isShown: (atBroker: CallLimits) => Promise<boolean>,
 ): Promise<void> {
-  if (cluster.knownProtocol !== "kafka") return;
+  if (cluster.traits.showsChangesImmediately) return;
   const { clock } = cluster.host;
   const untilMs = clock.monotonicMs() + Math.min(timeoutMs, MAX_WAIT_MS);
   const leftMs = (): number => untilMs - clock.monotonicMs();

@@ -58,7 +58,7 @@ export function throwFailures(action: string, failures: readonly Failure[]): voi
  */
 export function olderBrokerCannot(cluster: Cluster, what: string): (error: unknown) => never {
   return (error) => {
-    if (!(error instanceof ProtocolError) || error.error !== "INVALID_REQUEST" || cluster.knownProtocol === "kafka") throw error;
+    if (!(error instanceof ProtocolError) || error.error !== "INVALID_REQUEST" || cluster.traits.negotiatesVersions) throw error;
     throw new ProtocolError("UNSUPPORTED_VERSION", `The broker runs an older version, which cannot ${what}; upgrade every node first`, {
       cause: error,
     });

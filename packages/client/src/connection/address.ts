@@ -1,10 +1,10 @@
 import type { Address } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { describeValue } from "../options.ts";
-import type { Protocol } from "./transport.ts";
+import { traitsOf } from "../transport/traits.ts";
+import type { Protocol } from "../transport/transport.ts";
 
-const DEFAULT_PORT = 9093;
-const DEFAULT_KAFKA_PORT = 9092;
+const DEFAULT_PORT = traitsOf(null).defaultPort;
 
 /**
  * Parses the client's `bootstrap` option. Each entry is `host:port`, `host` (port 9093, with the protocol `kafka` 9092) or `[::1]:port`.
@@ -18,7 +18,7 @@ export function parseBootstrap(bootstrap: string | readonly string[], protocol: 
       `The option bootstrap is missing (it is ${describeValue(given)}): give the address of a broker, such as "localhost:${DEFAULT_PORT}". If it comes from an environment variable, set that variable`,
     );
   const entries = typeof given === "string" ? given.split(",") : Array.isArray(given) ? given : [given];
-  const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry, protocol === "kafka" ? DEFAULT_KAFKA_PORT : DEFAULT_PORT));
+  const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry, traitsOf(protocol).defaultPort));
   if (first === undefined)
     throw new OptionError("bootstrap", `Cannot use bootstrap: []: name at least one broker, such as "localhost:${DEFAULT_PORT}"`);
   return [first, ...rest];

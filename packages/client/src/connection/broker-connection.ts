@@ -1,13 +1,12 @@
-import { type Address, deadline, delay, type Logger, messageOf, NetworkError, type Runtime } from "@ottla/runtime";
+import { type Address, backoffMs, deadline, delay, type Logger, messageOf, NetworkError, type Runtime } from "@ottla/runtime";
 import { formatAddress, ProtocolError, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
-import { backoffMs } from "./backoff.ts";
-import { detectProtocol } from "./detect-protocol.ts";
-import { type Patience, patience } from "./patience.ts";
-import { MAX_FRAME_BYTES } from "./request-stream.ts";
-import type { BrokerLink, ProduceChannel, Protocol, Transport } from "./transport.ts";
-import type { Security } from "./security.ts";
-import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "./connect-errors.ts";
+import { detectProtocol } from "../kafka/detect-protocol.ts";
+import { LONGEST_CONNECT_MS, type Traits } from "../transport/traits.ts";
+import { MAX_FRAME_BYTES } from "../transport/request-stream.ts";
+import type { BrokerLink, ProduceChannel, Protocol, Transport } from "../transport/transport.ts";
+import type { Security } from "../transport/security.ts";
+import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "../transport/connect-errors.ts";
 
 /** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
 const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
@@ -19,8 +18,7 @@ export interface BrokerConnectionOptions {
   readonly logger: Logger;
   /** Called at the first request, when the protocol of the cluster is known. */
   readonly createTransport: (link: BrokerLink) => Transport;
-  /** Null while it is not known. */
-  readonly protocol: () => Protocol | null;
+  readonly traits: () => Traits;
   readonly bootstrap: readonly Address[];
   readonly security: Security;
   /** null for a bootstrap address, where any node may answer. */
@@ -89,16 +87,12 @@ export class BrokerConnection {
     const { address, label } = this;
     const others = bootstrap.filter((other) => other !== address);
     // The first attempt is short, so that a dead address is soon reported. Later ones leave time for a distant Kafka.
-    const { connectMs } = patience[this.#failures === 0 ? "grpc" : "kafka"];
+    const connectMs = this.#failures === 0 ? this.#options.traits().connectMs : LONGEST_CONNECT_MS;
     this.#detection ??= this.#dial(
       (signal) => detectProtocol({ host, address, label, tls: security.tls, signal }, others),
       connectMs,
     ).finally(() => (this.#detection = null));
     return this.#detection;
-  }
-
-  get patience(): Patience {
-    return patience[this.#options.protocol() ?? "grpc"];
   }
 
   /** How long the next attempt to connect waits after failures. */
@@ -117,7 +111,7 @@ export class BrokerConnection {
    */
   get suspect(): boolean {
     if (this.failure !== null || this.#lostResponses) return true;
-    const { dialSuspectMs, extraSilenceMs } = this.patience;
+    const { dialSuspectMs, extraSilenceMs } = this.#options.traits();
     const nowMs = this.#options.host.clock.monotonicMs();
     if (this.#diallingSinceMs !== null && nowMs - this.#diallingSinceMs > dialSuspectMs) return true;
     return (this.#overdueMs ?? 0) > extraSilenceMs;
@@ -178,7 +172,7 @@ export class BrokerConnection {
     };
   }
 
-  async #dial<T>(open: (signal: AbortSignal) => Promise<T>, timeoutMs = this.patience.connectMs): Promise<T> {
+  async #dial<T>(open: (signal: AbortSignal) => Promise<T>, timeoutMs = this.#options.traits().connectMs): Promise<T> {
     const { clock } = this.#options.host;
     if (this.backoffMs > 0) await delay(clock, this.backoffMs, this.#closing.signal);
     this.#closing.signal.throwIfAborted();
@@ -211,11 +205,11 @@ export class BrokerConnection {
     });
   }
 
-  /** Whether this is an address that a Kafka broker advertises, and that has never worked. Often only its own network can reach it. */
+  /** Whether this is an address that a Kafka broker advertises, and that has never worked. */
   get isUnprovenAdvertisement(): boolean {
-    const { protocol, bootstrap } = this.#options;
+    const { traits, bootstrap } = this.#options;
     const { host, port } = this.address;
-    return protocol() === "kafka" && this.heardMs < 0 && !bootstrap.some((each) => each.host === host && each.port === port);
+    return traits().hasAdvertisedListeners && this.heardMs < 0 && !bootstrap.some((each) => each.host === host && each.port === port);
   }
 
   #advertisedHint(cause: unknown): string {

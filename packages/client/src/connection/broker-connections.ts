@@ -1,8 +1,8 @@
 import type { Address, Logger, Runtime } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
-import { isWholeClusterError } from "./connect-errors.ts";
+import { isWholeClusterError } from "../transport/connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "../transport/security.ts";
 
 /**
  * A broker that seems to be down is not tried again before this much time has passed since the last attempt, as long as another one is
@@ -15,7 +15,7 @@ export interface BrokerConnectionsOptions {
   readonly logger: Logger;
   readonly bootstrap: readonly Address[];
   readonly createTransport: BrokerConnectionOptions["createTransport"];
-  readonly protocol: BrokerConnectionOptions["protocol"];
+  readonly traits: BrokerConnectionOptions["traits"];
   readonly security: Security;
   /** The addresses of the brokers in the current metadata. */
   readonly brokers: () => ReadonlyMap<number, Address>;
@@ -50,7 +50,7 @@ export class BrokerConnections {
     this.#outageWatch = new OutageWatch({
       clock: options.host.clock,
       logger: options.logger,
-      speaksKafka: () => options.protocol() === "kafka",
+      traits: options.traits,
       hasEverAnswered: () => this.#bootstrap.some(({ heardMs }) => heardMs >= 0),
       isAnyReachable: () => !this.#advertisesWrongAddresses && this.#all.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect),
       isOnlyBootstrapReachable: () => this.#advertisesWrongAddresses,
@@ -181,12 +181,12 @@ export class BrokerConnections {
   }
 
   #create(nodeId: number | null, address: Address): BrokerConnection {
-    const { host, logger, createTransport, protocol, bootstrap, security, onFailure, onRequest } = this.#options;
+    const { host, logger, createTransport, traits, bootstrap, security, onFailure, onRequest } = this.#options;
     return new BrokerConnection({
       host,
       logger,
       createTransport,
-      protocol,
+      traits,
       bootstrap,
       security,
       nodeId,

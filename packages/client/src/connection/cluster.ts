@@ -1,18 +1,14 @@
-import { abortable, type Address, createChildSignal, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
+import { abortable, type Address, backoffMs, createChildSignal, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
 import { assert, formatAddress, ProtocolError } from "@ottla/protocol";
-import { CallbackScope } from "../callback-scope.ts";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
-import { backoffMs } from "./backoff.ts";
+import type { TopicIds } from "../kafka/topic-ids.ts";
+import { type Traits, traitsOf } from "../transport/traits.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 import { BrokerConnections } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
 import { FailureDetector } from "./failure-detector.ts";
-import type { OttlaOptions } from "../ottla.ts";
-import type { Telemetry } from "../telemetry/telemetry.ts";
-import type { SchemaRegistryOptions } from "../topic/topic-codec.ts";
-import { TopicCodecs } from "../topic/topic-codecs.ts";
-import type { Security } from "./security.ts";
-import type { AnswerTo, AttemptLimits, BrokerLink, CallName, CallOf, Protocol, Transport } from "./transport.ts";
+import type { Security } from "../transport/security.ts";
+import type { AnswerTo, AttemptLimits, BrokerLink, CallName, CallOf, Protocol, Transport } from "../transport/transport.ts";
 import { GrpcTransport } from "../grpc/grpc-transport.ts";
 import { KafkaAttempt } from "../kafka/attempt.ts";
 import { KafkaCluster } from "../kafka/kafka-cluster.ts";
@@ -39,14 +35,6 @@ export interface ClusterOptions {
   readonly security: Security;
   readonly requestTimeoutMs: number;
   readonly metadataMaxAgeMs: number;
-  readonly schemaRegistry: SchemaRegistryOptions | undefined;
-  /** null without the option `opentelemetry`. */
-  readonly telemetry: Telemetry | null;
-  /**
-   * The options of the client, for creating another client in a worker thread, or why there are none: they contain a function, or the
-   * caller has passed a host, whose network a thread cannot reach.
-   */
-  readonly threadOptions: OttlaOptions | "not-cloneable" | "own-host";
 }
 
 export interface CallLimits {
@@ -76,17 +64,9 @@ export class Cluster {
   readonly host: Runtime;
   readonly logger: Logger;
   readonly requestTimeoutMs: number;
-  readonly threadOptions: ClusterOptions["threadOptions"];
-  readonly telemetry: Telemetry | null;
   readonly metadata: Metadata;
-  readonly callbacks: CallbackScope;
-  readonly topicCodecs: TopicCodecs;
   /** Used only if the protocol is `kafka`. */
   readonly kafka: KafkaCluster;
-  /** The monotonic time at which the client began to close its consumers and producers; null before that. */
-  shutdownSinceMs: number | null = null;
-  /** The producers that have records whose outcome is open. */
-  readonly busyProducers = new Set<object>();
   /** Rises whenever a connection breaks or falls silent, so also at each restart of the cluster. */
   connectionFailureCount = 0;
   readonly #options: ClusterOptions;
@@ -104,8 +84,6 @@ export class Cluster {
     this.host = options.host;
     this.logger = options.logger;
     this.requestTimeoutMs = options.requestTimeoutMs;
-    this.telemetry = options.telemetry;
-    this.threadOptions = options.threadOptions;
     this.#protocol = options.protocol;
     this.kafka = new KafkaCluster({
       host: options.host,
@@ -116,8 +94,6 @@ export class Cluster {
       onBroker: (nodeId, address) => this.#connections.addFallbackBroker(nodeId, address),
       onRebootstrapRequired: () => this.#rebootstrap(),
     });
-    this.topicCodecs = new TopicCodecs(options.host, options.logger, options.schemaRegistry);
-    this.callbacks = new CallbackScope(options.host.clock, options.logger);
     this.#failureDetector = new FailureDetector(
       options.host.clock,
       () => this.#connections.knownBrokers,
@@ -125,7 +101,7 @@ export class Cluster {
     );
     this.#connections = new BrokerConnections({
       ...options,
-      protocol: () => this.#protocol,
+      traits: () => this.traits,
       createTransport: (link) => this.#createTransport(link),
       brokers: () => this.metadata.brokers,
       onFailure: () => this.#onConnectionFailure(),
@@ -134,7 +110,7 @@ export class Cluster {
     this.metadata = new Metadata({
       clock: options.host.clock,
       logger: options.logger,
-      speaksKafka: () => this.#protocol === "kafka",
+      traits: () => this.traits,
       maxAgeMs: options.metadataMaxAgeMs,
       closing: this.#closing.signal,
       isSuspect: (nodeId) => this.connection(nodeId)?.suspect ?? true,
@@ -179,30 +155,42 @@ export class Cluster {
   /** Sends a request, and retries retriable errors until the timeout. A request that is retried may already have had its effect.
    * @throws ProtocolError the error of the broker; ConnectionError naming every broker that was tried; or the signal's reason */
   call<K extends CallName>(name: K, call: CallOf<K>, limits: CallLimits = {}): Promise<AnswerTo<K>> {
-    return this.#retry(name, limits, (transport, attemptLimits) => transport.call(name, call, attemptLimits));
+    return this.retry(name, limits, (transport, attemptLimits) => transport.call(name, call, attemptLimits));
   }
 
   /** Like {@link call}, for requests of the Kafka protocol that have no counterpart among the calls. */
   callKafka<T>(name: string, run: (attempt: KafkaAttempt) => Promise<T>, limits: CallLimits = {}): Promise<T> {
-    return this.#retry(name, limits, (transport, attemptLimits) => {
+    return this.retry(name, limits, (transport, attemptLimits) => {
       assert(transport instanceof KafkaTransport, `${name} is sent to a cluster that speaks gRPC`);
       return run(new KafkaAttempt(this.kafka, transport, attemptLimits));
     });
   }
 
-  /** Null until a broker has been reached, unless the client's options name the protocol. */
-  get knownProtocol(): Protocol | null {
-    return this.#protocol;
+  /** Final once a broker has responded. */
+  get traits(): Traits {
+    return traitsOf(this.#protocol);
+  }
+
+  /** The final traits.
+   * @throws as {@link call} */
+  async detectTraits(limits: CallLimits): Promise<Traits> {
+    return traitsOf(await this.protocol(limits));
+  }
+
+  /** The ids that the transport has seen or made up. Empty if it never needs to translate between names and ids. */
+  get topicIds(): TopicIds {
+    return this.kafka.topicIds;
   }
 
   /** Returns the protocol of the cluster. If that is `kafka`, {@link kafka} then knows what the brokers support.
    * @throws as {@link call} */
   async protocol(limits: CallLimits = {}): Promise<Protocol> {
     if (this.#protocol === "grpc" || this.kafka.isReached) return this.#protocol ?? "kafka";
-    return this.#retry("metadata", limits, (transport) => Promise.resolve(transport instanceof KafkaTransport ? "kafka" : "grpc"));
+    return this.retry("metadata", limits, (transport) => Promise.resolve(transport instanceof KafkaTransport ? "kafka" : "grpc"));
   }
 
-  async #retry<T>(name: string, limits: CallLimits, attemptOn: (transport: Transport, limits: AttemptLimits) => Promise<T>): Promise<T> {
+  /** Like {@link call}, for any method of a transport. */
+  async retry<T>(name: string, limits: CallLimits, attemptOn: (transport: Transport, limits: AttemptLimits) => Promise<T>): Promise<T> {
     const { clock, random } = this.host;
     const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
@@ -227,8 +215,8 @@ export class Cluster {
           // If any broker can answer, connecting has a short timeout of its own, so that an unreachable broker is soon passed over.
           // Both timeouts are extended by the backoff.
           if (node === undefined)
-            await this.#connectTo(connection, name, Math.min(leftMs, connection.patience.connectAttemptMs + connection.backoffMs), signal);
-          nextAttemptMs = Math.max(nextAttemptMs, connection.patience.minAttemptMs);
+            await this.#connectTo(connection, name, Math.min(leftMs, this.traits.connectAttemptMs + connection.backoffMs), signal);
+          nextAttemptMs = Math.max(nextAttemptMs, this.traits.minAttemptMs);
           const answer = await attemptOn(connection.transport, {
             timeoutMs: Math.min(leftMs, nextAttemptMs + connection.backoffMs),
             untilMs,

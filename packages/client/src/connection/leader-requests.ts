@@ -1,6 +1,5 @@
-import { createChildSignal, delay, messageOf } from "@ottla/runtime";
+import { backoffMs, createChildSignal, delay, messageOf } from "@ottla/runtime";
 import { errorName, type pb, ProtocolError, uuidFromBytes, type ErrorFields } from "@ottla/protocol";
-import { backoffMs } from "./backoff.ts";
 import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";
 import { errorOfResponse } from "../response-error.ts";

@@ -2,13 +2,6 @@ import type { pb, ProtocolError } from "@ottla/protocol";
 import { requestFromLeaders, type PartitionRequest } from "./leader-requests.ts";
 import type { CallLimits, Cluster } from "./cluster.ts";
 
-/** Special timestamps of ListOffsets. */
-export const LATEST_TIMESTAMP = -1;
-export const EARLIEST_TIMESTAMP = -2;
-export const MAX_TIMESTAMP = -3;
-export const EARLIEST_LOCAL_TIMESTAMP = -4;
-export const LATEST_TIERED_TIMESTAMP = -5;
-
 export interface OffsetRequest extends PartitionRequest {
   /** Milliseconds since the Unix epoch, or one of the special timestamps. */
   readonly timestamp: number;

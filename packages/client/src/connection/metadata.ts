@@ -2,7 +2,8 @@ import { abortable, type Address, type Clock, createChildSignal, delay, type Log
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
-import { isWholeClusterError } from "./connect-errors.ts";
+import { isWholeClusterError } from "../transport/connect-errors.ts";
+import type { Traits } from "../transport/traits.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import { Topics, type PartitionInfo, type TopicInfo } from "./topics.ts";
 import { WatchedTopics } from "./watched-topics.ts";
@@ -14,7 +15,7 @@ export interface MetadataOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly maxAgeMs: number;
-  readonly speaksKafka: () => boolean;
+  readonly traits: () => Traits;
   /** Aborts when the client closes. */
   readonly closing: AbortSignal;
   /** Whether the node cannot be reached, or does not answer. */
@@ -60,7 +61,7 @@ export class Metadata {
 
   constructor(options: MetadataOptions) {
     this.#options = options;
-    this.#topics = new Topics(options.logger, options.speaksKafka);
+    this.#topics = new Topics(options.logger, options.traits);
     this.#leaderSearch = new LeaderSearch(options.clock, () => this.#refreshInBackground());
     const onClosing = (): void => {
       this.#ageTimer?.cancel();

@@ -1,4 +1,5 @@
 import { type Clock, errorLogger, type Logger, type Timer } from "@ottla/runtime";
+import type { Traits } from "../transport/traits.ts";
 
 /**
  * How long an outage lasts before it is logged: longer than a node takes to start, but short enough for a user who is watching a silent
@@ -9,8 +10,7 @@ const REPORT_AFTER_MS = 3_000;
 export interface OutageWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Whether the client is known to speak Kafka's protocol, so that its cluster may not be Ottla. */
-  readonly speaksKafka?: () => boolean;
+  readonly traits?: () => Traits;
   /** Whether any broker has ever answered this client. */
   readonly hasEverAnswered: () => boolean;
   /** Whether any broker that has answered before still seems to be up. */
@@ -69,7 +69,7 @@ export class OutageWatch {
     if (isAnyReachable() || error === null) return;
     this.#reportedMs = clock.monotonicMs();
     const what = this.#options.isOnlyBootstrapReachable?.() === true ? "only the bootstrap address answers" : "no broker answers any more";
-    const orStart = this.#options.speaksKafka?.() === true ? "" : ". If you use Ottla, start a node with: ottla start";
+    const orStart = this.#options.traits?.().isAlwaysOttla === false ? "" : ". If you use Ottla, start a node with: ottla start";
     const text = hasEverAnswered()
       ? `${what}: ${error}. Trying again`
       : `no broker has answered yet: ${error}. Trying again; check the option bootstrap, and that the brokers run${orStart}`;

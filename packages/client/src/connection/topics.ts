@@ -3,17 +3,14 @@ import type { Logger } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { errorName, errors, ProtocolError, uuidFromBytes, type ErrorName, type Uuid } from "@ottla/protocol";
 import { detailsOf } from "../response-error.ts";
+import { type Traits, traitsOf } from "../transport/traits.ts";
+import { MAX_STALE_MS } from "../transport/transport.ts";
 
 /**
  * How long a topic that brokers report as unknown is retried. It may have just been created; brokers learn of a new topic in much less than
  * this time.
  */
 const UNKNOWN_TOPIC_GRACE_MS = 2_000;
-/**
- * The metadata of a broker is outdated for at most this long. If brokers still report an older leader epoch or topic id after this time,
- * the client accepts the older value.
- */
-export const MAX_STALE_MS = 10_000;
 
 export interface PartitionInfo {
   readonly partition: number;
@@ -57,16 +54,16 @@ export interface TopicProblem {
 /** The cached metadata of topics. Brokers may answer with outdated metadata, so for each partition the newest leader epoch wins. */
 export class Topics {
   readonly #logger: Logger;
-  readonly #speaksKafka: () => boolean;
+  readonly #traits: () => Traits;
   readonly #byName = new Map<string, TopicInfo>();
   readonly #byId = new Map<Uuid, TopicInfo>();
   readonly #problems = new Map<string, TopicProblem>();
   /** The ids that topics had before they were deleted and created again, by name. */
   readonly #replaced = new Map<string, { readonly id: Uuid; readonly sinceMs: number }>();
 
-  constructor(logger: Logger, speaksKafka: () => boolean = () => false) {
+  constructor(logger: Logger, traits: () => Traits = () => traitsOf(null)) {
     this.#logger = logger;
-    this.#speaksKafka = speaksKafka;
+    this.#traits = traits;
   }
 
   byName(name: string): TopicInfo | undefined {
@@ -81,7 +78,7 @@ export class Topics {
   error(name: string, nowMs: number): ProtocolError | null {
     const problem = this.#problems.get(name);
     if (problem === undefined) return null;
-    const howToCreate = this.#speaksKafka() ? "admin.createTopic" : ottlaCommand("topic create", [name]);
+    const howToCreate = this.#traits().isAlwaysOttla ? ottlaCommand("topic create", [name]) : "admin.createTopic";
     return permanentError(problem, { name, howToCreate }, this.#byName.has(name), nowMs);
   }
 

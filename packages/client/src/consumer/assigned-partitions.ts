@@ -1,4 +1,4 @@
-import type { TopicPartition } from "./api.ts";
+import type { TopicPartition } from "../records.ts";
 import { AssignedTopics } from "./assigned-topics.ts";
 import { findAssignedPartitions, isUnstableOffsetError, setStartOfAddedPartitions, type AssignmentOptions } from "./assignment.ts";
 import { MissingTopics } from "./missing-topics.ts";

@@ -1,9 +1,10 @@
 import { deadline, delay, messageOf } from "@ottla/runtime";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ConsumeError } from "../errors.ts";
+import type { TopicCodecs } from "../topic/topic-codecs.ts";
+import { LATEST_TIMESTAMP } from "../transport/timestamps.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Commits } from "./commits.ts";
 import { resolveSeekTargets, offsetsAt } from "./locate.ts";
@@ -14,6 +15,7 @@ const UNSTABLE_OFFSET_RETRY_MS = 200;
 
 export interface AssignmentOptions {
   readonly cluster: Cluster;
+  readonly topicCodecs: TopicCodecs;
   readonly settings: ConsumerSettings;
   /** Reads and commits the offsets of the consumer's group; null without a group. */
   readonly commits: Commits | null;

@@ -1,4 +1,4 @@
-import type { Cluster } from "../connection/cluster.ts";
+import type { ClientContext } from "../client-context.ts";
 import { OptionError, type RecordDecodeError } from "../errors.ts";
 import { describeValue, rejectUnknownOptions } from "../options.ts";
 import { checkedName } from "../topic/topic.ts";
@@ -22,13 +22,13 @@ export function onDecodeErrorSetting(option: OnDecodeError | undefined): OnDecod
 
 /** Carries out a consumer's option `onDecodeError`. */
 export class BadRecords {
-  readonly #cluster: Cluster;
+  readonly #client: ClientContext;
   readonly #policy: OnDecodeError;
   readonly #group: string | null;
   #deadLetters: DeadLetterWriter | null = null;
 
-  constructor(cluster: Cluster, policy: OnDecodeError, group: string | null) {
-    this.#cluster = cluster;
+  constructor(client: ClientContext, policy: OnDecodeError, group: string | null) {
+    this.#client = client;
     this.#policy = policy;
     this.#group = group;
   }
@@ -38,11 +38,11 @@ export class BadRecords {
   async handle(record: RawRecord, error: RecordDecodeError): Promise<void> {
     if (this.#policy === "stop") throw error;
     if (this.#policy !== "skip") {
-      this.#deadLetters ??= new DeadLetterWriter(this.#cluster, this.#policy.deadLetterTopic, this.#group);
+      this.#deadLetters ??= new DeadLetterWriter(this.#client, this.#policy.deadLetterTopic, this.#group);
       return await this.#deadLetters.add(record, error, 0);
     }
     const { topic, partition, offset } = record;
-    this.#cluster.logger.warn(
+    this.#client.cluster.logger.warn(
       { topic, partition, offset, error: error.message },
       `the record of ${topic}-${partition} at offset ${offset} cannot be decoded and is skipped`,
     );

@@ -1,8 +1,8 @@
 import { encodeBatch, MAX_DECODED_HEADERS, type RecordToEncode } from "@ottla/protocol";
 import { expect, test } from "vitest";
+import type { ConsumerRecord } from "../records.ts";
 import { failure } from "../testing/failure.test.kit.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
-import type { ConsumerRecord } from "./api.ts";
 
 const HEADER = { key: "", value: null };
 const recordWith = (headerCount: number, value: Uint8Array | null = null): RecordToEncode => ({

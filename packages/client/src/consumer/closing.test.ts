@@ -1,8 +1,8 @@
 import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import type { Ottla } from "../ottla.ts";
+import type { ConsumerRecord } from "../records.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
-import type { ConsumerRecord } from "./api.ts";
 import { fill, numbers } from "./consumer.test.kit.ts";
 import type { Consumer } from "./consumer.ts";
 

@@ -2,9 +2,9 @@ import { abortable, deadline, type Timer } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
-import type { LateCommits } from "../kafka/groups/late-commits.ts";
+import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
+import type { LateCommits } from "./group/classic/late-commits.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
-import type { TopicPartition, TopicPartitionOffset } from "./api.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
 import { TransactionOffsets } from "./transaction-offsets.ts";
@@ -184,10 +184,9 @@ export class Commits {
     const isStuck = nowMs - sinceMs > MAX_UNSTABLE_MS;
     const labels = unstable.map(({ label }) => label).join(", ");
     const why = `a transaction that commits offsets of group "${this.#group}" for ${labels} is still open`;
-    const advice =
-      this.#cluster.knownProtocol === "kafka"
-        ? "if its process has died, it ends after its transactionTimeoutMs"
-        : "ottla transaction list --open shows it, and ottla transaction abort ends it";
+    const advice = this.#cluster.traits.isAlwaysOttla
+      ? "ottla transaction list --open shows it, and ottla transaction abort ends it"
+      : "if its process has died, it ends after its transactionTimeoutMs";
     if (!isStuck && nowMs - this.#waitLoggedMs >= LOG_INTERVAL_MS) {
       this.#waitLoggedMs = nowMs;
       const text = `group "${this.#group}" waits for the end of a transaction that commits its offsets; ${advice}`;

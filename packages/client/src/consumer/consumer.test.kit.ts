@@ -1,5 +1,5 @@
+import type { ConsumerRecord } from "../records.ts";
 import type { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
-import type { ConsumerRecord } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
 
 export const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, n) => String(from + n));

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
+import type { ConsumerRecord } from "../records.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { json } from "../topic/codec.ts";
 import { topic } from "../topic/topic.ts";
-import type { ConsumerRecord } from "./api.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 
 describe("a consumer", () => {

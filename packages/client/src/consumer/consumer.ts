@@ -1,25 +1,18 @@
 import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
 import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
+import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
-import { LATEST_TIMESTAMP } from "../connection/list-offsets.ts";
-import { limitSilence } from "../connection/silence-limit.ts";
-import { measureLag, type PartitionValue } from "../telemetry/lag.ts";
+import type { ConsumerBatch, TopicPartition, TopicPartitionOffset } from "../records.ts";
+import type { PartitionValue } from "../telemetry/partition-gauge.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import type { ClassicAssignor } from "../kafka/groups/assignor.ts";
+import { LATEST_TIMESTAMP } from "../transport/timestamps.ts";
+import type { ClassicAssignor } from "./group/classic/assignor.ts";
 import type { Topic } from "../topic/topic.ts";
-import type {
-  ConsumerBatch,
-  ConsumerLag,
-  ConsumerStall,
-  ExactlyOnceOptions,
-  RunOptions,
-  SeekTarget,
-  TopicPartition,
-  TopicPartitionOffset,
-} from "./api.ts";
+import type { ConsumerLag, ConsumerStall, ExactlyOnceOptions, RunOptions, SeekTarget } from "./api.ts";
+import { measureLag } from "./measure-lag.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
 import { Commits, type OffsetToStore } from "./commits.ts";
 import { AssignedPartitions } from "./assigned-partitions.ts";
@@ -46,6 +39,7 @@ const CENTURY_MS = 100 * 365 * 86_400_000;
  * close the consumer: the next one continues after the last record that was delivered.
  */
 export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
+  readonly #client: ClientContext;
   readonly #cluster: Cluster;
   readonly #settings: ConsumerSettings;
   readonly #commits: Commits | null;
@@ -67,18 +61,20 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** @internal */
   constructor(
-    cluster: Cluster,
+    client: ClientContext,
     options: ConsumerOptions | GroupConsumerOptions<string | Topic<unknown, unknown>>,
     onClosed: (consumer: Consumer<R>) => void,
   ) {
+    const { cluster } = client;
+    this.#client = client;
     this.#cluster = cluster;
     this.#settings = consumerSettings(options);
     // A codec that cannot work with this client says so now, and not in the middle of a rebalance.
-    for (const { codecs } of this.#settings.assignments) cluster.topicCodecs.bindTopic(codecs);
-    for (const codecs of this.#settings.membership?.codecs.values() ?? []) cluster.topicCodecs.bindTopic(codecs);
+    for (const { codecs } of this.#settings.assignments) client.topicCodecs.bindTopic(codecs);
+    for (const codecs of this.#settings.membership?.codecs.values() ?? []) client.topicCodecs.bindTopic(codecs);
     this.#commits = this.#settings.group === null ? null : new Commits(cluster, this.#settings.group);
-    this.#rebalanceScope = cluster.callbacks.child();
-    const source = { cluster, settings: this.#settings, signal: this.#closing.signal };
+    this.#rebalanceScope = client.callbacks.child();
+    const source = { cluster, topicCodecs: client.topicCodecs, settings: this.#settings, signal: this.#closing.signal };
     const { membership, group } = this.#settings;
     this.#groupPartitions =
       membership === null || this.#commits === null
@@ -93,7 +89,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     this.#source = this.#groupPartitions ?? new AssignedPartitions({ ...source, commits: this.#commits });
     this.#stallWatch = new StallWatch(cluster, this.#settings, this.#source);
     this.#reader = new Reader({
-      cluster,
+      client,
       group,
       source: this.#source,
       count: this.#settings.count,
@@ -119,7 +115,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onClosed(this);
     };
     if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
-    if (cluster.telemetry !== null) this.reportLag(cluster.telemetry);
+    if (client.telemetry !== null) this.reportLag(client.telemetry);
     if (signal?.aborted) void this.close();
   }
 
@@ -421,8 +417,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     await (this.#closed ??= this.#close());
     const silence = new AbortController();
-    const mayWaitForSend = (): boolean => this.#cluster.shutdownSinceMs !== null && this.#cluster.busyProducers.size > 0;
-    using _ = limitSilence(this.#cluster, (reason) => silence.abort(reason), mayWaitForSend);
+    const { shutdown } = this.#client;
+    using _ = shutdown.limitSilence(
+      (reason) => silence.abort(reason),
+      () => shutdown.mayWaitForSend,
+    );
     const limit = deadline(this.#cluster.host.clock, CALLBACK_TIMEOUT_MS, "The callback of run", silence.signal);
     try {
       await abortable(this.#callbacksEnded(), limit.signal);

@@ -1,10 +1,10 @@
 import { messageOf } from "@ottla/runtime";
 import { ConsumeError, RecordDecodeError } from "../errors.ts";
+import type { ReceivedRecord } from "../records.ts";
 import { AsyncSchemaError } from "../topic/standard-schema.ts";
 import type { CodecStep } from "../topic/topic-codec.ts";
 import type { BoundCodecs } from "../topic/topic-codecs.ts";
 import { tombstoneError } from "../topic/topic.ts";
-import type { ReceivedRecord } from "./api.ts";
 import type { Partition, RawRecord } from "./partition.ts";
 import { DeliveredRecord } from "./record.ts";
 

@@ -1,6 +1,6 @@
 import { abortable } from "@ottla/runtime";
 import { RecordDecodeError } from "../errors.ts";
-import type { ConsumerBatch, ReceivedRecord } from "./api.ts";
+import type { ConsumerBatch, ReceivedRecord } from "../records.ts";
 import type { BadRecords } from "./bad-records.ts";
 import { decodeRecord, decodeRecords } from "./decode.ts";
 import type { Cursor, Partition, RawRecord } from "./partition.ts";

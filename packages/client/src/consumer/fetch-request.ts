@@ -1,5 +1,5 @@
 import type { Cluster } from "../connection/cluster.ts";
-import type { FetchRequest } from "../connection/transport.ts";
+import type { FetchRequest } from "../transport/transport.ts";
 import { LogIdentity } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -19,7 +19,7 @@ export function fetchRequest(
   };
   const nowMs = cluster.host.clock.monotonicMs();
   const fetchOffset = (partition: Partition): number => {
-    if (cluster.kafka.topicIds.byId(partition.topic.id)?.isMadeUp !== true) return partition.fetchOffset;
+    if (cluster.topicIds.byId(partition.topic.id)?.isMadeUp !== true) return partition.fetchOffset;
     partition.logIdentity ??= new LogIdentity();
     return partition.logIdentity.onFetch(partition.fetchOffset, nowMs, maxWaitMs);
   };

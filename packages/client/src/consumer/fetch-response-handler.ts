@@ -1,6 +1,5 @@
-import { messageOf } from "@ottla/runtime";
+import { backoffMs, messageOf } from "@ottla/runtime";
 import { errorName, errors, uuidFromBytes, type pb } from "@ottla/protocol";
-import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { type ConsumeError } from "../errors.ts";
 import { bufferBatches, reactionToFetchError } from "./fetched-partition.ts";

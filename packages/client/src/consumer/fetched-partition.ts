@@ -2,17 +2,10 @@ import { messageOf } from "@ottla/runtime";
 import { batches, errorName, errors, type ErrorName, type pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { ConsumeError } from "../errors.ts";
-import { AbortedRecords } from "../connection/aborted-records.ts";
+import { AbortedRecords } from "../transport/aborted-records.ts";
 import type { Partition } from "./partition.ts";
 import { errorOfResponse } from "../response-error.ts";
 
-/**
- * How long a storage error is retried. An error that outlasts a restart or a change of leaders comes from damaged files, and the
- * application must then decide how to continue.
- */
-const STORAGE_RETRY_MS = 10_000;
-/** Kafka reports an offline disk until the leader has moved, and a failed read from remote storage as UNKNOWN_SERVER_ERROR. */
-const KAFKA_RETRY_MS = 300_000;
 const NO_LEADER_EPOCH = -1;
 
 /** Errors that are not retriable in general, but are for a fetch: the broker may not know the topic yet. */
@@ -68,7 +61,7 @@ export function reactionToFetchError(
   partition: Partition,
   response: pb.FetchedPartition,
   nowMs: number,
-  { logger, knownProtocol }: Pick<Cluster, "logger" | "knownProtocol">,
+  { logger, traits }: Pick<Cluster, "logger" | "traits">,
 ): ConsumeError | "out-of-range" | "retry" {
   const cause = errorOfResponse(response, errors[errorName(response.errorCode)].meaning);
   const { error, message: why } = cause;
@@ -81,18 +74,17 @@ export function reactionToFetchError(
       cause,
     );
   const { fetchState } = partition;
-  const isKafka = knownProtocol === "kafka";
-  if (error === "KAFKA_STORAGE_ERROR" || (isKafka && error === "UNKNOWN_SERVER_ERROR")) {
+  if (traits.storageErrors.includes(error)) {
     if (fetchState.storageErrorsSinceMs === null) {
       fetchState.storageErrorsSinceMs = nowMs;
       const { topic, partition: number, fetchOffset: offset } = partition;
       const fields = { topic: topic.name, partition: number, offset, code: error, error: why };
       logger.warn(fields, "the broker cannot read the partition; trying again");
     }
-    const retryMs = isKafka ? KAFKA_RETRY_MS : STORAGE_RETRY_MS;
+    const retryMs = traits.storageRetryMs;
     if (nowMs - fetchState.storageErrorsSinceMs < retryMs) return "retry";
     return failed(
-      `${why} (this error has lasted ${retryMs / 1000} s; ${isKafka ? "see the log of the broker" : "seek past this offset to continue"})`,
+      `${why} (this error has lasted ${retryMs / 1000} s; ${traits.isAlwaysOttla ? "seek past this offset to continue" : "see the log of the broker"})`,
     );
   }
   fetchState.storageErrorsSinceMs = null;

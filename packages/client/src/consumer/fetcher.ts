@@ -1,7 +1,7 @@
 import type { Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
-import { SUSPECT_AFTER_MS } from "../connection/pending-requests.ts";
-import type { FetchRequest } from "../connection/transport.ts";
+import { SUSPECT_AFTER_MS } from "../transport/pending-requests.ts";
+import type { FetchRequest } from "../transport/transport.ts";
 import type { ConsumeError } from "../errors.ts";
 import { FetchResponseHandler, type SentPartition } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
@@ -17,8 +17,6 @@ import type { ConsumerSettings } from "./settings.ts";
 const MAX_BACKLOG_FETCHES = 3;
 /** The limit of concurrent long polls to one broker for idle partitions: those that are fetched up to their high watermark. */
 const MAX_IDLE_FETCHES = 5;
-/** How much longer than `maxWaitMs` a fetch may take before it times out. Kafka may be far away, or read from remote storage. */
-const RESPONSE_SLACK_MS = { grpc: 3_000, kafka: 30_000 };
 /** An upper bound of the size of one partition in a request, with its share of the other fields. */
 const PARTITION_REQUEST_BYTES = 72;
 
@@ -161,10 +159,9 @@ export class Fetcher {
     return node !== null && this.#options.cluster.connection(node)?.suspect !== false;
   }
 
-  /** Kafka's request has one rack for all its partitions, so those that must not be sent to a replica need a request without one. */
   #apart(partitions: readonly Partition[], nowMs: number): (readonly Partition[])[] {
     const { cluster, settings } = this.#options;
-    if (settings.rack === "" || cluster.knownProtocol !== "kafka") return [partitions];
+    if (settings.rack === "" || !cluster.traits.hasOneRackPerFetch) return [partitions];
     return [true, false].map((wanted) => partitions.filter((each) => each.fetchState.readReplica.mustFetchFromLeader(nowMs) === wanted));
   }
 
@@ -210,7 +207,7 @@ export class Fetcher {
     this.#budget.expectedBytes += fetch.expectedBytes;
     connection.transport
       .fetch(request, {
-        timeoutMs: settings.maxWaitMs + RESPONSE_SLACK_MS[cluster.knownProtocol ?? "grpc"] + connection.backoffMs,
+        timeoutMs: settings.maxWaitMs + cluster.traits.fetchSlackMs + connection.backoffMs,
         // After this long without a response the broker is suspected to be down.
         suspectAfterMs: settings.maxWaitMs + SUSPECT_AFTER_MS,
         signal: this.#closing.signal,
@@ -221,7 +218,7 @@ export class Fetcher {
           this.#release(fetch);
           const hasWaited = cluster.host.clock.monotonicMs() - sentMs >= settings.maxWaitMs / 2;
           const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);
-          if (wasQuiet && cluster.knownProtocol === "kafka" && awaited(fetch).length > 0) this.#mergeLongPolls(fetch);
+          if (wasQuiet && cluster.traits.longPollOccupiesConnection && awaited(fetch).length > 0) this.#mergeLongPolls(fetch);
           // Only the first partition with records may exceed the limits of a fetch, so a large batch further back would never fit.
           const leftOut = this.#responses.onResponse(sent, response);
           if (leftOut.size > 0) this.#partitions = moveToFront(this.#partitions, leftOut);

@@ -1,9 +1,9 @@
 import { delay, silentLogger } from "@ottla/runtime";
 import { describe, expect, test } from "vitest";
 import { ClosedError, OptionError } from "../errors.ts";
+import type { ConsumerRecord } from "../records.ts";
 import { failure } from "../testing/failure.test.kit.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
-import type { ConsumerRecord } from "./api.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 import type { Consumer } from "./consumer.ts";
 

@@ -1,7 +1,8 @@
 import { ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../connection/list-offsets.ts";
+import { listOffsets } from "../connection/list-offsets.ts";
 import { ConsumeError } from "../errors.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../transport/timestamps.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Partition } from "./partition.ts";
 

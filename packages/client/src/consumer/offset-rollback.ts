@@ -47,8 +47,7 @@ export class OffsetRollback implements RestoreCheck {
     // Commits go on meanwhile, so only what holds both before and after the request is certain.
     const before = new Map(this.#lowest);
     for (const [partition, { offset, pending }] of await this.#fetchOffsets([...before.keys()], limits)) {
-      // Kafka confirms the commit of a transaction while its offsets are still pending.
-      if (pending && this.#cluster.knownProtocol === "kafka") continue;
+      if (pending && this.#cluster.traits.confirmsCommitBeforeMarkers) continue;
       const expected = Math.min(before.get(partition) ?? -1, this.#lowest.get(partition) ?? -1);
       // A missing offset proves nothing: it is deleted with its topic.
       if (offset < 0 || offset >= expected) continue;

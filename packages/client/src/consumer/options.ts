@@ -1,5 +1,6 @@
+import type { TopicPartition } from "../records.ts";
 import type { Topic } from "../topic/topic.ts";
-import type { Assignable, OnDecodeError, TopicPartition } from "./api.ts";
+import type { Assignable, OnDecodeError } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
 
 /** How a consumer reads and commits. */

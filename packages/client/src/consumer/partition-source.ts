@@ -1,4 +1,4 @@
-import type { TopicPartition } from "./api.ts";
+import type { TopicPartition } from "../records.ts";
 import type { Cursor } from "./partition.ts";
 import type { Partitions } from "./partitions.ts";
 

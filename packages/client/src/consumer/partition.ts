@@ -1,9 +1,9 @@
 import type { BatchHeader } from "@ottla/protocol";
 import type { ConsumeError } from "../errors.ts";
 import type { TopicInfo } from "../connection/topics.ts";
+import type { ReceivedRecord } from "../records.ts";
 import type { BoundCodecs } from "../topic/topic-codecs.ts";
 import type { Topic } from "../topic/topic.ts";
-import type { ReceivedRecord } from "./api.ts";
 import type { CodecWait } from "./codec-wait.ts";
 import { FetchState } from "./fetch-state.ts";
 import type { LogIdentity } from "./log-identity.ts";

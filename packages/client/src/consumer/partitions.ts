@@ -2,7 +2,8 @@ import { abortable, messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { ConsumeError } from "../errors.ts";
-import type { TopicPartition } from "./api.ts";
+import type { TopicPartition } from "../records.ts";
+import type { TopicCodecs } from "../topic/topic-codecs.ts";
 import { Fetcher } from "./fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
 import type { LogChange } from "./log-identity.ts";
@@ -12,6 +13,7 @@ import type { ConsumerSettings } from "./settings.ts";
 
 export interface PartitionsOptions {
   readonly cluster: Cluster;
+  readonly topicCodecs: TopicCodecs;
   readonly settings: ConsumerSettings;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
@@ -102,7 +104,7 @@ export class Partitions {
     this.#all.push(...partitions);
     for (const partition of partitions) {
       partition.paused ||= this.#pausedByLabel.get(partition.label) ?? this.#allPaused;
-      partition.boundCodecs = this.#options.cluster.topicCodecs.bindTopic(partition.codecs);
+      partition.boundCodecs = this.#options.topicCodecs.bindTopic(partition.codecs);
     }
     this.#fetcher.add(partitions);
   }

@@ -1,9 +1,10 @@
 import { isThenable, onAbort } from "@ottla/runtime";
+import type { ClientContext } from "../client-context.ts";
 import { ClosedError } from "../errors.ts";
-import type { Cluster } from "../connection/cluster.ts";
-import { withProcessSpans } from "../telemetry/exactly-once.ts";
+import type { ConsumerBatch } from "../records.ts";
+import { withProcessSpans } from "./run/process-spans.ts";
 import type { Delivered } from "../telemetry/telemetry.ts";
-import type { ConsumerBatch, ExactlyOnceOptions, OnDecodeError, RunOptions } from "./api.ts";
+import type { ExactlyOnceOptions, OnDecodeError, RunOptions } from "./api.ts";
 import { BadRecords } from "./bad-records.ts";
 import type { Commits } from "./commits.ts";
 import { DeliveryTracker, type RecordBudget } from "./delivery-tracker.ts";
@@ -18,7 +19,7 @@ import { ParallelRun } from "./run/parallel-run.ts";
 import { exactlyOnceSettings, runSettings, type RunSettings } from "./run/settings.ts";
 
 export interface ReaderOptions {
-  readonly cluster: Cluster;
+  readonly client: ClientContext;
   readonly group: string | null;
   /** Decides which partitions the consumer reads: those that the program names, or those that its group assigns. */
   readonly source: PartitionSource;
@@ -52,8 +53,8 @@ export class Reader<R> {
   constructor(options: ReaderOptions) {
     this.#options = options;
     this.#budget = { left: options.count };
-    const { cluster, onDecodeError, group, source, closing } = options;
-    this.#badRecords = onDecodeError === null ? null : new BadRecords(cluster, onDecodeError, group);
+    const { client, onDecodeError, group, source, closing } = options;
+    this.#badRecords = onDecodeError === null ? null : new BadRecords(client, onDecodeError, group);
     this.#delivery = new DeliveryTracker(source, this.#budget, this.#badRecords, closing);
   }
 
@@ -102,13 +103,13 @@ export class Reader<R> {
   /** @param commits the commits of the consumer's group
    * @param name a name that no other running consumer of the group has */
   async runExactlyOnce(options: ExactlyOnceOptions<R>, commits: Commits, name: string): Promise<void> {
-    const { cluster, source, group, closing, onFenced } = this.#options;
+    const { client, source, group, closing, onFenced } = this.#options;
     const untraced = exactlyOnceSettings(options);
-    const settings = cluster.telemetry === null ? untraced : withProcessSpans(untraced, cluster.telemetry, group);
+    const settings = client.telemetry === null ? untraced : withProcessSpans(untraced, client.telemetry, group);
     const signals = options.signal === undefined ? [closing] : [closing, options.signal];
     const transactionalId = `${group}-${name}`;
     const delivery = this.#delivery;
-    const run = { cluster, settings, source, delivery, commits, transactionalId, signals, onFenced };
+    const run = { client, settings, source, delivery, commits, transactionalId, signals, onFenced };
     await this.#run(() => new ExactlyOnceRun(run).run());
   }
 
@@ -119,10 +120,10 @@ export class Reader<R> {
   }
 
   async #runAndCleanUp(run: () => Promise<void>): Promise<void> {
-    const { cluster, closing, finishClose } = this.#options;
+    const { client, closing, finishClose } = this.#options;
     try {
       // A sequential run awaits its callbacks itself, so they need not be tracked one by one.
-      await cluster.callbacks.track(run());
+      await client.callbacks.track(run());
     } finally {
       this.#end();
       if (closing.aborted) await finishClose();
@@ -130,8 +131,8 @@ export class Reader<R> {
   }
 
   async #runSequentially(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
-    const { cluster, group, closing, source } = this.#options;
-    const attempt = attemptFunction(cluster, settings, group);
+    const { client, group, closing, source } = this.#options;
+    const attempt = attemptFunction(client, settings, group);
     const take = settings.each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch();
     // When the signal aborts, interrupt the wait for records, so that the loop ends.
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
@@ -158,17 +159,17 @@ export class Reader<R> {
   }
 
   async #runInParallel(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
-    const { cluster, group, closing, source } = this.#options;
-    const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, settings.deadLetterTopic, group);
+    const { client, group, closing, source } = this.#options;
+    const deadLetters = settings.deadLetterTopic === null ? null : new DeadLetterWriter(client, settings.deadLetterTopic, group);
     const caller = this.#options.commitsManually && settings.concurrency === 1 ? new CallingTask() : null;
     // Runs the callback with retries, and passes records that keep failing to the dead-letter topic, if there is one.
-    const attempts = new TaskRetrier(cluster, settings, group, deadLetters, this.#badRecords, caller);
+    const attempts = new TaskRetrier(client, settings, group, deadLetters, this.#badRecords, caller);
     const run = new ParallelRun({
       source,
       settings,
       budget: this.#budget,
       signals: signal === undefined ? [closing] : [closing, signal],
-      process: (task, runEnding, pause) => cluster.callbacks.track(attempts.process(task, runEnding, pause)),
+      process: (task, runEnding, pause) => client.callbacks.track(attempts.process(task, runEnding, pause)),
     });
     this.#parallel = { run, caller, isConcurrent: settings.concurrency > 1 || settings.order === "key" };
     try {
@@ -181,8 +182,8 @@ export class Reader<R> {
   }
 
   #iterator<T>(next: () => Delivered | undefined): AsyncIterator<T> {
-    const { cluster, group, closing, finishClose, source } = this.#options;
-    const { telemetry } = cluster;
+    const { client, group, closing, finishClose, source } = this.#options;
+    const { telemetry } = client;
     this.#begin();
     const take =
       telemetry === null

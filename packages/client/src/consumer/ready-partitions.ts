@@ -1,5 +1,6 @@
 import type { Cluster } from "../connection/cluster.ts";
 import type { ConsumeError } from "../errors.ts";
+import type { TopicCodecs } from "../topic/topic-codecs.ts";
 import { BatchDecoder } from "./batch-decoder.ts";
 import { CodecWait } from "./codec-wait.ts";
 import type { Fetcher } from "./fetcher.ts";
@@ -8,6 +9,7 @@ import type { ConsumerSettings } from "./settings.ts";
 
 interface ReadyPartitionsOptions {
   readonly cluster: Cluster;
+  readonly topicCodecs: TopicCodecs;
   readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes">;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
@@ -15,7 +17,7 @@ interface ReadyPartitionsOptions {
 
 /** Chooses the partition whose records are delivered next: partitions with buffered records take turns. */
 export class ReadyPartitions {
-  readonly #cluster: Cluster;
+  readonly #topicCodecs: TopicCodecs;
   readonly #decoder: BatchDecoder;
   readonly #onDecodable: (partition: Partition) => void;
   readonly #fetcher: Fetcher;
@@ -26,8 +28,12 @@ export class ReadyPartitions {
   decodesLazily = false;
 
   /** @param onDecodable called when a partition no longer waits for a codec */
-  constructor({ cluster, settings, signal }: ReadyPartitionsOptions, fetcher: Fetcher, onDecodable: (partition: Partition) => void) {
-    this.#cluster = cluster;
+  constructor(
+    { cluster, topicCodecs, settings, signal }: ReadyPartitionsOptions,
+    fetcher: Fetcher,
+    onDecodable: (partition: Partition) => void,
+  ) {
+    this.#topicCodecs = topicCodecs;
     this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes);
     this.#closing = signal;
     this.#onDecodable = onDecodable;
@@ -116,7 +122,7 @@ export class ReadyPartitions {
     // The partition may be fetched again.
     if (partition.fetchState.waiting !== null) this.#fetcher.schedule();
     if (this.#closing.aborted) wait?.cancel();
-    void wait?.run(this.#cluster.topicCodecs).then(() => this.#onDecodable(partition));
+    void wait?.run(this.#topicCodecs).then(() => this.#onDecodable(partition));
     return ready ?? "obsolete";
   }
 }

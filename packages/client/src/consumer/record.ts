@@ -1,5 +1,5 @@
 import type { Header } from "@ottla/protocol";
-import type { ReceivedRecord } from "./api.ts";
+import type { ReceivedRecord } from "../records.ts";
 
 type Fields<V, K> = Omit<ReceivedRecord<V, K>, "header">;
 

@@ -1,6 +1,6 @@
 import type { RecordCursor } from "@ottla/protocol";
+import type { ReceivedRecord } from "../records.ts";
 import type { Codec } from "../topic/codec.ts";
-import type { ReceivedRecord } from "./api.ts";
 import type { KeyValueDecoder } from "./key-value-decoder.ts";
 import { bufferView, headerBuffers } from "./record.ts";
 

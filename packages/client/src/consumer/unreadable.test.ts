@@ -2,11 +2,11 @@ import { silentLogger } from "@ottla/runtime";
 import { BATCH_HEADER_BYTES, stampAppendTime } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { ConsumeError, RecordDecodeError } from "../errors.ts";
+import type { ConsumerRecord } from "../records.ts";
 import { failure } from "../testing/failure.test.kit.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { json } from "../topic/codec.ts";
 import { topic } from "../topic/topic.ts";
-import type { ConsumerRecord } from "./api.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 
 describe("an offset that is not in the log", () => {

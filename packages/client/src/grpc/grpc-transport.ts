@@ -1,19 +1,19 @@
 import { abortable, type Runtime, type Session } from "@ottla/runtime";
 import { pb, ProtocolError, services } from "@ottla/protocol";
-import { timeoutForBroker } from "../connection/patience.ts";
-import type { RequestOptions } from "../connection/pending-requests.ts";
-import { MAX_FRAME_BYTES, RequestStream } from "../connection/request-stream.ts";
-import type { Security } from "../connection/security.ts";
-import type {
-  AnswerTo,
-  AttemptLimits,
-  BrokerLink,
-  CallName,
-  CallOf,
-  FetchRequest,
-  ProduceChannel,
-  Transport,
-} from "../connection/transport.ts";
+import type { RequestOptions } from "../transport/pending-requests.ts";
+import { MAX_FRAME_BYTES, RequestStream } from "../transport/request-stream.ts";
+import type { Security } from "../transport/security.ts";
+import {
+  type AnswerTo,
+  type AttemptLimits,
+  type BrokerLink,
+  type CallName,
+  type CallOf,
+  type FetchRequest,
+  type ProduceChannel,
+  timeoutForBroker,
+  type Transport,
+} from "../transport/transport.ts";
 import { errorOfResponse } from "../response-error.ts";
 import { produceFrame } from "./produce-frame.ts";
 
@@ -69,6 +69,10 @@ export class GrpcTransport implements Transport {
     const answer: { case: unknown; value?: unknown } = response.answer;
     if (!isAnswerTo(answer, name)) throw new ProtocolError("INVALID_REQUEST", `${label} answered ${name} with ${String(answer.case)}`);
     return answer.value;
+  }
+
+  async describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]> {
+    return [await this.call("describeLogDirs", { case: "describeLogDirs", value: { partitions: [] } }, limits)];
   }
 
   #stream<A extends { correlationId: number }>(service: string, decode: (frame: Uint8Array) => A): RequestStream<A> {

@@ -1,6 +1,6 @@
 import { errorName, errors, kafka, ProtocolError } from "@ottla/protocol";
-import { patience, timeoutForBroker } from "../connection/patience.ts";
-import type { AttemptLimits } from "../connection/transport.ts";
+import { traitsOf } from "../transport/traits.ts";
+import { type AttemptLimits, timeoutForBroker } from "../transport/transport.ts";
 import { ConnectionError } from "../errors.ts";
 import type { CoordinatorKey, KafkaCluster } from "./kafka-cluster.ts";
 import type { Body, ClientApi, VersionLimits } from "./kafka-stream.ts";
@@ -74,7 +74,7 @@ export class KafkaAttempt {
         : [coordinator.transactionalId, KEY_TYPE.transaction, "transactional id"];
     // A silent broker must leave time to ask another one.
     const { limits } = this;
-    const timeoutMs = Math.min(limits.timeoutMs, Math.max(patience.kafka.minAttemptMs, limits.timeoutMs / 3));
+    const timeoutMs = Math.min(limits.timeoutMs, Math.max(traitsOf("kafka").minAttemptMs, limits.timeoutMs / 3));
     const options = { ...limits, timeoutMs, minVersion: 1, what: "FindCoordinator" };
     const response = await this.broker.request("calls", kafka.apis.findCoordinator, { key, keyType, coordinatorKeys: [key] }, options);
     // From version 4 on the response is a list.

@@ -1,4 +1,4 @@
-import { MAX_STALE_MS } from "../connection/topics.ts";
+import { MAX_STALE_MS } from "../transport/transport.ts";
 
 /** A client that doubts its metadata asks the brokers in turn, so these responses do not all come from one that lags. */
 const MIN_RESPONSES = 5;

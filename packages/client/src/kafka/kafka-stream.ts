@@ -1,9 +1,9 @@
 import type { Clock, Frame, Logger, Runtime } from "@ottla/runtime";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
-import type { RequestOptions } from "../connection/pending-requests.ts";
-import { RequestStream } from "../connection/request-stream.ts";
-import type { Security } from "../connection/security.ts";
-import type { BrokerLink, Channel } from "../connection/transport.ts";
+import type { RequestOptions } from "../transport/pending-requests.ts";
+import { RequestStream } from "../transport/request-stream.ts";
+import type { Security } from "../transport/security.ts";
+import type { BrokerLink, Channel } from "../transport/transport.ts";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import { openKafkaConnection } from "./connection/open.ts";
 

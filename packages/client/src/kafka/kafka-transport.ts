@@ -1,6 +1,6 @@
 import { abortable, deadline, Limiter } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
-import type { RequestOptions } from "../connection/pending-requests.ts";
+import type { RequestOptions } from "../transport/pending-requests.ts";
 import type {
   AnswerTo,
   AttemptLimits,
@@ -10,9 +10,10 @@ import type {
   FetchRequest,
   ProduceChannel,
   Transport,
-} from "../connection/transport.ts";
+} from "../transport/transport.ts";
 import { connectionError } from "../errors.ts";
 import { KafkaAttempt } from "./attempt.ts";
+import { describeLogDirs } from "./calls/admin/cluster.ts";
 import { translateCall } from "./calls/table.ts";
 import type { KafkaCluster } from "./kafka-cluster.ts";
 import { type Body, type ClientApi, KafkaStream, type KafkaStreamOptions, type VersionLimits } from "./kafka-stream.ts";
@@ -60,6 +61,10 @@ export class KafkaTransport implements Transport {
 
   call<K extends CallName>(name: K, call: { readonly value: CallValue<K> }, limits: AttemptLimits): Promise<AnswerTo<K>> {
     return translateCall(new KafkaAttempt(this.#cluster, this, limits), name, call.value);
+  }
+
+  describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]> {
+    return describeLogDirs(new KafkaAttempt(this.#cluster, this, limits));
   }
 
   request<W, R>(lane: Lane, api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {

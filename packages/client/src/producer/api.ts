@@ -1,4 +1,4 @@
-import type { TopicPartitionOffset } from "../consumer/api.ts";
+import type { RecordMetadata, TopicPartitionOffset } from "../records.ts";
 import type { HeadersInput } from "../topic/headers.ts";
 import type { TopicAccepting } from "../topic/topic.ts";
 import type { OffsetTransaction } from "./transactions/coordinator.ts";
@@ -27,19 +27,6 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
 /** A record for a typed topic. If the topic is declared with `tombstones: false`, its value must not be null. */
 export type OutgoingRecordFor<V, K, Tombstones extends boolean> = OutgoingRecord<V, K> &
   (Tombstones extends false ? { readonly value: NoInfer<NonNullable<V>> } : unknown);
-
-/** The position of an acknowledged record in the log. */
-export interface RecordMetadata {
-  readonly topic: string;
-  readonly partition: number;
-  /**
-   * -1 if it is unknown: with `acks: 0`, or if the record was sent again and the broker no longer remembers the offset of the first
-   * attempt.
-   */
-  readonly offset: number;
-  /** The timestamp of the record, or the append time if the topic uses that (`message.timestamp.type`). */
-  readonly timestamp: number;
-}
 
 export interface PartitionerInput {
   readonly topic: string;

@@ -1,6 +1,6 @@
 import { limits } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import type { ReceivedRecord } from "../consumer/api.ts";
+import type { ReceivedRecord } from "../records.ts";
 import { serializeRecord } from "./outgoing.ts";
 
 const NOW_MS = Date.UTC(2026, 0, 1);

@@ -13,9 +13,6 @@ import { Sender } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
 import type { TransactionalId } from "./transactions/transactional-id.ts";
 
-/** A cluster of Kafka is often far away. */
-const RESPONSE_SLACK_MS = { grpc: 1_000, kafka: 5_000 };
-
 export interface PipelineOptions {
   readonly cluster: Cluster;
   readonly settings: ProducerSettings;
@@ -154,8 +151,8 @@ export class Pipeline {
       transactionalId: this.#settings.transactionalId ?? "",
       addsPartitions: () => this.#options.transactionalId?.partitions === null,
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
-      responseSlackMs: RESPONSE_SLACK_MS[this.#cluster.knownProtocol ?? "grpc"],
-      retriesEarly: this.#settings.idempotent && this.#cluster.knownProtocol === "kafka",
+      responseSlackMs: this.#cluster.traits.produceSlackMs,
+      retriesEarly: this.#settings.idempotent && !this.#cluster.traits.hasPings,
       nextBatch: (queue) => this.#nextBatch(queue, nodeId),
       onRequestSent: () => this.accumulator.onRequestSent(),
       onRequestEnded: () => this.accumulator.onRequestEnded(),

@@ -1,6 +1,7 @@
 import type { pb } from "@ottla/protocol";
 import { errors, errorName, MAX_INVALID_RECORDS, ProtocolError, type ErrorName } from "@ottla/protocol";
 import { ProduceError } from "../errors.ts";
+import type { Traits } from "../transport/traits.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import { detailsOf } from "../response-error.ts";
@@ -41,27 +42,25 @@ export function isFencing(error: unknown): boolean {
   return error instanceof ProtocolError && fencing.has(error.error);
 }
 
-/**
- * Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent.
- * @param isKafka whether the cluster speaks Kafka's protocol, whose metadata lacks the topic's size limit and cleanup policy
- */
-export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue, isKafka: boolean): ProduceAction {
+/** Decides what the producer does with a batch, given the broker's response. A batch with the sequence -1 is not idempotent. */
+export function actionFor(answer: pb.ProducedPartition, batch: Batch, queue: PartitionQueue, traits: Traits): ProduceAction {
   if (answer.errorCode === 0) return "acknowledged";
   const error = errorName(answer.errorCode);
   if (error === "DUPLICATE_SEQUENCE_NUMBER") return "duplicate";
   if (queue.producerId?.isTransactional === true && fencing.has(error)) return "fail";
-  // The sequence may be wrong because the batch is in the log, so a new one could duplicate the records. No broker recognizes a part of a
-  // batch, and after a restart Kafka recognizes only a producer's last one.
-  const mayBeUnrecognized = batch.isPartOfUnconfirmed || (isKafka && batch.maybeAppended && !batch.followsGap);
+  // The sequence may be wrong because the batch is in the log, so a new one could duplicate the records.
+  // No broker recognizes a part of a batch.
+  const mayBeUnrecognized = batch.isPartOfUnconfirmed || (traits.forgetsBatchesAtRestart && batch.maybeAppended && !batch.followsGap);
   if (outOfOrder.has(error) && mayBeUnrecognized && queue.isOldest(batch)) return "fail";
   if (batch.sequence !== -1 && outOfOrder.has(error)) return "out-of-order";
   // If an earlier attempt is in the log, the broker does not recognize its halves as duplicates, but with idempotence it rejects them.
-  const canSplit = batch.recordCount > 1 && (!batch.maybeAppended || (isKafka && batch.sequence !== -1));
+  const canSplit = batch.recordCount > 1 && (!batch.maybeAppended || (!traits.metadataHasTopicSettings && batch.sequence !== -1));
   if (isTooLarge(error) && canSplit) return "split";
   const invalidCount = answer.errorDetails?.invalidRecords?.indexes.length;
   if (invalidCount === batch.recordCount) return "fail";
   if (invalidCount !== undefined && invalidCount < MAX_INVALID_RECORDS && canSplit) return "split";
-  const isFaultOfRecord = invalidCount !== undefined || error === "INVALID_TIMESTAMP" || (error === "INVALID_RECORD" && isKafka);
+  const isFaultOfRecord =
+    invalidCount !== undefined || error === "INVALID_TIMESTAMP" || (error === "INVALID_RECORD" && !traits.metadataHasTopicSettings);
   if (isFaultOfRecord && canSplit && queue.failedBatches < MAX_FAILED_ALONE) return "split";
   if (wrongLeader.has(error)) return "find-leader";
   return errors[error].retriable ? "retry" : "fail";

@@ -1,12 +1,6 @@
 import type { Cluster } from "../connection/cluster.ts";
 import type { PartitionQueue, ProducerId } from "./partition-queue.ts";
 
-/**
- * The timeout of one attempt. It is short because retrying on another broker is harmless: an id that is assigned and never used does no
- * damage.
- */
-const ATTEMPT_MS = { grpc: 2_000, kafka: 5_000 };
-
 export interface ProducerIdsOptions {
   readonly cluster: Cluster;
   /** Called when an id for the queue has arrived. */
@@ -54,7 +48,7 @@ export class ProducerIds {
 
   async #fetch(): Promise<void> {
     const { cluster } = this.#options;
-    const limits = { signal: cluster.closing, attemptMs: ATTEMPT_MS[cluster.knownProtocol ?? "grpc"] };
+    const limits = { signal: cluster.closing, attemptMs: cluster.traits.producerIdAttemptMs };
     const answer = await cluster.call(
       "initProducerId",
       { case: "initProducerId", value: { transactionalId: "", transactionTimeoutMs: 0 } },

@@ -1,20 +1,13 @@
 import { abortable, createChildSignal, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
+import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
-import { limitSilence } from "../connection/silence-limit.ts";
+import type { RecordMetadata } from "../records.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import { wholeNumberOption } from "../options.ts";
 import type { SendSpan } from "../telemetry/send-span.ts";
 import { topicName, type Topic, type TopicAccepting } from "../topic/topic.ts";
-import type {
-  OutgoingRecord,
-  OutgoingRecordFor,
-  ProducerOptions,
-  RecordMetadata,
-  SendOptions,
-  Transaction,
-  TransactionOptions,
-} from "./api.ts";
-import { checkSendArguments, serializeRecord, serializeRecords } from "./outgoing.ts";
+import type { OutgoingRecord, OutgoingRecordFor, ProducerOptions, SendOptions, Transaction, TransactionOptions } from "./api.ts";
+import { checkSendArguments, type SerializedRecord, serializeRecord, serializeRecords, withHeaders } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
 import {
@@ -46,6 +39,7 @@ const OVERDUE_MS = 1_000;
  * Retriable errors are retried until `deliveryTimeoutMs`. After that a promise rejects with a `ProduceError`, whose `outcome`
  * says whether the record is certainly not in the log. Records of one partition keep the order of the calls. */
 export class Producer implements AsyncDisposable {
+  readonly #client: ClientContext;
   readonly #cluster: Cluster;
   readonly #settings: ProducerSettings;
   /** Buffers records in batches and sends these to the partition leaders. */
@@ -61,20 +55,23 @@ export class Producer implements AsyncDisposable {
   #closing: Promise<void> | null = null;
 
   /** @internal */
-  constructor(cluster: Cluster, options: ProducerOptions, onClosed: (producer: Producer) => void) {
+  constructor(client: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void) {
+    const { cluster } = client;
+    this.#client = client;
     this.#cluster = cluster;
     this.#settings = producerSettings(options);
     this.#onClosed = () => onClosed(this);
     const { transactionalId: name, transactionTimeoutMs, deliveryTimeoutMs: timeoutMs } = this.#settings;
     const id = name === null ? null : new TransactionalId({ cluster, name, transactionTimeoutMs, timeoutMs });
-    this.#transactions = id === null ? null : new Transactions({ cluster, id, timeoutMs, recordSender: this.#recordSender() });
+    this.#transactions =
+      id === null ? null : new Transactions({ cluster, callbacks: client.callbacks, id, timeoutMs, recordSender: this.#recordSender() });
     this.#pipeline = new Pipeline({
       cluster,
       settings: this.#settings,
       transactionalId: id,
       onBufferFreed: () => this.#waitingCalls > 0 && this.#topicQueues.admitWaitingCalls(),
     });
-    this.#topicQueues = new TopicQueues(cluster, this.#settings, this.#pipeline);
+    this.#topicQueues = new TopicQueues(client, this.#settings, this.#pipeline);
   }
 
   /**
@@ -104,12 +101,17 @@ export class Producer implements AsyncDisposable {
       checkSendArguments(topic, record);
       warnOfQueueOptions(this.#cluster, record, options);
       const name = topicName(topic);
-      const outgoing = serializeRecord(topic, record, clock.wallMs(), this.#cluster.topicCodecs.bindTopic(topic));
-      const span = this.#cluster.telemetry?.startSend(name, [outgoing]);
+      const outgoing = serializeRecord(topic, record, clock.wallMs(), this.#client.topicCodecs.bindTopic(topic));
+      const span = this.#client.telemetry?.startSend(name, [outgoing]);
       const call =
         span === undefined
           ? new SingleSendCall(outgoing, clock.monotonicMs(), resolve, reject)
-          : new SingleSendCall(span.inject(outgoing), clock.monotonicMs(), span.onSent<RecordMetadata>(resolve), span.onFailed(reject));
+          : new SingleSendCall(
+              withTraceOf(span, outgoing),
+              clock.monotonicMs(),
+              span.onSent<RecordMetadata>(resolve),
+              span.onFailed(reject),
+            );
       this.#enqueueOrFail(name, call, options.signal, span);
     });
   }
@@ -144,13 +146,13 @@ export class Producer implements AsyncDisposable {
       const { clock } = this.#cluster.host;
       checkSendArguments(topic, records);
       for (const record of records) warnOfQueueOptions(this.#cluster, record, options);
-      const outgoing = serializeRecords(topic, records, clock.wallMs(), this.#cluster.topicCodecs.bindTopic(topic));
+      const outgoing = serializeRecords(topic, records, clock.wallMs(), this.#client.topicCodecs.bindTopic(topic));
       if (outgoing.length === 0) return resolve([]);
       const name = topicName(topic);
-      const span = this.#cluster.telemetry?.startSend(name, outgoing);
+      const span = this.#client.telemetry?.startSend(name, outgoing);
       const call = new SendAllCall(
         name,
-        span === undefined ? outgoing : outgoing.map((record) => span.inject(record)),
+        span === undefined ? outgoing : outgoing.map((record) => withTraceOf(span, record)),
         options.ignoresMetadata === true,
         clock.monotonicMs(),
         span?.onSent<RecordMetadata[]>(resolve) ?? resolve,
@@ -212,7 +214,7 @@ export class Producer implements AsyncDisposable {
 
   async #close(timeoutMs: number, { endsAtSilence }: { endsAtSilence: boolean }): Promise<void> {
     const silence = new AbortController();
-    using _ = endsAtSilence ? limitSilence(this.#cluster, (reason) => silence.abort(reason)) : null;
+    using _ = endsAtSilence ? this.#client.shutdown.limitSilence((reason) => silence.abort(reason)) : null;
     // A child signal, which aborts when the whole client is closed.
     using closing = createChildSignal(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
@@ -225,7 +227,7 @@ export class Producer implements AsyncDisposable {
     } finally {
       limit.cancel();
       this.#timeoutCheck?.cancel();
-      this.#cluster.busyProducers.delete(this);
+      this.#client.shutdown.busyProducers.delete(this);
       for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
       const when = silence.signal.aborted ? `when ${messageOf(silence.signal.reason)}` : `after ${timeoutMs} ms of flushing`;
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
@@ -254,7 +256,7 @@ export class Producer implements AsyncDisposable {
     // A full buffer empties at the brokers' pace, but nothing drains the calls that wait for a registry that is down.
     const steps = topicQueue.runningSteps;
     const { maxBufferedBytes } = this.#settings;
-    if (steps !== null && this.#cluster.topicCodecs.stalledSends.isStalled(steps))
+    if (steps !== null && this.#client.topicCodecs.stalledSends.isStalled(steps))
       if (topicQueue.waitingBytes + remainingBytes(call) > maxBufferedBytes)
         throw codecBacklogFull(topic, maxBufferedBytes, steps.lastError);
     if (topicQueue.add(call)) return;
@@ -303,9 +305,9 @@ export class Producer implements AsyncDisposable {
   #scheduleTimeoutCheck(): Timer {
     const { clock } = this.#cluster.host;
     const { deliveryTimeoutMs } = this.#settings;
-    this.#cluster.busyProducers.add(this);
+    this.#client.shutdown.busyProducers.add(this);
     return clock.after(Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20)), () => {
-      this.#cluster.busyProducers.delete(this);
+      this.#client.shutdown.busyProducers.delete(this);
       const nowMs = clock.monotonicMs();
       const timedOutBeforeMs = nowMs - deliveryTimeoutMs;
       const { metadata } = this.#cluster;
@@ -331,4 +333,8 @@ export class Producer implements AsyncDisposable {
       this.#timeoutCheck = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;
     });
   }
+}
+
+function withTraceOf(span: SendSpan, record: SerializedRecord): SerializedRecord {
+  return span.keepsContextOf(record) ? record : withHeaders(record, span.headers);
 }

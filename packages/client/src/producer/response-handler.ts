@@ -36,16 +36,15 @@ export class ResponseHandler {
     // Ignore a late response: the batch is already acknowledged or failed (`settled`), or a newer attempt has replaced this one.
     if (batch.settled || batch.attempt !== attempt) return;
     batch.inFlight = false;
-    const isKafka = this.#options.cluster.knownProtocol === "kafka";
-    const knowsTopicSettings = !isKafka;
-    const action = actionFor(answer, batch, queue, isKafka);
+    const { traits } = this.#options.cluster;
+    const action = actionFor(answer, batch, queue, traits);
     if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
     // An earlier attempt is in the log. Its offset and append time are unknown (-1).
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);
     const error = responseError(answer, connection.label);
     // Perhaps the topic has become compacted and a record has no key. Once the producer knows that from fresh metadata, it rejects such a
     // record by itself, so that the record no longer fails a whole batch.
-    if (error.error === "INVALID_RECORD" && knowsTopicSettings && !error.details?.invalidRecords)
+    if (error.error === "INVALID_RECORD" && traits.metadataHasTopicSettings && !error.details?.invalidRecords)
       this.#options.cluster.metadata.requestRefresh();
     if (action === "fail") return this.fail(queue, batch, error.error, error.message, { maybeAppended: !answer.notAppended, cause: error });
     if (action === "split") {
@@ -53,7 +52,7 @@ export class ResponseHandler {
       // The two halves carry the records from now on, so this batch is finished.
       batch.settled = true;
       // If the batch was too large for the topic, the max.message.bytes in the producer's metadata is outdated.
-      if (isTooLarge(error.error) && knowsTopicSettings) this.#options.cluster.metadata.requestRefresh();
+      if (isTooLarge(error.error) && traits.metadataHasTopicSettings) this.#options.cluster.metadata.requestRefresh();
       else if (isTooLarge(error.error)) queue.maxBatchBytes = Math.min(queue.maxBatchBytes, (BATCH_HEADER_BYTES + batch.bytes) >> 1);
     } else if (action === "out-of-order") {
       // The queue prepares the retry. It knows the cause if an earlier batch is still unacknowledged, or if it has already seen a gap in

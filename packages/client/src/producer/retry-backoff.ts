@@ -1,5 +1,4 @@
-import type { Clock, Random, Timer } from "@ottla/runtime";
-import { backoffMs } from "../connection/backoff.ts";
+import { backoffMs, type Clock, type Random, type Timer } from "@ottla/runtime";
 import type { PartitionQueue } from "./partition-queue.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };

@@ -1,5 +1,5 @@
 import { ProduceError, SendAllError } from "../errors.ts";
-import type { RecordMetadata } from "./api.ts";
+import type { RecordMetadata } from "../records.ts";
 import type { DeliveryListener } from "./batch.ts";
 import { copyOfRecord, type SerializedRecord } from "./outgoing.ts";
 import { abortedSend } from "./unsent-errors.ts";

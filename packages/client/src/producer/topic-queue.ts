@@ -1,7 +1,8 @@
 import type { TopicInfo } from "../connection/topics.ts";
 import { ProduceError } from "../errors.ts";
 import { Fifo } from "@ottla/runtime";
-import { notOnKafka } from "../kafka/unsupported.ts";
+import type { Traits } from "../transport/traits.ts";
+import { needsExtensionsError } from "../transport/unsupported.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
 import { PartitionQueue } from "./partition-queue.ts";
 import type { SerializedRecord } from "./outgoing.ts";
@@ -14,8 +15,8 @@ export interface TopicQueueOptions {
   readonly partitioner: TopicPartitioner;
   readonly idempotent: boolean;
   readonly topicCodecs: TopicCodecs;
-  /** Whether the cluster speaks the Kafka protocol. That is known once there is metadata. */
-  readonly isKafka: () => boolean;
+  /** Known once there is metadata. */
+  readonly traits: () => Traits;
   /** Whether the buffer has room for this many more bytes. */
   readonly hasRoom: (bytes: number) => boolean;
   /** Adds the next record of a call to the buffer. */
@@ -82,7 +83,7 @@ export class TopicQueue {
     const recreated = this.#info !== null && this.#info.id !== info.id;
     this.#info = info;
     for (const queue of this.#queues) {
-      if (recreated) queue.onTopicRecreated(info, { isSentByName: this.#options.isKafka() });
+      if (recreated) queue.onTopicRecreated(info, { isSentByName: this.#options.traits().producesByTopicName });
       else queue.topic = info;
     }
     this.admitWaitingCalls();
@@ -150,8 +151,8 @@ export class TopicQueue {
         outgoing = completed;
       }
       if (!this.#options.hasRoom(outgoing.bytes)) return false;
-      if (outgoing.isDelayed && this.#options.isKafka()) {
-        call.failed(unusableTopicError(this.name, notOnKafka("deliverAt")), call.nextIndex);
+      if (outgoing.isDelayed && !this.#options.traits().hasExtensions) {
+        call.failed(unusableTopicError(this.name, needsExtensionsError("deliverAt")), call.nextIndex);
         continue;
       }
       if (info.isCompacted && outgoing.key === null) {

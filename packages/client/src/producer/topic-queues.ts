@@ -1,4 +1,6 @@
+import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
+import type { TopicCodecs } from "../topic/topic-codecs.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
 import { allSettled } from "./pending-records.ts";
 import { checkedName } from "../topic/topic.ts";
@@ -11,13 +13,15 @@ import { TopicQueue } from "./topic-queue.ts";
 /** The queues of all topics that a producer has sent to. Their metadata is kept up to date until {@link TopicQueues.close}. */
 export class TopicQueues {
   readonly #cluster: Cluster;
+  readonly #topicCodecs: TopicCodecs;
   readonly #settings: ProducerSettings;
   readonly #pipeline: Pipeline;
   readonly #topicQueues = new Map<string, TopicQueue>();
   readonly #unsubscribers: (() => void)[] = [];
 
-  constructor(cluster: Cluster, settings: ProducerSettings, pipeline: Pipeline) {
+  constructor({ cluster, topicCodecs }: ClientContext, settings: ProducerSettings, pipeline: Pipeline) {
     this.#cluster = cluster;
+    this.#topicCodecs = topicCodecs;
     this.#settings = settings;
     this.#pipeline = pipeline;
     this.#unsubscribers.push(cluster.metadata.onChange(() => this.#metadataChanged()));
@@ -43,8 +47,8 @@ export class TopicQueues {
     const topicQueue = new TopicQueue(name, {
       partitioner: new TopicPartitioner(partitioner, firstStickyPartition),
       idempotent,
-      topicCodecs: this.#cluster.topicCodecs,
-      isKafka: () => this.#cluster.knownProtocol === "kafka",
+      topicCodecs: this.#topicCodecs,
+      traits: () => this.#cluster.traits,
       hasRoom: (bytes) => accumulator.hasRoom(bytes),
       append: (queue, outgoing, call) => accumulator.append(queue, outgoing, call),
       refresh: () =>

@@ -1,6 +1,6 @@
 import type { Worker } from "node:worker_threads";
 import { type Clock, messageOf, ThreadFile, type Timer } from "@ottla/runtime";
-import type { OttlaOptions } from "../ottla.ts";
+import type { OttlaOptions } from "../ottla-options.ts";
 import { lockWorkerCode } from "./lock-worker-code.ts";
 
 /** What the thread needs to act on behalf of a member of a share group. */

@@ -1,9 +1,8 @@
-import { delay, messageOf } from "@ottla/runtime";
+import { backoffMs, delay, messageOf } from "@ottla/runtime";
 import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
-import { backoffMs } from "../connection/backoff.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
-import { notOnKafka } from "../kafka/unsupported.ts";
+import { needsExtensionsError } from "../transport/unsupported.ts";
 import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
@@ -79,8 +78,8 @@ export class Membership {
 
   #joinError(cause: ProtocolError): GroupError {
     const { group } = this.#settings;
-    if (this.#cluster.knownProtocol === "kafka" && cause.error === "UNSUPPORTED_VERSION")
-      return new GroupError(cause.error, group, notOnKafka(`shareGroup "${group}"`).message, cause);
+    if (!this.#cluster.traits.hasExtensions && cause.error === "UNSUPPORTED_VERSION")
+      return new GroupError(cause.error, group, needsExtensionsError(`shareGroup "${group}"`).message, cause);
     // Only a broker of an older version, which does not know this call, refuses it as invalid.
     const hint =
       cause.error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";

@@ -1,8 +1,9 @@
-import type { OnDecodeError, ReceivedRecord, RetryOptions } from "../consumer/api.ts";
+import type { OnDecodeError, RetryOptions } from "../consumer/api.ts";
 import { onDecodeErrorSetting } from "../consumer/bad-records.ts";
 import { type RetrySettings, retrySettings, timeoutSetting } from "../consumer/run/retry.ts";
 import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
+import type { ReceivedRecord } from "../records.ts";
 import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */

@@ -1,6 +1,7 @@
 import { isThenable, messageOf, onAbort } from "@ottla/runtime";
 import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
+import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { BadRecords } from "../consumer/bad-records.ts";
 import { codecFailedError, decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
@@ -18,7 +19,7 @@ const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
 const DEAD_LETTER_RETRY_MS = 60_000;
 
 export interface RecordProcessorOptions {
-  readonly cluster: Cluster;
+  readonly client: ClientContext;
   readonly subscription: ShareSettings;
   /** The application's callback, and how its failures are retried. */
   readonly runSettings: ShareRunSettings;
@@ -38,6 +39,7 @@ export interface RecordProcessorOptions {
  * rejected.
  */
 export class RecordProcessor {
+  readonly #client: ClientContext;
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #work: ShareRunSettings;
@@ -53,8 +55,9 @@ export class RecordProcessor {
   /** Whether any record has been processed yet, successfully or not. */
   #hasProcessedAny = false;
 
-  constructor({ cluster, subscription, runSettings, callbacks, ending, onFatalError, locks, onDone }: RecordProcessorOptions) {
-    this.#cluster = cluster;
+  constructor({ client, subscription, runSettings, callbacks, ending, onFatalError, locks, onDone }: RecordProcessorOptions) {
+    this.#client = client;
+    this.#cluster = client.cluster;
     this.#subscription = subscription;
     this.#work = runSettings;
     this.#callbacks = callbacks;
@@ -63,9 +66,9 @@ export class RecordProcessor {
     this.#locks = locks;
     this.#onDone = onDone;
     this.#deadLetters =
-      runSettings.deadLetterTopic === null ? null : new DeadLetterWriter(cluster, runSettings.deadLetterTopic, subscription.group);
+      runSettings.deadLetterTopic === null ? null : new DeadLetterWriter(client, runSettings.deadLetterTopic, subscription.group);
     const { onDecodeError, group } = subscription;
-    this.#badRecords = onDecodeError === null ? null : new BadRecords(cluster, onDecodeError, group);
+    this.#badRecords = onDecodeError === null ? null : new BadRecords(client, onDecodeError, group);
   }
 
   async close(): Promise<void> {
@@ -86,10 +89,10 @@ export class RecordProcessor {
   async process(held: HeldRecord): Promise<void> {
     const { record, attempt } = held;
     const codecs = this.#subscription.codecs.get(record.topic) ?? null;
-    const boundCodecs = this.#cluster.topicCodecs.bindTopic(codecs);
+    const boundCodecs = this.#client.topicCodecs.bindTopic(codecs);
     const steps = stepsBeforeDecoding(boundCodecs, record);
     if (steps !== null && !(await this.#runSteps(steps, held))) return;
-    const { stalledSends } = this.#cluster.topicCodecs;
+    const { stalledSends } = this.#client.topicCodecs;
     const { mark } = stalledSends;
     let isDecoded = false;
     try {
@@ -99,7 +102,7 @@ export class RecordProcessor {
         throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       const decoded = decodeRecord({ codecs, boundCodecs }, record);
       isDecoded = true;
-      const { telemetry } = this.#cluster;
+      const { telemetry } = this.#client;
       if (telemetry === null) await this.#call(decoded, held);
       else await telemetry.process(record, { group: this.#subscription.group, attempt, isJob: true }, () => this.#call(decoded, held));
       this.#finish(held, ACCEPT);
@@ -113,7 +116,7 @@ export class RecordProcessor {
   async #releaseAfterStall(held: HeldRecord, error: unknown): Promise<void> {
     const { topic, partition, offset } = held.record;
     this.#cluster.logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
-    await this.#cluster.topicCodecs.stalledSends.waitUntilNone(this.#ending);
+    await this.#client.topicCodecs.stalledSends.waitUntilNone(this.#ending);
     this.#releaseUntouched(held);
   }
 
@@ -142,7 +145,7 @@ export class RecordProcessor {
     const stopListening = signals.map((signal) => onAbort(signal, () => ended.abort()));
     if (signals.some(({ aborted }) => aborted)) ended.abort();
     try {
-      for (const step of steps) await this.#cluster.topicCodecs.run(step, held.record.topic, ended.signal);
+      for (const step of steps) await this.#client.topicCodecs.run(step, held.record.topic, ended.signal);
       return true;
     } catch (cause) {
       if (!ended.signal.aborted) this.#onFatalError(codecFailedError(held.record, cause));

@@ -1,6 +1,6 @@
 import { onAbort } from "@ottla/runtime";
 import type { CallbackScope } from "../callback-scope.ts";
-import type { Cluster } from "../connection/cluster.ts";
+import type { ClientContext } from "../client-context.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import type { Topic } from "../topic/topic.ts";
@@ -12,7 +12,7 @@ import { ShareRun } from "./share-run.ts";
  * acknowledges it. Created by `Ottla.consumer`.
  */
 export class ShareConsumer<R = unknown> implements AsyncDisposable {
-  readonly #cluster: Cluster;
+  readonly #client: ClientContext;
   readonly #settings: ShareSettings;
   readonly #callbacks: CallbackScope;
   readonly #onClosed: () => void;
@@ -24,14 +24,14 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
 
   /** @internal */
   constructor(
-    cluster: Cluster,
+    client: ClientContext,
     options: ShareConsumerOptions<string | Topic<unknown, unknown>>,
     onClosed: (consumer: ShareConsumer<R>) => void,
   ) {
-    this.#cluster = cluster;
+    this.#client = client;
     this.#settings = shareSettings(options);
-    for (const codecs of this.#settings.codecs.values()) cluster.topicCodecs.bindTopic(codecs);
-    this.#callbacks = cluster.callbacks.child();
+    for (const codecs of this.#settings.codecs.values()) client.topicCodecs.bindTopic(codecs);
+    this.#callbacks = client.callbacks.child();
     const { signal } = options;
     const stopListening = signal === undefined ? null : onAbort(signal, () => void this.close());
     this.#onClosed = () => {
@@ -62,7 +62,7 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
     if (this.#closing.signal.aborted) throw new ClosedError("run", "this consumer");
     if (this.#running !== null)
       throw new OptionError("eachRecord", "Cannot run twice at a time: use concurrency, or create another consumer");
-    const run = new ShareRun(this.#cluster, this.#settings, settings, this.#callbacks, (record) => this.onDone(record));
+    const run = new ShareRun(this.#client, this.#settings, settings, this.#callbacks, (record) => this.onDone(record));
     const stop = new AbortController();
     const listenerRemovers = [this.#closing.signal, options.signal].map((signal) => {
       if (signal?.aborted) stop.abort();

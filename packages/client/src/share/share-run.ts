@@ -1,6 +1,7 @@
 import { abortable, onAbort, type Timer } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
+import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { MissingTopicsWatch } from "../consumer/group/missing-watch.ts";
@@ -30,6 +31,7 @@ const SLOW_CLOSE_MS = 30_000;
 
 /** One call of `ShareConsumer.run`: runs up to `concurrency` callbacks at a time, and fetches records for them. */
 export class ShareRun {
+  readonly #client: ClientContext;
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #concurrency: number;
@@ -62,12 +64,14 @@ export class ShareRun {
 
   /** @param onDone called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement */
   constructor(
-    cluster: Cluster,
+    client: ClientContext,
     subscription: ShareSettings,
     work: ShareRunSettings,
     callbacks: CallbackScope,
     onDone: (record: RawRecord) => void,
   ) {
+    const { cluster } = client;
+    this.#client = client;
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
@@ -76,7 +80,7 @@ export class ShareRun {
     this.#started = StartedRecords.withCapacity(work.concurrency + MAX_UNCONFIRMED);
     this.#locks = new LockRenewer(cluster, this.#acknowledger, this.#started);
     this.#processor = new RecordProcessor({
-      cluster,
+      client,
       subscription,
       runSettings: work,
       callbacks,
@@ -103,7 +107,7 @@ export class ShareRun {
   async runUntilStopped(stop: AbortController): Promise<void> {
     const { metadata } = this.#cluster;
     using thread = new ThreadMembership({
-      cluster: this.#cluster,
+      client: this.#client,
       group: this.#subscription.group,
       memberId: this.#membership.id,
       started: this.#started,

@@ -1,9 +1,9 @@
-import type { Cluster } from "../connection/cluster.ts";
+import type { ClientContext } from "../client-context.ts";
 import { lockThread, type MemberInfo } from "./lock-thread.ts";
 import type { StartedRecords } from "./started-records.ts";
 
 export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "memberId"> {
-  readonly cluster: Cluster;
+  readonly client: ClientContext;
   readonly started: StartedRecords;
   readonly onTakeoverEnded: () => void;
 }
@@ -18,24 +18,24 @@ export class ThreadMembership implements Disposable {
 
   constructor(options: ThreadMembershipOptions) {
     this.#options = options;
-    const { cluster, started, onTakeoverEnded } = options;
+    const { client, started, onTakeoverEnded } = options;
     const onFailed = (why: string): void => {
       this.#warn(why);
       started.endTakeover();
       onTakeoverEnded();
     };
-    if (cluster.threadOptions === "not-cloneable") this.#warn("an option of the client is a function, which a thread cannot call");
-    else if (cluster.threadOptions !== "own-host") this.#id = lockThread.add(cluster.host.clock, { onTakeoverEnded, onFailed });
+    if (client.threadOptions === "not-cloneable") this.#warn("an option of the client is a function, which a thread cannot call");
+    else if (client.threadOptions !== "own-host") this.#id = lockThread.add(client.cluster.host.clock, { onTakeoverEnded, onFailed });
   }
 
   /** Tells the thread the lock duration and the brokers that may hold locks for this member, if either has changed.
    * @param nodes a set that only grows */
   update(lockMs: number, nodes: ReadonlySet<number>): void {
-    const { cluster, group, memberId, started } = this.#options;
+    const { client, group, memberId, started } = this.#options;
     const summary = `${lockMs} ${nodes.size}`;
-    if (this.#id === null || typeof cluster.threadOptions === "string" || summary === this.#lastSent) return;
+    if (this.#id === null || typeof client.threadOptions === "string" || summary === this.#lastSent) return;
     this.#lastSent = summary;
-    lockThread.update(this.#id, { options: cluster.threadOptions, group, memberId, nodes: [...nodes], lockMs, started: started.memory });
+    lockThread.update(this.#id, { options: client.threadOptions, group, memberId, nodes: [...nodes], lockMs, started: started.memory });
   }
 
   [Symbol.dispose](): void {
@@ -43,7 +43,7 @@ export class ThreadMembership implements Disposable {
   }
 
   #warn(why: string): void {
-    this.#options.cluster.warnOnce(
+    this.#options.client.cluster.warnOnce(
       { group: this.#options.group, error: why },
       `this worker has no thread to renew its record locks: ${why}. A job that blocks the event loop for longer than share.record.lock.duration.ms will be delivered again`,
     );

@@ -1,8 +1,13 @@
-import type { RecordMetadata } from "../producer/api.ts";
-import { type SerializedRecord, withHeaders } from "../producer/outgoing.ts";
+import type { Header } from "@ottla/protocol";
+import type { RecordMetadata } from "../records.ts";
 import type { Attributes } from "./api.ts";
 import { OFFSET, PARTITION } from "./conventions.ts";
 import type { Operation } from "./operation.ts";
+
+export interface SentRecord {
+  readonly value: unknown;
+  readonly headers: readonly Header[];
+}
 
 /**
  * The span of a call of `send` or `sendAll`. It wraps the functions that settle the call's promise: a listener on that promise would hide
@@ -10,16 +15,20 @@ import type { Operation } from "./operation.ts";
  */
 export class SendSpan {
   readonly #operation: Operation;
-  readonly #unchanged: ReadonlySet<SerializedRecord>;
+  readonly #unchanged: ReadonlySet<SentRecord>;
 
   /** @param unchanged the records that keep the trace context which the application has put into their headers */
-  constructor(operation: Operation, unchanged: ReadonlySet<SerializedRecord>) {
+  constructor(operation: Operation, unchanged: ReadonlySet<SentRecord>) {
     this.#operation = operation;
     this.#unchanged = unchanged;
   }
 
-  inject(record: SerializedRecord): SerializedRecord {
-    return this.#unchanged.has(record) ? record : withHeaders(record, this.#operation.headers);
+  get headers(): readonly Header[] {
+    return this.#operation.headers;
+  }
+
+  keepsContextOf(record: SentRecord): boolean {
+    return this.#unchanged.has(record);
   }
 
   onSent<T extends RecordMetadata | RecordMetadata[]>(resolve: (result: T) => void): (result: T) => void {

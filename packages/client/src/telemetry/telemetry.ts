@@ -1,8 +1,7 @@
 import { type Clock, isThenable } from "@ottla/runtime";
 import { DELIVER_AT, type Header, version } from "@ottla/protocol";
-import type { ConsumerBatch, ConsumerRecord } from "../consumer/api.ts";
 import { OptionError } from "../errors.ts";
-import type { SerializedRecord } from "../producer/outgoing.ts";
+import type { ConsumerBatch, ConsumerRecord } from "../records.ts";
 import type { Attributes, OpenTelemetryApi, Tracer } from "./api.ts";
 import {
   ATTEMPT,
@@ -17,10 +16,10 @@ import {
   SpanKind,
   TOMBSTONE,
 } from "./conventions.ts";
-import { PartitionGauge } from "./lag.ts";
+import { PartitionGauge } from "./partition-gauge.ts";
 import { Operation } from "./operation.ts";
 import { contextOf } from "./propagation.ts";
-import { SendSpan } from "./send-span.ts";
+import { SendSpan, type SentRecord } from "./send-span.ts";
 
 const SCOPE = "@ottla/client";
 
@@ -68,12 +67,12 @@ export class Telemetry {
    * A record that already has the context of another trace keeps it, and the span links to it: the application relays that record, as from
    * an outbox table. A context of the active trace is replaced, so that the next consumer's span follows this one.
    */
-  startSend(topic: string, records: readonly SerializedRecord[]): SendSpan {
+  startSend(topic: string, records: readonly SentRecord[]): SendSpan {
     const api = this.#api;
     const parent = api.context.active();
     const activeTraceId = api.trace.getSpanContext(parent)?.traceId;
     const links = new Links();
-    const unchanged = new Set<SerializedRecord>();
+    const unchanged = new Set<SentRecord>();
     for (const record of records) {
       const carried = api.trace.getSpanContext(contextOf(api, record.headers));
       if (carried === undefined || carried.traceId === activeTraceId) continue;

@@ -1,5 +1,6 @@
 import { memoryHost } from "@ottla/host";
-import { Ottla, type OttlaOptions } from "../ottla.ts";
+import type { OttlaOptions } from "../ottla-options.ts";
+import { Ottla } from "../ottla.ts";
 import { FakeBroker } from "./fake-broker.test.kit.ts";
 import { describe } from "./fake-partition.test.kit.ts";
 import { FakeState } from "./fake-state.test.kit.ts";

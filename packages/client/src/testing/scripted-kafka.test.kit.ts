@@ -1,6 +1,7 @@
 import { type FramedConnection, type Logger, memoryHost, silentLogger } from "@ottla/host";
 import { errors, kafka, type Uuid } from "@ottla/protocol";
-import { Ottla, type OttlaOptions } from "../ottla.ts";
+import type { OttlaOptions } from "../ottla-options.ts";
+import { Ottla } from "../ottla.ts";
 
 const { apiVersions, metadata, saslHandshake, saslAuthenticate } = kafka.apis;
 const TOPIC_ID = "2".repeat(32) as Uuid;

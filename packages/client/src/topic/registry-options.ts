@@ -1,4 +1,4 @@
-import type { SecurityOptions } from "../connection/security.ts";
+import type { SecurityOptions } from "../transport/security.ts";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions } from "../options.ts";
 import type { SchemaRegistryOptions } from "./topic-codec.ts";

@@ -1,5 +1,5 @@
 import type { Header } from "@ottla/protocol";
-import type { TlsOptions } from "../connection/security.ts";
+import type { TlsOptions } from "../transport/security.ts";
 
 /** Where the schema registry is, and how to log in there. */
 export interface SchemaRegistryOptions {

@@ -1,5 +1,4 @@
-import { abortable, delay, errorLogger, type Logger, messageOf, type Runtime } from "@ottla/runtime";
-import { backoffMs } from "../connection/backoff.ts";
+import { abortable, backoffMs, delay, errorLogger, type Logger, messageOf, type Runtime } from "@ottla/runtime";
 import type { Codec } from "./codec.ts";
 import { StalledSends } from "./stalled-sends.ts";
 import type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic-codec.ts";

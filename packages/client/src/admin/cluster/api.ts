@@ -1,5 +1,5 @@
-import type { TopicPartition } from "../../consumer/api.ts";
 import type { Failure } from "../../errors.ts";
+import type { TopicPartition } from "../../records.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { TransactionListing } from "../transactions/api.ts";
 

@@ -1,13 +1,13 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { requireGrpc } from "../require-grpc.ts";
+import { requireExtensions } from "../require-extensions.ts";
 import type { BackupDescription, BackupProblem } from "./api.ts";
 
 /** A change waits for up to one interval, and its upload may take another. With a short interval an upload gets at least this long. */
 const MIN_UPLOAD_MS = 30_000;
 
 export async function describeBackup(cluster: Cluster, limits: CallLimits): Promise<BackupDescription> {
-  await requireGrpc(cluster, "describeBackup", limits);
+  await requireExtensions(cluster, "describeBackup", limits);
   try {
     return toBackupDescription(await cluster.call("describeBackup", { case: "describeBackup", value: {} }, limits));
   } catch (cause) {
@@ -27,7 +27,7 @@ export async function alterBackup(
   action: Partial<pb.AlterBackupCall>,
   limits: CallLimits,
 ): Promise<BackupProblem[]> {
-  await requireGrpc(cluster, name, limits);
+  await requireExtensions(cluster, name, limits);
   const value = { repair: false, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined, ...action };
   try {
     return (await cluster.call("alterBackup", { case: "alterBackup", value }, limits)).givenUp.map(toProblem);

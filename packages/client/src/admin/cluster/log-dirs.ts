@@ -1,6 +1,5 @@
 import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { describeLogDirs as describeKafkaLogDirs } from "../../kafka/calls/admin/cluster.ts";
 import { countdown, type RemainingLimits } from "../call-options.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { ClusterDescription, LogDirDescription } from "./api.ts";
@@ -58,10 +57,9 @@ async function directoriesOfLive(
 }
 
 async function directoriesOf(cluster: Cluster, nodeId: number, limits: CallLimits): Promise<NodeDirectory[]> {
-  if ((await cluster.protocol(limits)) === "kafka") {
-    const directories = await cluster.callKafka("describeLogDirs", describeKafkaLogDirs, { ...limits, node: nodeId });
-    return directories.map((directory) => ({ nodeId, ...directory }));
-  }
-  const answer = await cluster.call("describeLogDirs", { case: "describeLogDirs", value: { partitions: [] } }, { ...limits, node: nodeId });
-  return [{ nodeId, ...answer }];
+  await cluster.detectTraits(limits);
+  const directories = await cluster.retry("describeLogDirs", { ...limits, node: nodeId }, (transport, attempt) =>
+    transport.describeLogDirs(attempt),
+  );
+  return directories.map((directory) => ({ nodeId, ...directory }));
 }

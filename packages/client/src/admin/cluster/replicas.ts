@@ -1,8 +1,8 @@
 import { errorName, errors, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
 import type { Failure } from "../../errors.ts";
 import { listReassignments as listKafkaReassignments } from "../../kafka/calls/admin/replicas.ts";
+import type { TopicPartition } from "../../records.ts";
 import { detailsOf } from "../../response-error.ts";
 import { requireSuccess, throwFailures } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
@@ -50,15 +50,14 @@ export async function cancelReassignments(
  */
 export async function listReassignments(cluster: Cluster, limits: CallLimits): Promise<Reassignment[]> {
   const moves = await listMoves(cluster, limits);
-  if (cluster.knownProtocol === "kafka") return moves.map(({ topicId: _, ...move }) => ({ ...move, hindered: [] }));
+  if (!cluster.traits.hasExtensions) return moves.map(({ topicId: _, ...move }) => ({ ...move, hindered: [] }));
   return await withHindrances(cluster, moves, limits);
 }
 
 async function listMoves(cluster: Cluster, limits: CallLimits): Promise<MovingPartition[]> {
-  const topics =
-    (await cluster.protocol(limits)) === "kafka"
-      ? await cluster.callKafka("listReassignments", listKafkaReassignments, limits)
-      : await allTopics(cluster, limits);
+  const topics = (await cluster.detectTraits(limits)).metadataHasMoves
+    ? await allTopics(cluster, limits)
+    : await cluster.callKafka("listReassignments", listKafkaReassignments, limits);
   return topics.flatMap(({ name, topicId, partitions }) =>
     partitions
       .filter(({ adding, removing }) => adding.length + removing.length > 0)

@@ -1,7 +1,6 @@
 import { murmur2, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
-import { KAFKA_INTERNAL_TOPICS } from "../../kafka/internal-topics.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { countdown } from "../call-options.ts";
 import type { BrokerTraffic } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
@@ -14,7 +13,7 @@ type LedPartition = Pick<pb.ListOffsetsCall["partitions"][number], "topicId" | "
 export async function describeTraffic(cluster: Cluster, limits: CallLimits): Promise<BrokerTraffic[]> {
   const remaining = countdown(cluster, limits);
   const at = (node: number): CallLimits => ({ ...remaining(), timeoutMs: Math.min(remaining().timeoutMs, BROKER_TIMEOUT_MS), node });
-  if ((await cluster.protocol(remaining())) === "kafka") {
+  if (!(await cluster.detectTraits(remaining())).hasExtensions) {
     const led = await partitionsByLeader(cluster, remaining());
     return await fromReachable([...led].map(([nodeId, partitions]) => trafficFromOffsets(cluster, nodeId, partitions, at(nodeId))));
   }
@@ -46,7 +45,7 @@ async function partitionsByLeader(cluster: Cluster, limits: CallLimits): Promise
   const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
   const { brokers, topics } = await cluster.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS });
   const led = new Map<number, LedPartition[]>(brokers.map(({ nodeId }) => [nodeId, []]));
-  for (const { topicId, partitions } of topics.filter(({ name }) => !KAFKA_INTERNAL_TOPICS.has(name)))
+  for (const { topicId, partitions } of topics.filter(({ name }) => !cluster.traits.internalTopics.has(name)))
     for (const { partition, leader, leaderEpoch } of partitions) led.get(leader)?.push({ topicId, partition, leaderEpoch });
   return led;
 }

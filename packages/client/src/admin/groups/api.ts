@@ -1,4 +1,5 @@
-import type { SeekTarget, TopicPartition, TopicPartitionOffset } from "../../consumer/api.ts";
+import type { SeekTarget } from "../../consumer/api.ts";
+import type { TopicPartition, TopicPartitionOffset } from "../../records.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 
 /**

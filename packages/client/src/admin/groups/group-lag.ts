@@ -1,7 +1,8 @@
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
+import { listOffsets } from "../../connection/list-offsets.ts";
+import type { TopicPartition } from "../../records.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
 import { findCaughtUp } from "./caught-up.ts";

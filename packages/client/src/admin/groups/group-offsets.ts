@@ -1,6 +1,6 @@
 import { uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupOffset, OffsetToCommit } from "./api.ts";

@@ -1,6 +1,6 @@
 import { pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { GroupDescription, GroupEvent, GroupListing, GroupState, GroupType } from "./api.ts";

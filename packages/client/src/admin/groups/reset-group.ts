@@ -1,9 +1,10 @@
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
+import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import type { TopicPartitionOffset } from "../../consumer/api.ts";
 import { checkTarget } from "../../consumer/settings.ts";
 import { type Failure, OptionError } from "../../errors.ts";
+import type { TopicPartitionOffset } from "../../records.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { requireResponses, throwFailures } from "../results.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 import type { PartitionToReset, PlannedOffset, ResetTarget } from "./api.ts";
@@ -115,7 +116,7 @@ async function currentOffsets(cluster: Cluster, group: string, limits: CallLimit
   const committed = await fetchGroupOffsets(cluster, group, [], limits);
   const isShareGroup =
     committed.length === 0 &&
-    cluster.knownProtocol === "grpc" &&
+    cluster.traits.hasExtensions &&
     (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
   if (!isShareGroup) return committed;
   return (await fetchShareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));

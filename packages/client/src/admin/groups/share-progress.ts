@@ -1,8 +1,9 @@
 import { type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
+import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import type { TopicPartitionOffset } from "../../consumer/api.ts";
+import type { TopicPartitionOffset } from "../../records.ts";
+import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { requireSuccess } from "../results.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { ShareProgress } from "./api.ts";

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 import type { CallOptions } from "../call-options.ts";
 
 export interface NewTopic {

@@ -1,7 +1,7 @@
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";
 import { errorOfResponse } from "../../response-error.ts";
 

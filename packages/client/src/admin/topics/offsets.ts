@@ -1,15 +1,14 @@
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
+import { type Isolation, listOffsets } from "../../connection/list-offsets.ts";
+import type { TopicInfo } from "../../connection/topics.ts";
 import {
   EARLIEST_LOCAL_TIMESTAMP,
   EARLIEST_TIMESTAMP,
-  type Isolation,
   LATEST_TIERED_TIMESTAMP,
   LATEST_TIMESTAMP,
-  listOffsets,
   MAX_TIMESTAMP,
-} from "../../connection/list-offsets.ts";
-import type { TopicInfo } from "../../connection/topics.ts";
+} from "../../transport/timestamps.ts";
 import { requireResponses } from "../results.ts";
 import type { DeletedRecords, DeleteRecordsBefore, ListedOffset, OffsetQuery } from "./api.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";

@@ -2,7 +2,7 @@ import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/pro
 import { createChildSignal } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { throwFailures } from "../results.ts";
 

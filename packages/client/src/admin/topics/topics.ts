@@ -1,7 +1,6 @@
 import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { OptionError } from "../../errors.ts";
-import { KAFKA_INTERNAL_TOPICS } from "../../kafka/internal-topics.ts";
 import { rejectKafkajsOption } from "../../options.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { countdown } from "../call-options.ts";
@@ -32,7 +31,7 @@ export async function createTopics(
     await waitForTopics(cluster, present, remaining(), (topic, { topicId }) => topic.errorCode === 0 && !isAnother(topic, topicId));
   const existed = ifNotExists ? await alreadyExisting(cluster, answer.topics, remaining()) : [];
   const existedSet = new Set(existed);
-  const others = answer.topics.filter((topic) => !existedSet.has(topic)).map((topic) => withNeededPermission(cluster, topic));
+  const others = answer.topics.filter((topic) => !existedSet.has(topic));
   const created = requireSuccess("create", others, ({ name }) => `topic "${name}"`).map(
     ({ name, topicId, partitions, replicationFactor }) => ({
       name,
@@ -69,16 +68,9 @@ async function alreadyExisting(cluster: Cluster, outcomes: readonly pb.TopicOutc
   return outcomes.filter(({ name, errorCode }) => errorName(errorCode) === "TOPIC_ALREADY_EXISTS" || visible.has(name));
 }
 
-/** Kafka says only "Authorization failed". */
-function withNeededPermission<T extends pb.TopicOutcome>(cluster: Cluster, outcome: T): T {
-  if (cluster.knownProtocol !== "kafka" || !CREATE_DENIED.has(errorName(outcome.errorCode)) || /\bcreate\b/i.test(outcome.errorMessage))
-    return outcome;
-  return { ...outcome, errorMessage: `${outcome.errorMessage} The user needs the permission Create on the topic or on the cluster`.trim() };
-}
-
 /** Before version 7 of CreateTopics, only the metadata has the id. Empty if no broker has shown the topic yet. */
 function idOfCreated(cluster: Cluster, name: string, reported: Uint8Array): string {
-  const id = reported.length > 0 ? uuidFromBytes(reported) : cluster.kafka.topicIds.byName(name)?.id;
+  const id = reported.length > 0 ? uuidFromBytes(reported) : cluster.topicIds.byName(name)?.id;
   return id === undefined ? "" : uuidToText(id);
 }
 
@@ -162,17 +154,13 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
     allowAutoCreation: false,
   };
   const answer = await cluster.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS });
-  const isKafka = cluster.knownProtocol === "kafka";
   const topics = requireSuccess(
     "describe",
-    isKafka && names === null ? answer.topics.filter(({ name }) => !KAFKA_INTERNAL_TOPICS.has(name)) : answer.topics,
+    names === null ? answer.topics.filter(({ name }) => !cluster.traits.internalTopics.has(name)) : answer.topics,
     ({ name }) => `topic "${name}"`,
     ({ name }) => name,
   );
-  // Kafka responds in the order of a hash table.
-  const places = new Map((names ?? topics.map(({ name }) => name).toSorted()).map((name, at) => [name, at]));
-  const ordered = isKafka ? topics.toSorted((one, other) => (places.get(one.name) ?? 0) - (places.get(other.name) ?? 0)) : topics;
-  return ordered.map(({ name, topicId, partitions }) => ({
+  return topics.map(({ name, topicId, partitions }) => ({
     name,
     id: uuidToText(uuidFromBytes(topicId)),
     partitions: partitions
@@ -186,7 +174,7 @@ export async function describeTopics(cluster: Cluster, names: readonly string[] 
         eligibleReplicas: elr,
         adding,
         removing,
-        minInSync: isKafka ? -1 : minInSync,
+        minInSync,
       }))
       .toSorted((one, other) => one.partition - other.partition),
   }));

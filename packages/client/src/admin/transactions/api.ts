@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../records.ts";
 
 /**
  * The state of a transactional id. `none`: no transaction yet; `ongoing`: open; `committing` and `aborting`: decided, but some partitions

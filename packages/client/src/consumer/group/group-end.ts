@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
 import type { ErrorName } from "@ottla/protocol";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError, GroupError } from "../../errors.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { deletedTopicError, resolveTopic, type AssignmentOptions } from "../assignment.ts";
 import type { Commits } from "../commits.ts";
 import { offsetsAt } from "../locate.ts";

@@ -1,10 +1,10 @@
 import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import { GroupError } from "../../errors.ts";
-import type { ClassicAssignor } from "../../kafka/groups/assignor.ts";
-import { chooseGroupProtocol, offeredAssignors } from "../../kafka/groups/choose-protocol.ts";
-import { ClassicMember } from "../../kafka/groups/classic-member.ts";
-import type { TopicPartition } from "../api.ts";
+import type { TopicPartition } from "../../records.ts";
+import type { ClassicAssignor } from "./classic/assignor.ts";
+import { chooseGroupProtocol, offeredAssignors } from "./classic/choose-protocol.ts";
+import { ClassicMember } from "./classic/classic-member.ts";
 import type { Cursor } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import { Partitions } from "../partitions.ts";
@@ -219,9 +219,9 @@ export class GroupPartitions implements PartitionSource {
     // The signal ends the wait before this timeout does.
     const limits = { signal, timeoutMs: 2 * cluster.requestTimeoutMs };
     try {
-      const isOnKafka = (await cluster.protocol(limits)) === "kafka";
-      this.#warnOfIgnoredOptions(isOnKafka);
-      if (isOnKafka && (this.#needsClassic || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
+      const { hasClassicGroups } = await cluster.detectTraits(limits);
+      this.#warnOfIgnoredOptions();
+      if (hasClassicGroups && (this.#needsClassic || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
         this.#member = new ClassicMember(
           this.#memberOptions,
           this.classicAssignor === null ? offeredAssignors(group) : [this.classicAssignor],
@@ -242,15 +242,15 @@ export class GroupPartitions implements PartitionSource {
     return this.classicAssignor !== null || (this.#takesOver && instanceId !== undefined && isFreeToChoose);
   }
 
-  #warnOfIgnoredOptions(isOnKafka: boolean): void {
+  #warnOfIgnoredOptions(): void {
     const { cluster, group } = this.#options;
     // `@ottla/streams` passes the options for both protocols.
     if (this.#hasTasks || this.classicAssignor !== null) return;
     const fields = { group: group.group };
-    if (!isOnKafka)
+    if (!cluster.traits.hasClassicGroups)
       for (const option of group.classicOptions)
         cluster.warnOnce(fields, `${option} has no effect over gRPC, where the cluster assigns the partitions, also to Kafka clients`);
-    else if (group.hasOwnDisconnectTimeout)
+    if (!cluster.traits.removesDisconnectedMembers && group.hasOwnDisconnectTimeout)
       cluster.warnOnce(fields, "disconnectTimeoutMs has no effect over the Kafka protocol, where only the session timeout applies");
   }
 

@@ -1,6 +1,5 @@
-import { abortable, delay } from "@ottla/runtime";
+import { abortable, backoffMs, delay } from "@ottla/runtime";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
-import { backoffMs } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { Isolation } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";

@@ -1,6 +1,6 @@
 import { silentLogger } from "@ottla/runtime";
+import type { ReceivedRecord, TopicPartition } from "../../records.ts";
 import type { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
-import type { ReceivedRecord, TopicPartition } from "../api.ts";
 import type { GroupConsumerOptions } from "../options.ts";
 import type { Consumer } from "../consumer.ts";
 

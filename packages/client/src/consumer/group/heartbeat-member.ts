@@ -1,7 +1,7 @@
-import { abortable, delay } from "@ottla/runtime";
+import { abortable, backoffMs, delay } from "@ottla/runtime";
 import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } from "@ottla/protocol";
-import { backoffMs } from "../../connection/backoff.ts";
-import { SUSPECT_AFTER_MS } from "../../connection/pending-requests.ts";
+import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
+import type { Traits } from "../../transport/traits.ts";
 import type { Committer } from "../commits.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
@@ -10,8 +10,6 @@ import { deniedTopicsHint, notMemberError, refusalError } from "./member-errors.
 import type { Member, MemberOptions } from "./member.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };
-/** The timeout for a heartbeat response, on top of the time for which the broker may wait for a new assignment. */
-const RESPONSE_TIMEOUT_MS = { grpc: 3_000, kafka: 10_000 };
 /** Over gRPC the broker waits up to this long for a new assignment. A longer wait could delay the broker's shutdown. */
 const MAX_WAIT_MS = 5_000;
 const MIN_INTERVAL_MS = 100;
@@ -109,8 +107,7 @@ export class HeartbeatMember implements Member {
   }
 
   isStale(error: ErrorName): boolean {
-    // Kafka's TxnOffsetCommit reports a stale epoch with the error of the classic protocol.
-    return error === "STALE_MEMBER_EPOCH" || (this.#isOnKafka && error === "ILLEGAL_GENERATION");
+    return this.#traits.staleEpochErrors.includes(error);
   }
 
   async waitForEpochChange(epoch: number, signal: AbortSignal): Promise<void> {
@@ -149,13 +146,16 @@ export class HeartbeatMember implements Member {
       const startedMs = clock.monotonicMs();
       if (startedMs >= secondFullAtMs) [isFull, secondFullAtMs] = [true, Number.POSITIVE_INFINITY];
       const isUrgent = isFull || this.#requests.hasChanges || this.#busy || this.#isConfirming;
-      const waitMs = isUrgent || this.#isOnKafka ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
+      const waitMs = isUrgent || !this.#traits.holdsHeartbeats ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
-        await this.afterHeartbeat({ signal, timeoutMs: this.#responseTimeoutMs });
-        [isFull, failures, refusedSinceMs, this.#instanceRefusals] = [false, 0, null, 0];
+        await this.afterHeartbeat({ signal, timeoutMs: this.#traits.heartbeatSlackMs });
+        isFull = false;
+        failures = 0;
+        refusedSinceMs = null;
+        this.#instanceRefusals = 0;
         // A member that does not long-poll waits here instead, where a change can wake it.
-        if (this.#busy || this.#isOnKafka) await this.#pause(this.#intervalMs, signal);
+        if (this.#busy || !this.#traits.holdsHeartbeats) await this.#pause(this.#intervalMs, signal);
         // If a broker answers earlier than asked and nothing has changed, the next heartbeat waits for the rest of the time.
         else if (waitMs > 0 && !hasChanged) await this.#pause(startedMs + waitMs - clock.monotonicMs(), signal);
       } catch (error) {
@@ -196,7 +196,7 @@ export class HeartbeatMember implements Member {
     const request = this.#requests.next(this.#id, previousEpoch, waitMs, isFull);
     this.#isConfirming = false;
     const confirm = this.#confirmation.begin();
-    const attemptMs = waitMs + this.#responseTimeoutMs;
+    const attemptMs = waitMs + this.#traits.heartbeatSlackMs;
     // `once` turns retries off, because the next attempt needs a new request. A broker that is silent for `suspectAfterMs` is suspected to
     // be down.
     const limits = { timeoutMs: attemptMs, attemptMs, suspectAfterMs: waitMs + SUSPECT_AFTER_MS, once: true, signal };
@@ -206,11 +206,14 @@ export class HeartbeatMember implements Member {
     this.#requests.takesOver = false;
     // The group removes a member `disconnectTimeoutMs` after its connection broke (0: no such timeout). Send heartbeats at least twice in
     // that time.
-    const maxIntervalMs = settings.disconnectTimeoutMs === 0 || this.#isOnKafka ? heartbeatIntervalMs : settings.disconnectTimeoutMs / 2;
+    const maxIntervalMs =
+      settings.disconnectTimeoutMs === 0 || !this.#traits.removesDisconnectedMembers
+        ? heartbeatIntervalMs
+        : settings.disconnectTimeoutMs / 2;
     this.#intervalMs = Math.max(MIN_INTERVAL_MS, Math.min(heartbeatIntervalMs, maxIntervalMs));
     confirm();
     this.#setEpoch(memberEpoch);
-    if (assignment !== undefined && this.#isOnKafka) this.#requests.acknowledge(assignment.topics);
+    if (assignment !== undefined && this.#traits.needsAssignmentAcknowledged) this.#requests.acknowledge(assignment.topics);
     if (assignment !== undefined) onAssignment(assignment.topics);
     return assignment !== undefined || memberEpoch !== previousEpoch;
   }
@@ -226,12 +229,8 @@ export class HeartbeatMember implements Member {
     return new Promise((resolve) => this.#waitingForAnswer.add(resolve));
   }
 
-  get #isOnKafka(): boolean {
-    return this.#options.cluster.knownProtocol === "kafka";
-  }
-
-  get #responseTimeoutMs(): number {
-    return RESPONSE_TIMEOUT_MS[this.#isOnKafka ? "kafka" : "grpc"];
+  get #traits(): Traits {
+    return this.#options.cluster.traits;
   }
 
   #onRemoved(reason: ProtocolError): void {
@@ -268,7 +267,8 @@ export class HeartbeatMember implements Member {
 
   #hintFor(error: ErrorName | null): string {
     // Kafka's response if it cannot convert a classic group.
-    if (this.#isOnKafka) return error === "GROUP_ID_NOT_FOUND" ? ' To join a classic group, use groupProtocol: "classic"' : "";
+    if (this.#traits.hasClassicGroups)
+      return error === "GROUP_ID_NOT_FOUND" ? ' To join a classic group, use groupProtocol: "classic"' : "";
     // The request is valid: only a broker of an older version, which does not know this call, refuses it as invalid.
     return error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
   }

@@ -1,6 +1,6 @@
 import { delay } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
-import { SubscribedTopics } from "../../kafka/groups/subscribed-topics.ts";
+import { SubscribedTopics } from "./subscribed-topics.ts";
 import type { GroupSettings } from "./settings.ts";
 
 /**

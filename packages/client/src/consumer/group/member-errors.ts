@@ -20,9 +20,9 @@ export function notMemberError({ group }: GroupSettings, cause: unknown): GroupE
   return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit for group "${group}": ${why}`, cause);
 }
 
-/** Kafka's response to a heartbeat does not say which topic the user may not describe, but its metadata does. */
+/** Finds in the metadata which topics the user may not describe. */
 export async function deniedTopicsHint(cluster: Cluster, { names }: GroupSettings, signal: AbortSignal): Promise<string> {
-  if (cluster.knownProtocol !== "kafka") return "";
+  if (cluster.traits.namesDeniedTopics) return "";
   const value = { names: [...names], topicIds: [], allTopics: false, allowAutoCreation: false };
   const { topics = [] } = (await cluster.call("metadata", { case: "metadata", value }, { signal }).catch(() => null)) ?? {};
   const denied = topics.filter(({ errorCode }) => errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED").map(({ name }) => `"${name}"`);

@@ -64,9 +64,8 @@ export class MissingTopicsWatch {
       return true;
     }
     const missing = topics.filter(({ errorCode }) => errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION");
-    // `current`: the broker's answer includes everything that the controllers had committed when it was asked.
-    // Kafka does not tell that, so there a topic must be missing twice.
-    const isCertain = current || (this.#cluster.knownProtocol === "kafka" && missing.every(({ name }) => this.#missing.has(name)));
+    const isMissingTwice = missing.every(({ name }) => this.#missing.has(name));
+    const isCertain = this.#cluster.traits.tellsIfMetadataIsCurrent ? current : isMissingTwice;
     this.#missing = new Set(missing.map(({ name }) => name));
     if (missing.length > 0 && !isCertain) return false;
     for (const { name } of missing) logMissing(logger, name);

@@ -1,7 +1,7 @@
 import { delay, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
-import { LATEST_TIMESTAMP } from "../../connection/list-offsets.ts";
 import { ConsumeError } from "../../errors.ts";
+import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import type { SeekTarget } from "../api.ts";
 import { type AssignmentOptions, isUnstableOffsetError } from "../assignment.ts";
 import { offsetsAt } from "../locate.ts";

@@ -1,5 +1,4 @@
 import { delay, errorLogger } from "@ottla/runtime";
-import { describeGroups } from "../../admin/groups/groups.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupSettings } from "./settings.ts";
 
@@ -43,18 +42,19 @@ export class NoPartitionsWatch {
     if (!this.#isWaiting()) return;
     await delay(host.clock, REPORT_AFTER_MS, signal);
     if (!this.#isWaiting()) return;
-    const [described] = await describeGroups(this.#cluster, [group], { signal });
-    const owners = (described?.members ?? []).filter(({ assigned }) => assigned.length > 0);
+    const { groups } = await this.#cluster.call("describeGroups", { case: "describeGroups", value: { groups: [group] } }, { signal });
+    const owners = (groups[0]?.members ?? [])
+      .map((member) => ({ ...member, count: member.assigned.flatMap(({ partitions }) => partitions).length }))
+      .filter(({ count }) => count > 0);
     if (owners.length === 0 || !this.#isWaiting()) return;
-    const names = owners.slice(0, MAX_NAMED_MEMBERS).map(({ clientId, clientHost, instanceId, assigned }) => {
-      const who = instanceId === null ? clientId || "a client" : `${clientId || "a client"} (instanceId "${instanceId}")`;
-      return `${who} at ${clientHost} has ${assigned.length} of them`;
+    const names = owners.slice(0, MAX_NAMED_MEMBERS).map(({ clientId, clientHost, instanceId, count }) => {
+      const who = instanceId === undefined ? clientId || "a client" : `${clientId || "a client"} (instanceId "${instanceId}")`;
+      return `${who} at ${clientHost} has ${count} of them`;
     });
     if (owners.length > MAX_NAMED_MEMBERS) names.push(`${owners.length - MAX_NAMED_MEMBERS} more members have the rest`);
-    const advice =
-      this.#cluster.knownProtocol === "kafka"
-        ? "if that process was killed, its partitions are reassigned when its session expires"
-        : "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires";
+    const advice = this.#cluster.traits.removesDisconnectedMembers
+      ? "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires"
+      : "if that process was killed, its partitions are reassigned when its session expires";
     const text = `the consumer waits for partitions of group "${group}": ${names.join(", ")}; ${advice}`;
     // The default logger shows only errors, as process warnings, so the text is logged as an error there.
     if (logger === errorLogger) logger.error({}, text);

@@ -1,6 +1,5 @@
-import { delay, messageOf, onAbort } from "@ottla/runtime";
-import { withJitter } from "../../connection/backoff.ts";
-import type { Cluster } from "../../connection/cluster.ts";
+import { delay, messageOf, onAbort, withJitter } from "@ottla/runtime";
+import type { ClientContext } from "../../client-context.ts";
 import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";
 import type { Delivered } from "../../telemetry/telemetry.ts";
 import type { BadRecords } from "../bad-records.ts";
@@ -14,14 +13,14 @@ import { openBatchOf, type Task } from "./task.ts";
 type AttemptFunction = (next: unknown, attempt: number) => void | Promise<void>;
 
 /** Returns the function that makes one attempt with the callback of `Consumer.run`. */
-export function attemptFunction(cluster: Cluster, settings: RunSettings, group: string | null): AttemptFunction {
-  const { telemetry } = cluster;
-  const untraced = untracedAttemptFunction(cluster, settings);
+export function attemptFunction(client: ClientContext, settings: RunSettings, group: string | null): AttemptFunction {
+  const { telemetry } = client;
+  const untraced = untracedAttemptFunction(client, settings);
   if (telemetry === null) return untraced;
   return (next, attempt) => telemetry.process(next as Delivered, { group, attempt }, () => untraced(next, attempt));
 }
 
-function untracedAttemptFunction({ host, callbacks }: Cluster, { callback, timeoutMs }: RunSettings): AttemptFunction {
+function untracedAttemptFunction({ cluster: { host }, callbacks }: ClientContext, { callback, timeoutMs }: RunSettings): AttemptFunction {
   if (timeoutMs !== null)
     return (next, attempt) => withTimeout(host.clock, timeoutMs, (signal) => callbacks.track(callback(next, { attempt, signal })));
   // A function such as `console.log`, or one with a default for its second parameter, must get only the record.
@@ -51,7 +50,7 @@ class AttemptWithoutTimeout {
  * attempt to the dead-letter topic.
  */
 export class TaskRetrier {
-  readonly #cluster: Cluster;
+  readonly #client: ClientContext;
   readonly #settings: RunSettings;
   readonly #deadLetters: DeadLetterWriter | null;
   readonly #badRecords: BadRecords | null;
@@ -61,19 +60,19 @@ export class TaskRetrier {
   /** @param deadLetters null: a record that fails every time ends the run
    * @param badRecords null: a record that cannot be decoded is treated like one that fails every time */
   constructor(
-    cluster: Cluster,
+    client: ClientContext,
     settings: RunSettings,
     group: string | null,
     deadLetters: DeadLetterWriter | null,
     badRecords: BadRecords | null,
     caller: CallingTask | null,
   ) {
-    this.#cluster = cluster;
+    this.#client = client;
     this.#settings = settings;
     this.#deadLetters = deadLetters;
     this.#badRecords = badRecords;
     this.#caller = caller;
-    this.#attempt = attemptFunction(cluster, settings, group);
+    this.#attempt = attemptFunction(client, settings, group);
   }
 
   /** Runs the callback for the task, with retries.
@@ -90,8 +89,8 @@ export class TaskRetrier {
       return true;
     }
     const { retry } = this.#settings;
-    const { logger, host } = this.#cluster;
-    const { stalledSends } = this.#cluster.topicCodecs;
+    const { logger, host } = this.#client.cluster;
+    const { stalledSends } = this.#client.topicCodecs;
     // After its pause a task may have to wait for a slot.
     const pauseFor = async (wait: (ended: AbortSignal) => Promise<void>): Promise<boolean> =>
       (await pause(this.#backOff(task, signal, wait))) && !signal.aborted && !task.partition.revokedSignal.aborted;

@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/runtime";
 import { DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
-import type { Cluster } from "../../connection/cluster.ts";
+import type { ClientContext } from "../../client-context.ts";
 import { ConsumeError } from "../../errors.ts";
 import { Producer } from "../../producer/producer.ts";
 import type { RawRecord } from "../partition.ts";
@@ -14,16 +14,16 @@ const ERROR_HEADER = "dead-letter.error";
 
 /** Puts records that cannot be processed into the dead-letter topic. */
 export class DeadLetterWriter {
-  readonly #cluster: Cluster;
+  readonly #client: ClientContext;
   readonly #topic: string;
   readonly #group: string | null;
   readonly #producer: Producer;
 
-  constructor(cluster: Cluster, topic: string, group: string | null) {
-    this.#cluster = cluster;
+  constructor(client: ClientContext, topic: string, group: string | null) {
+    this.#client = client;
     this.#topic = topic;
     this.#group = group;
-    this.#producer = new Producer(cluster, { lingerMs: 0 }, () => {}); // nothing has to be notified when this producer closes
+    this.#producer = new Producer(client, { lingerMs: 0 }, () => {}); // nothing has to be notified when this producer closes
   }
 
   /** Resolves once all in-sync replicas have the record.
@@ -61,7 +61,7 @@ export class DeadLetterWriter {
         failure,
       );
     }
-    this.#cluster.logger.warn(
+    this.#client.cluster.logger.warn(
       { topic, partition, offset, attempts, error },
       `the record of ${topic}-${partition} at offset ${offset} could not be processed and is in "${this.#topic}" now: ${error}`,
     );
@@ -93,7 +93,7 @@ export class DeadLetterWriter {
     const own = headers.slice(0, limits.recordHeaders - added.length).map((header) => [header.key, header.value] as const);
     const write = (kept: typeof own): Promise<unknown> => {
       const send = (): Promise<unknown> => this.#producer.send(this.#topic, { key, value, headers: [...kept, ...added] });
-      return this.#cluster.telemetry?.inTraceOf(headers, send) ?? send();
+      return this.#client.telemetry?.inTraceOf(headers, send) ?? send();
     };
     try {
       await write(own);

@@ -1,12 +1,11 @@
-import { delay, isThenable, messageOf, onAbort } from "@ottla/runtime";
+import { backoffMs, delay, isThenable, messageOf, onAbort } from "@ottla/runtime";
 import { ProtocolError, type ErrorName } from "@ottla/protocol";
-import { backoffMs } from "../../connection/backoff.ts";
-import type { Cluster } from "../../connection/cluster.ts";
+import type { ClientContext } from "../../client-context.ts";
 import { ConsumeError, TransactionError } from "../../errors.ts";
 import type { Transaction } from "../../producer/api.ts";
 import { Producer } from "../../producer/producer.ts";
 import { OpenTransaction } from "../../producer/transactions/open-transaction.ts";
-import type { ConsumerBatch } from "../api.ts";
+import type { ConsumerBatch } from "../../records.ts";
 import type { Commits } from "../commits.ts";
 import type { DeliveryTracker } from "../delivery-tracker.ts";
 import type { Partition } from "../partition.ts";
@@ -26,7 +25,7 @@ const MAX_TIMEOUTS = 3;
 const RETRY = { firstMs: 100, maxMs: 1_000 };
 
 export interface ExactlyOnceRunOptions {
-  readonly cluster: Cluster;
+  readonly client: ClientContext;
   readonly settings: ExactlyOnceSettings;
   /** Provides the partitions that the consumer reads. */
   readonly source: PartitionSource;
@@ -55,15 +54,15 @@ export class ExactlyOnceRun {
 
   constructor(options: ExactlyOnceRunOptions) {
     this.#options = options;
-    const { cluster, transactionalId, settings } = options;
+    const { client, transactionalId, settings } = options;
     // No linger: a callback that awaits its sends would otherwise be delayed each time.
-    this.#producer = new Producer(cluster, { transactionalId, transactionTimeoutMs: settings.transactionTimeoutMs, lingerMs: 0 }, () => {});
+    this.#producer = new Producer(client, { transactionalId, transactionTimeoutMs: settings.transactionTimeoutMs, lingerMs: 0 }, () => {});
   }
 
   /** Resolves at the end of the records, or after a signal has aborted.
    * @throws the error of a callback, or a non-retriable error of the cluster; ProtocolError when no broker answers at the start */
   async run(): Promise<void> {
-    const { cluster, signals, source, delivery, onFenced, transactionalId } = this.#options;
+    const { client, signals, source, delivery, onFenced, transactionalId } = this.#options;
     const { signal } = this.#ending;
     const end = (): void => {
       this.#ending.abort();
@@ -73,7 +72,7 @@ export class ExactlyOnceRun {
     if (signals.some(({ aborted }) => aborted)) end();
     try {
       // Only the start has a timeout: later the run waits for brokers without limit.
-      await cluster.connect(cluster.requestTimeoutMs, signal).catch((error: unknown) => {
+      await client.cluster.connect(client.cluster.requestTimeoutMs, signal).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
       // A former process with this id may have left a transaction open, whose offsets are still pending. An empty transaction fences that
@@ -120,8 +119,8 @@ export class ExactlyOnceRun {
   }
 
   async #fillTransaction(tx: Transaction, batch: ConsumerBatch<unknown> | null, partition: Partition, generation: number): Promise<void> {
-    const { cluster, settings, delivery, commits } = this.#options;
-    const { clock } = cluster.host;
+    const { client, settings, delivery, commits } = this.#options;
+    const { clock } = client.cluster.host;
     if (batch !== null && settings.each === "batch") await settings.callback(batch, tx);
     else if (batch !== null) {
       const untilMs = clock.monotonicMs() + MAX_FILL_MS;
@@ -182,15 +181,18 @@ export class ExactlyOnceRun {
   /** Waits before the next attempt.
    * @throws the error if no retry can help */
   async #backOffOrThrow(failure: unknown): Promise<void> {
-    const { cluster, transactionalId } = this.#options;
+    const { client, transactionalId } = this.#options;
     const ranOutOfTime = failure instanceof TransactionError && failure.error === "TRANSACTION_ABORTABLE";
     // A transaction timeout is not a retriable error, but the next attempt may be faster. So it ends the run only after `MAX_TIMEOUTS` of
     // them.
     if (isPermanent(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;
     // A transaction timeout is logged as an error, because the callback runs again and repeats its side effects outside the transaction.
     const level = ranOutOfTime ? "error" : "warn";
-    cluster.logger[level]({ transactionalId, error: messageOf(failure) }, "a transaction has failed; its records are processed again");
-    const { clock, random } = cluster.host;
+    client.cluster.logger[level](
+      { transactionalId, error: messageOf(failure) },
+      "a transaction has failed; its records are processed again",
+    );
+    const { clock, random } = client.cluster.host;
     await delay(clock, backoffMs(random, ++this.#failures, RETRY), this.#ending.signal).catch(() => {});
   }
 }

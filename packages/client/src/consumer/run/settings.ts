@@ -1,8 +1,9 @@
 import { OptionError } from "../../errors.ts";
 import { enumOption, rejectUnknownOptions, wholeNumberOption } from "../../options.ts";
+import type { ConsumerBatch } from "../../records.ts";
 import { checkedName } from "../../topic/topic.ts";
 import type { Transaction } from "../../producer/api.ts";
-import type { Attempt, ConsumerBatch, ExactlyOnceOptions, RunOptions } from "../api.ts";
+import type { Attempt, ExactlyOnceOptions, RunOptions } from "../api.ts";
 import { type RetrySettings, retrySettings, timeoutSetting } from "./retry.ts";
 
 export interface RunSettings {

@@ -40,11 +40,15 @@ async function request(attempt: KafkaAttempt, topics: Wanted, allowAutoTopicCrea
     throw new ProtocolError("LEADER_NOT_AVAILABLE", `${broker.link.label} has no metadata of its cluster at the moment`);
   broker.link.checkCluster(response.clusterId ?? "");
   for (const { nodeId, host, port } of response.brokers) cluster.onBroker(nodeId, { host, port });
+  // Kafka responds in the order of a hash table.
+  const names = topics?.map(({ name }) => name) ?? response.topics.map(({ name }) => name ?? "").toSorted();
+  const places = new Map(names.map((name, at) => [name, at]));
+  const ordered = response.topics.toSorted((one, other) => (places.get(one.name) ?? 0) - (places.get(other.name) ?? 0));
   return pb.MetadataAnswer.create({
     clusterId: response.clusterId ?? "",
     controllerId: response.controllerId,
     brokers: response.brokers.map(({ nodeId, host, port, rack }) => ({ nodeId, host, port, rack: rack ?? "" })),
-    topics: response.topics.map(({ name, topicId, errorCode, partitions }) =>
+    topics: ordered.map(({ name, topicId, errorCode, partitions }) =>
       pb.TopicMetadata.create({
         name: name ?? "",
         topicId: uuidToBytes(errorCode === 0 && name !== null ? idOf(cluster, name, topicId, partitions) : topicId),
@@ -60,6 +64,7 @@ async function request(attempt: KafkaAttempt, topics: Wanted, allowAutoTopicCrea
               replicas: [...replicaNodes],
               isr: [...isrNodes],
               offline: [...offlineReplicas],
+              minInSync: -1,
             }),
           ),
       }),

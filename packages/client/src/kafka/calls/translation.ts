@@ -1,4 +1,4 @@
-import type { AnswerTo, CallName, CallValue } from "../../connection/transport.ts";
+import type { AnswerTo, CallName, CallValue } from "../../transport/transport.ts";
 import type { KafkaAttempt } from "../attempt.ts";
 
 /** Carries out one attempt of a call with Kafka's requests. If it throws a retriable error, the whole call is repeated. */

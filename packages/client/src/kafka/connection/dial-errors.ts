@@ -1,6 +1,6 @@
 import { deadline, NetworkError } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
-import { noTlsError, tlsRequiredError } from "../../connection/connect-errors.ts";
+import { noTlsError, tlsRequiredError } from "../../transport/connect-errors.ts";
 import { dial, negotiate, type Target } from "./dial.ts";
 
 /** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */

@@ -1,6 +1,6 @@
 import { hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
 import { escapeControlCharacters, type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
-import type { Sasl, SaslMechanism } from "../../connection/sasl-options.ts";
+import type { Sasl, SaslMechanism } from "../../transport/sasl-options.ts";
 
 const NONCE_BYTES = 24;
 /** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */

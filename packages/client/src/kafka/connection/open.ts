@@ -1,7 +1,7 @@
 import { type DialledConnection, type Logger, NetworkError } from "@ottla/runtime";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
-import type { Sasl } from "../../connection/sasl-options.ts";
-import type { Security } from "../../connection/security.ts";
+import type { Sasl } from "../../transport/sasl-options.ts";
+import type { Security } from "../../transport/security.ts";
 import type { ApiVersions } from "./api-versions.ts";
 import { explainNoAnswer, isClosedByPeer } from "./dial-errors.ts";
 import { negotiate, type Negotiated, type Target } from "./dial.ts";

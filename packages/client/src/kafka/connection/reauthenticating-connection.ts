@@ -9,7 +9,7 @@ import {
   type Reason,
   type Runtime,
 } from "@ottla/runtime";
-import type { Sasl, SaslMechanism } from "../../connection/sasl-options.ts";
+import type { Sasl, SaslMechanism } from "../../transport/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
 import { type Exchange, prepareExchange } from "./mechanisms.ts";
 import { isOwnResponse, OwnRequests } from "./own-requests.ts";

@@ -1,6 +1,6 @@
 import { type Clock, NetworkError } from "@ottla/runtime";
 import { errorName, errors, kafka } from "@ottla/protocol";
-import type { SaslMechanism } from "../../connection/sasl-options.ts";
+import type { SaslMechanism } from "../../transport/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
 import type { Exchange } from "./mechanisms.ts";
 import type { OwnRequests } from "./own-requests.ts";

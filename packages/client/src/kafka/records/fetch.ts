@@ -1,6 +1,6 @@
 import { errorName, kafka, pb } from "@ottla/protocol";
-import type { RequestOptions } from "../../connection/pending-requests.ts";
-import type { FetchRequest } from "../../connection/transport.ts";
+import type { RequestOptions } from "../../transport/pending-requests.ts";
+import type { FetchRequest } from "../../transport/transport.ts";
 import { errorText } from "../attempt.ts";
 import { byTopic, UNKNOWN_TOPIC } from "../by-topic.ts";
 import type { KafkaCluster } from "../kafka-cluster.ts";

@@ -1,5 +1,5 @@
 import { kafka, pb } from "@ottla/protocol";
-import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP, MAX_TIMESTAMP } from "../../connection/list-offsets.ts";
+import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP, MAX_TIMESTAMP } from "../../transport/timestamps.ts";
 import { errorText, type KafkaAttempt } from "../attempt.ts";
 import { byTopic, UNKNOWN_TOPIC } from "../by-topic.ts";
 

@@ -1,6 +1,6 @@
 import { type ErrorName, errorName, kafka, pb } from "@ottla/protocol";
-import type { RequestOptions } from "../../connection/pending-requests.ts";
-import type { ProduceChannel, ProduceRequest } from "../../connection/transport.ts";
+import type { RequestOptions } from "../../transport/pending-requests.ts";
+import type { ProduceChannel, ProduceRequest } from "../../transport/transport.ts";
 import { byTopic, type TopicGroup, UNKNOWN_TOPIC } from "../by-topic.ts";
 import type { KafkaCluster } from "../kafka-cluster.ts";
 import type { KafkaStream } from "../kafka-stream.ts";

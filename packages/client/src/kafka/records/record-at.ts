@@ -1,6 +1,6 @@
 import { batches, errorName, openBatch, pb, uuidFromBytes } from "@ottla/protocol";
-import { AbortedRecords } from "../../connection/aborted-records.ts";
-import { EARLIEST_TIMESTAMP } from "../../connection/list-offsets.ts";
+import { AbortedRecords } from "../../transport/aborted-records.ts";
+import { EARLIEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import type { KafkaAttempt } from "../attempt.ts";
 import { findTimes } from "./offset-at-time.ts";
 

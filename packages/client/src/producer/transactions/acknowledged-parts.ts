@@ -1,7 +1,8 @@
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, listOffsets } from "../../connection/list-offsets.ts";
+import { listOffsets } from "../../connection/list-offsets.ts";
 import type { RestoreCheck } from "../../connection/restore-check.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import type { PartitionQueue } from "../partition-queue.ts";
 import type { BatchStart } from "../pending-records.ts";
 import type { Coordinator, OffsetsToCommit } from "./coordinator.ts";

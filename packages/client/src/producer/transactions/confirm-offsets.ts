@@ -1,6 +1,5 @@
-import { delay, messageOf } from "@ottla/runtime";
+import { backoffMs, delay, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
-import { backoffMs } from "../../connection/backoff.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { StoredOffsets } from "./coordinator.ts";
 import type { TransactionalId } from "./transactional-id.ts";

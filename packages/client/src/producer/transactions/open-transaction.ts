@@ -1,7 +1,7 @@
 import { ClosedError } from "../../errors.ts";
-import type { TopicPartitionOffset } from "../../consumer/api.ts";
+import type { RecordMetadata, TopicPartitionOffset } from "../../records.ts";
 import type { Topic } from "../../topic/topic.ts";
-import type { OffsetSource, OutgoingRecord, RecordMetadata, SendOptions, Transaction } from "../api.ts";
+import type { OffsetSource, OutgoingRecord, SendOptions, Transaction } from "../api.ts";
 import type { OffsetTransaction } from "./coordinator.ts";
 
 type AnyTopic = string | Topic<unknown, unknown>;

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import { type ErrorName, ProtocolError, type pb } from "@ottla/protocol";
+import { ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { withRestoreCheck } from "../../connection/restore-check.ts";
 import { TransactionError } from "../../errors.ts";
@@ -7,7 +7,7 @@ import type { PartitionQueue, ProducerId } from "../partition-queue.ts";
 import type { BatchStart } from "../pending-records.ts";
 import { isFencing } from "../produce-response.ts";
 import { AcknowledgedParts } from "./acknowledged-parts.ts";
-import { chooseCoordinator } from "./choose-coordinator.ts";
+import { chooseCoordinator } from "./coordinators/choose-coordinator.ts";
 import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
 
 /**
@@ -15,15 +15,6 @@ import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } 
  * expire.
  */
 const IDLE_MS = 3_600_000;
-
-/** Kafka's errors for a part of a transaction that a new epoch resolves (KIP-360, KIP-890). */
-const abortableOnKafka: ReadonlySet<ErrorName> = new Set<ErrorName>([
-  "INVALID_PRODUCER_ID_MAPPING",
-  "INVALID_TXN_STATE",
-  "OUT_OF_ORDER_SEQUENCE_NUMBER",
-  "TRANSACTION_ABORTABLE",
-  "UNKNOWN_PRODUCER_ID",
-]);
 
 export interface TransactionalIdOptions {
   readonly cluster: Cluster;
@@ -198,7 +189,7 @@ export class TransactionalId {
     // The abort did not report another instance, so an earlier fencing error is taken to mean that the cluster itself aborted the
     // transaction.
     if (isFencing(refusal)) throw this.#abortedByClusterError(refusal);
-    if (cluster.knownProtocol === "kafka" && refusal instanceof ProtocolError && abortableOnKafka.has(refusal.error)) {
+    if (refusal instanceof ProtocolError && cluster.traits.abortableErrors.includes(refusal.error)) {
       const text = `The transaction of "${name}" was aborted, and may be run again: ${refusal.message}`;
       throw new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, refusal);
     }

@@ -1,5 +1,6 @@
 import { abortable, deadline, onAbort } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
+import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Transaction } from "../api.ts";
@@ -13,6 +14,7 @@ const MAX_WAITING = 10_000;
 
 export interface TransactionsOptions {
   readonly cluster: Cluster;
+  readonly callbacks: CallbackScope;
   /** The producer's transactional id and epoch. It sends the requests that begin, commit and abort transactions. */
   readonly id: TransactionalId;
   /** Sends the records of the transactions. */
@@ -95,7 +97,7 @@ export class Transactions {
   }
 
   async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const { cluster, id, recordSender } = this.#options;
+    const { callbacks, id, recordSender } = this.#options;
     if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
     this.#lastIdentity = id.identity;
     const offsets = id.offsetTransaction;
@@ -104,7 +106,7 @@ export class Transactions {
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
     let result: T;
     try {
-      result = await cluster.callbacks.track(callback(transaction));
+      result = await callbacks.track(callback(transaction));
       // Waits until everything in the transaction is acknowledged.
       await transaction.complete();
     } catch (error) {

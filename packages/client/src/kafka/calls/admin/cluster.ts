@@ -1,7 +1,7 @@
 import { kafka, pb, ProtocolError, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
 import type { KafkaAttempt } from "../../attempt.ts";
 import { NO_TOPIC_ID } from "../../topic-ids.ts";
-import { notOnKafka } from "../../unsupported.ts";
+import { needsExtensionsError } from "../../../transport/unsupported.ts";
 import { metadata } from "../metadata.ts";
 import { idsOf, metadataOf, toController } from "./lookups.ts";
 
@@ -93,7 +93,7 @@ export async function describeQuorum(attempt: KafkaAttempt): Promise<pb.Describe
 export async function changeVoters(attempt: KafkaAttempt, { change, nodeId }: pb.ChangeVotersCall): Promise<pb.ChangeVotersAnswer> {
   // Kafka needs the listeners of a new voter, which no request tells.
   if (change !== pb.ChangeVotersCall_Change.REMOVE)
-    throw notOnKafka(change === pb.ChangeVotersCall_Change.ADD ? "addVoter" : "replaceVoter");
+    throw needsExtensionsError(change === pb.ChangeVotersCall_Change.ADD ? "addVoter" : "replaceVoter");
   const what = `Cannot remove voter ${nodeId}`;
   const removed = (await describeQuorum(attempt)).members.find((member) => member.voter && member.nodeId === nodeId);
   if (removed === undefined) throw new ProtocolError("VOTER_NOT_FOUND", `${what}: it is not a voter`);

@@ -1,14 +1,14 @@
 import { kafka, type pb } from "@ottla/protocol";
 import type { KafkaAttempt } from "../../attempt.ts";
 import { byTopic, UNKNOWN_TOPIC } from "../../by-topic.ts";
-import { notOnKafka } from "../../unsupported.ts";
+import { needsExtensionsError } from "../../../transport/unsupported.ts";
 import { idsOf, metadataOf, toController } from "./lookups.ts";
 import { outcomeOf } from "./outcomes.ts";
 
 const ELECTION_TYPE = { preferred: 0, unclean: 1 };
 
 export async function reassignPartitions(attempt: KafkaAttempt, call: pb.ReassignPartitionsCall): Promise<pb.ReassignPartitionsAnswer> {
-  if (call.rate > 0) throw notOnKafka("the option rate of reassignPartitions");
+  if (call.rate > 0) throw needsExtensionsError("the option rate of reassignPartitions");
   const route = await toController(attempt);
   const { topics, unknown } = byTopic(attempt.cluster.topicIds, call.partitions);
   const request = {

@@ -1,4 +1,4 @@
-import { kafka, type pb, type Uuid, uuidToBytes } from "@ottla/protocol";
+import { errorName, kafka, type pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import type { KafkaAttempt } from "../../attempt.ts";
 import { byTopic, UNKNOWN_TOPIC } from "../../by-topic.ts";
 import { NO_TOPIC_ID } from "../../topic-ids.ts";
@@ -21,12 +21,18 @@ export async function createTopics(attempt: KafkaAttempt, { topics, validateOnly
     topics: created.map((topic) => ({
       name: topic.name,
       topicId: idBytes(validateOnly ? NO_TOPIC_ID : topic.topicId),
-      ...outcomeOf(topic),
+      ...withNeededPermission(outcomeOf(topic)),
       // Kafka withholds both numbers from a client that may not describe the topic's settings.
       partitions: topic.numPartitions > 0 ? topic.numPartitions : (wanted.get(topic.name)?.partitions ?? -1),
       replicationFactor: topic.replicationFactor > 0 ? topic.replicationFactor : (wanted.get(topic.name)?.replicationFactor ?? -1),
     })),
   };
+}
+
+/** Kafka says only "Authorization failed". */
+function withNeededPermission<T extends Pick<pb.TopicOutcome, "errorCode" | "errorMessage">>(outcome: T): T {
+  if (!errorName(outcome.errorCode).endsWith("_AUTHORIZATION_FAILED") || /\bcreate\b/i.test(outcome.errorMessage)) return outcome;
+  return { ...outcome, errorMessage: `${outcome.errorMessage} The user needs the permission Create on the topic or on the cluster`.trim() };
 }
 
 function toCreatable({ name, partitions, replicationFactor, assignments, configs }: pb.NewTopic): kafka.CreateTopicsRequest["topics"][0] {

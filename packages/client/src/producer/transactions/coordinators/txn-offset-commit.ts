@@ -25,7 +25,7 @@ export function txnOffsetCommit(
   { group, member, offsets }: OffsetsToCommit,
   limits: CallLimits,
 ): Promise<pb.CommitOffsetsAnswer> {
-  const { topics, unknown } = byTopic(consumerCluster.kafka.topicIds, offsets);
+  const { topics, unknown } = byTopic(consumerCluster.topicIds, offsets);
   const request = {
     ...producer,
     groupId: group,

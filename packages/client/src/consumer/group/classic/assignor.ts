@@ -1,4 +1,4 @@
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../../records.ts";
 
 /** A member of a classic group, as the group leader sees it. */
 export interface AssignorMember {

@@ -1,6 +1,5 @@
-import { delay } from "@ottla/runtime";
+import { backoffMs, delay } from "@ottla/runtime";
 import { errors, kafka, ProtocolError, type pb } from "@ottla/protocol";
-import { backoffMs } from "../../../connection/backoff.ts";
 import type { CallLimits } from "../../../connection/cluster.ts";
 import type { KafkaAttempt } from "../../../kafka/attempt.ts";
 import type { VersionLimits } from "../../../kafka/kafka-stream.ts";

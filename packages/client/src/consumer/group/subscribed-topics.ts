@@ -1,7 +1,6 @@
 import { errorName, errors, ProtocolError, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import type { GroupSettings } from "../../consumer/group/settings.ts";
-import { KAFKA_INTERNAL_TOPICS } from "../internal-topics.ts";
+import type { GroupSettings } from "./settings.ts";
 
 const MIN_POLL_MS = 5_000;
 /** A pattern needs the metadata of all topics, so a large cluster is asked less often. */
@@ -63,7 +62,7 @@ export class SubscribedTopics {
 
   isOwn(name: string): boolean {
     const { expression } = this.#settings;
-    return expression === null ? this.#ownNames.has(name) : expression.test(name) && !KAFKA_INTERNAL_TOPICS.has(name);
+    return expression === null ? this.#ownNames.has(name) : expression.test(name) && !this.#cluster.traits.internalTopics.has(name);
   }
 
   async #fetch(ofOthers: readonly string[], signal: AbortSignal): Promise<TopicSnapshot> {

@@ -1,4 +1,4 @@
-import type { Random } from "@ottla/runtime";
+import type { Random } from "./random.ts";
 
 export interface BackoffBounds {
   readonly firstMs: number;

@@ -1,6 +1,6 @@
-import type { ExactlyOnceSettings } from "../consumer/run/settings.ts";
-import { OpenTransaction } from "../producer/transactions/open-transaction.ts";
-import type { Delivered, Telemetry } from "./telemetry.ts";
+import type { ExactlyOnceSettings } from "./settings.ts";
+import { OpenTransaction } from "../../producer/transactions/open-transaction.ts";
+import type { Delivered, Telemetry } from "../../telemetry/telemetry.ts";
 
 /** Makes each call of the callback of `runExactlyOnce` a process span. */
 export function withProcessSpans(settings: ExactlyOnceSettings, telemetry: Telemetry, group: string | null): ExactlyOnceSettings {

@@ -1,13 +1,13 @@
 import { messageOf, type Runtime, silentLogger } from "@ottla/runtime";
-import type { ReceivedRecord } from "../consumer/api.ts";
-import { decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
-import type { RawRecord } from "../consumer/partition.ts";
-import type { OutgoingRecord } from "../producer/api.ts";
-import { completeRecord, copyOfRecord, serializeRecord } from "../producer/outgoing.ts";
-import { parseSchemaRegistry } from "./registry-options.ts";
-import type { CodecStep, SchemaRegistryOptions } from "./topic-codec.ts";
-import { TopicCodecs } from "./topic-codecs.ts";
-import type { Topic } from "./topic.ts";
+import { decodeRecord, stepsBeforeDecoding } from "./consumer/decode.ts";
+import type { RawRecord } from "./consumer/partition.ts";
+import type { OutgoingRecord } from "./producer/api.ts";
+import { completeRecord, copyOfRecord, serializeRecord } from "./producer/outgoing.ts";
+import type { ReceivedRecord } from "./records.ts";
+import { parseSchemaRegistry } from "./topic/registry-options.ts";
+import type { CodecStep, SchemaRegistryOptions } from "./topic/topic-codec.ts";
+import { TopicCodecs } from "./topic/topic-codecs.ts";
+import type { Topic } from "./topic/topic.ts";
 
 type AnyTopic = Topic<unknown, unknown>;
 

@@ -1,6 +1,6 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
-import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "./coordinator.ts";
+import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
+import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "../coordinator.ts";
 
 /**
  * The timeout of one attempt. The cluster usually answers within milliseconds. If it takes longer, as while a partition has no leader, the

@@ -1,17 +1,16 @@
-import { abortable, deadline, delay, onAbort } from "@ottla/runtime";
+import { abortable, backoffMs, deadline, delay, onAbort } from "@ottla/runtime";
 import { ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
-import { backoffMs } from "../../connection/backoff.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
-import type { Committer } from "../../consumer/commits.ts";
-import { Confirmation } from "../../consumer/group/confirmation.ts";
-import { notMemberError, refusalError } from "../../consumer/group/member-errors.ts";
-import type { Member, MemberOptions } from "../../consumer/group/member.ts";
+import type { TopicPartition } from "../../../records.ts";
+import type { Committer } from "../../commits.ts";
+import { Confirmation } from "../confirmation.ts";
+import { notMemberError, refusalError } from "../member-errors.ts";
+import type { Member, MemberOptions } from "../member.ts";
 import { partitionKey, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
 import { ClassicRequests, NO_GENERATION, type JoinResponse } from "./classic-requests.ts";
 import { assignGroup, subscriberOf } from "./group-leader.ts";
 import { LateCommits } from "./late-commits.ts";
 import { Ownership } from "./ownership.ts";
-import { SubscribedTopics } from "./subscribed-topics.ts";
+import { SubscribedTopics } from "../subscribed-topics.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };
 /** Only a heartbeat tells a member that a rebalance has begun, and the whole group waits until it has rejoined. */

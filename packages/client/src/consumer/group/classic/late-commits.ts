@@ -1,6 +1,6 @@
 import { abortable, deadline } from "@ottla/runtime";
-import type { Cluster } from "../../connection/cluster.ts";
-import { GroupError } from "../../errors.ts";
+import type { Cluster } from "../../../connection/cluster.ts";
+import { GroupError } from "../../../errors.ts";
 
 interface LateCommitsOptions {
   readonly cluster: Cluster;

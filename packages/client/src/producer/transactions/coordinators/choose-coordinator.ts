@@ -1,8 +1,8 @@
 import { kafka } from "@ottla/protocol";
-import type { CallLimits } from "../../connection/cluster.ts";
-import type { Coordinator, CoordinatorOptions } from "./coordinator.ts";
-import { CoordinatorV1 } from "./kafka/coordinator-v1.ts";
-import { CoordinatorV2, V2_VERSIONS } from "./kafka/coordinator-v2.ts";
+import type { CallLimits } from "../../../connection/cluster.ts";
+import type { Coordinator, CoordinatorOptions } from "../coordinator.ts";
+import { CoordinatorV1 } from "./coordinator-v1.ts";
+import { CoordinatorV2, V2_VERSIONS } from "./coordinator-v2.ts";
 import { OttlaCoordinator } from "./ottla-coordinator.ts";
 
 /** Returns the newest transaction protocol that the cluster has. It keeps working if the cluster's `transaction.version` changes. */

@@ -12,6 +12,8 @@ import {
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions, describeValue } from "../options.ts";
 import { checkSaslOptions, passwordMechanisms, type Sasl } from "./sasl-options.ts";
+import { traitsOf } from "./traits.ts";
+import type { Protocol } from "./transport.ts";
 
 export interface TlsOptions {
   /**
@@ -78,7 +80,7 @@ export interface Security {
 
 /** Validates the TLS and authentication options of a client.
  * @throws OptionError naming the option, but never a secret value */
-export function parseSecurity(options: SecurityOptions & { readonly protocol?: string | undefined }): Security {
+export function parseSecurity(options: SecurityOptions & { readonly protocol?: Protocol | undefined }): Security {
   const { tls, user, password, token } = options;
   checkSaslOptions(options);
   const parsed = tls === undefined || tls === false ? null : parseTls(tls);
@@ -102,7 +104,7 @@ export function parseSecurity(options: SecurityOptions & { readonly protocol?: s
     return { tls: parsed, identityLabel: who, credentials: () => Promise.resolve({}), sasl: null };
   }
   // gRPC sends "user:password"; SASL has no such limit.
-  if (typeof user !== "string" || user === "" || (user.includes(":") && options.protocol !== "kafka"))
+  if (typeof user !== "string" || user === "" || (user.includes(":") && !traitsOf(options.protocol ?? null).usesSasl))
     throw new OptionError("user", `Cannot use user: ${describeValue(user)}: it must be the name of a user, without a colon`);
   if (typeof password !== "string")
     throw new OptionError(

@@ -1,7 +1,7 @@
 import { errorName, kafka, ProtocolError } from "@ottla/protocol";
-import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import type { GroupSettings } from "../../consumer/group/settings.ts";
-import type { KafkaAttempt } from "../attempt.ts";
+import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
+import type { GroupSettings } from "../settings.ts";
+import type { KafkaAttempt } from "../../../kafka/attempt.ts";
 import type { ClassicAssignor } from "./assignor.ts";
 import { rangeAssignor, roundRobinAssignor } from "./eager-assignors.ts";
 import { cooperativeStickyAssignor } from "./sticky-assignor.ts";

@@ -1,8 +1,8 @@
 import { uuidFromBytes, uuidToBytes, type pb, type Uuid } from "@ottla/protocol";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../../records.ts";
 import { partitionKey } from "./assignor.ts";
 import { toNamed } from "./group-leader.ts";
-import type { TopicSnapshot } from "./subscribed-topics.ts";
+import type { TopicSnapshot } from "../subscribed-topics.ts";
 
 type PartitionsByKey = ReadonlyMap<string, TopicPartition>;
 

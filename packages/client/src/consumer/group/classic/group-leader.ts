@@ -1,5 +1,5 @@
 import { kafka } from "@ottla/protocol";
-import type { TopicPartition } from "../../consumer/api.ts";
+import type { TopicPartition } from "../../../records.ts";
 import { partitionKey, type AssignorMember, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
 
 // What the leader of a classic group computes between JoinGroup and SyncGroup.

@@ -1,6 +1,7 @@
 import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
-import { Ottla, type OttlaOptions } from "../ottla.ts";
+import type { OttlaOptions } from "../ottla-options.ts";
+import { Ottla } from "../ottla.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 
 const certificate = "-----BEGIN CERTIFICATE-----\n…\n-----END CERTIFICATE-----\n";

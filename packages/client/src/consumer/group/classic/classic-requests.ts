@@ -1,8 +1,8 @@
 import { errorName, kafka } from "@ottla/protocol";
-import type { Cluster } from "../../connection/cluster.ts";
-import type { TopicPartition } from "../../consumer/api.ts";
-import type { GroupSettings } from "../../consumer/group/settings.ts";
-import type { KafkaAttempt } from "../attempt.ts";
+import type { Cluster } from "../../../connection/cluster.ts";
+import type { TopicPartition } from "../../../records.ts";
+import type { GroupSettings } from "../settings.ts";
+import type { KafkaAttempt } from "../../../kafka/attempt.ts";
 import type { ClassicAssignor, GroupAssignment } from "./assignor.ts";
 import { fromNamed, toNamed, type JoinedMember } from "./group-leader.ts";
 

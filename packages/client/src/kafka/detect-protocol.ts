@@ -8,9 +8,9 @@ import {
   onAbort,
   type Reason,
 } from "@ottla/runtime";
-import { explainNoAnswer } from "../kafka/connection/dial-errors.ts";
-import { dial, negotiate, type Target } from "../kafka/connection/dial.ts";
-import type { Protocol } from "./transport.ts";
+import { explainNoAnswer } from "./connection/dial-errors.ts";
+import { dial, negotiate, type Target } from "./connection/dial.ts";
+import type { Protocol } from "../transport/transport.ts";
 
 /** The preface of an HTTP/2 client, with an empty SETTINGS frame (RFC 9113 §3.4). */
 const HTTP2_PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0", "latin1");

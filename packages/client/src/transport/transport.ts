@@ -55,6 +55,8 @@ export interface Transport {
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse>;
   /** Makes one attempt. */
   call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>>;
+  /** Not a call, because a Kafka broker may have several directories. */
+  describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]>;
 }
 
 /** What a transport gets from the `BrokerConnection` that owns it, so that all its streams share one backoff and one state of health. */
@@ -71,4 +73,15 @@ export interface BrokerLink {
   dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T>;
   /** @throws ConnectionError if the broker belongs to another cluster than those before it */
   readonly checkCluster: (clusterId: string) => void;
+}
+
+/**
+ * The metadata of a broker is outdated for at most this long. If brokers still report an older leader epoch or topic id after this time,
+ * the client accepts the older value.
+ */
+export const MAX_STALE_MS = 10_000;
+
+/** A broker gets less time than the client has, so that its error arrives before the client itself gives up. */
+export function timeoutForBroker(timeoutMs: number): number {
+  return Math.ceil(timeoutMs * 0.9);
 }

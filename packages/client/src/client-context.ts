@@ -1,0 +1,21 @@
+import type { CallbackScope } from "./callback-scope.ts";
+import type { Cluster } from "./connection/cluster.ts";
+import type { OttlaOptions } from "./ottla-options.ts";
+import type { Shutdown } from "./shutdown.ts";
+import type { Telemetry } from "./telemetry/telemetry.ts";
+import type { TopicCodecs } from "./topic/topic-codecs.ts";
+
+/** What the producers and consumers of one client share. Their parts that only send requests get the cluster alone. */
+export interface ClientContext {
+  readonly cluster: Cluster;
+  readonly topicCodecs: TopicCodecs;
+  /** null without the option `opentelemetry`. */
+  readonly telemetry: Telemetry | null;
+  readonly callbacks: CallbackScope;
+  readonly shutdown: Shutdown;
+  /**
+   * The options of the client, for creating another client in a worker thread, or why there are none: they contain a function, or the
+   * caller has passed a host, whose network a thread cannot reach.
+   */
+  readonly threadOptions: OttlaOptions | "not-cloneable" | "own-host";
+}
