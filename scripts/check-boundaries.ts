@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { layerViolations } from "./boundaries/layers.ts";
 import { violations, type PackageFiles } from "./boundaries/rules.ts";
 
 interface PackageJson {
@@ -41,7 +42,7 @@ function read(directory: string): PackageFiles {
 }
 
 const { workspaces } = readJson<{ workspaces: string[] }>("package.json");
-const found = workspaces.flatMap((directory) => violations(read(directory)));
+const found = workspaces.map(read).flatMap((pack) => [...violations(pack), ...layerViolations(pack)]);
 found.push(...missingInRoot());
 for (const violation of found) console.error(violation);
 if (found.length > 0) process.exitCode = 1;

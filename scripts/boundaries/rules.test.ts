@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { layerViolations } from "./layers.ts";
 import { importedNames, type PackageFiles, violations } from "./rules.ts";
 
 function pack(name: string, sources: Record<string, string>, manifest: Partial<PackageFiles> = {}): PackageFiles {
@@ -85,4 +86,15 @@ test("the Raft core imports nothing outside its folder, its tests only test tool
     'packages/quorum/src/raft/core.ts: imports "../quorum/x.ts": packages/quorum/src/raft imports nothing outside its folder',
     'packages/quorum/src/raft/clock.ts: imports "node:timers": packages/quorum/src/raft imports nothing outside its folder',
   ]);
+});
+
+test.each([
+  [{ "high/a.ts": 'import "../low/b.ts"', "low/b.test.ts": 'import "../high/a.ts"' }, [], []],
+  [{ "low/b.ts": 'import type { A } from "../high/a.ts"' }, [], ["imports from a higher layer"]],
+  [{ "low/b.ts": 'import "../high/a.ts"' }, ["low/b.ts > high/a.ts"], []],
+  [{ "low/b.ts": "" }, ["low/b.ts > high/a.ts"], ["no longer needed"]],
+  [{ "new/c.ts": "" }, [], ["has no layer"]],
+])("folders import only from those below them: %j except %j", (sources, exceptions, expected) => {
+  const found = layerViolations(pack("@ottla/log", sources), { order: "low high", exceptions });
+  expect(found).toEqual(expected.map((text) => expect.stringContaining(text)));
 });

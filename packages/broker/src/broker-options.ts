@@ -1,7 +1,7 @@
 import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { LoadedConfig, NodeConfig } from "@ottla/settings";
-import type { ReadTokenKeys } from "./clients/authentication/token-keys.ts";
+import type { ReadTokenKeys } from "./authentication/token-keys.ts";
 import type { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 
 /** Everything that a broker gets from the node (the process) in which it runs. */

@@ -13,7 +13,7 @@ import {
 import { pb, services, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { loadNodeConfig, type NodeConfig, testConfig } from "@ottla/settings";
 import { Broker } from "./broker.ts";
-import type { ReadTokenKeys } from "./clients/authentication/token-keys.ts";
+import type { ReadTokenKeys } from "./authentication/token-keys.ts";
 import { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 import { StandInController } from "./membership/controller.test.kit.ts";
 

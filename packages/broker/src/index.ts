@@ -2,13 +2,13 @@
 
 export { Access } from "./access/access.ts";
 export { clusterAuthorizationError } from "./access/checks.ts";
-export { compileRulePattern } from "./clients/authentication/principal-patterns.ts";
+export { compileRulePattern } from "./authentication/principal-patterns.ts";
 export { Broker, type BrokerHealth } from "./broker.ts";
 export type { BrokerOptions } from "./broker-options.ts";
-export { Authentication, type AuthenticationResult } from "./clients/authentication/authentication.ts";
-export { AuthenticationFailed } from "./clients/authentication/failure.ts";
-export type { Identity } from "./clients/authentication/identity.ts";
-export type { SentCredentials } from "./clients/authentication/sent-credentials.ts";
+export { Authentication, type AuthenticationResult } from "./authentication/authentication.ts";
+export { AuthenticationFailed } from "./authentication/failure.ts";
+export type { Identity } from "./authentication/identity.ts";
+export type { SentCredentials } from "./authentication/sent-credentials.ts";
 export type { ClientWarnings } from "./client-warnings.ts";
 export { hostOf } from "./operations/context.ts";
 export type { LockObserver } from "./share-groups/lock-observer.ts";

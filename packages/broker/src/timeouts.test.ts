@@ -1,7 +1,7 @@
 import { ManualClock } from "@ottla/host";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Budget } from "./clients/budget.ts";
+import { Budget } from "./budget.ts";
 import { Timeouts } from "./timeouts.ts";
 
 test("every timeout that is not cancelled runs once, never early, at most its grain late", async () => {

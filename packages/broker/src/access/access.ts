@@ -21,7 +21,7 @@ import {
   WILDCARD,
 } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
-import { isBroker } from "../clients/authentication/identity.ts";
+import { isBroker } from "../authentication/identity.ts";
 import { hostOf, type RequestContext } from "../operations/context.ts";
 import { ClientWarnings } from "../client-warnings.ts";
 import { hostExceptionNote, explainVerdict } from "./explain.ts";

@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { LARGE_FRAME_BYTES, NetworkError } from "@ottla/host";
 import { hostOf, type RequestContext } from "../operations/context.ts";
 import { AnswerQueue } from "./answer-queue.ts";
-import { Budget } from "./budget.ts";
+import { Budget } from "../budget.ts";
 import type { AuthSession, ClientIdentity, ClientProtocol, Transport } from "./client-protocol.ts";
 import { StallDetector, OTHERS_WAIT_MAX_MS } from "./client-watch.ts";
 import { PendingRequest } from "./pending-request.ts";

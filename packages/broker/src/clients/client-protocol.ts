@@ -3,7 +3,7 @@ import type { RequestMetrics } from "../metrics/requests.ts";
 import type { BrokerComponents } from "../operations/components.ts";
 import type { RequestContext } from "../operations/context.ts";
 import type { Operations } from "../operations.ts";
-import type { Budget } from "./budget.ts";
+import type { Budget } from "../budget.ts";
 import type { PendingRequest } from "./pending-request.ts";
 
 /** The components of the broker that the handlers of requests use. */

@@ -1,7 +1,7 @@
 import type { Frame } from "@ottla/host";
 import { MemoryReservation } from "../operations/memory-reservation.ts";
 import type { RequestContext } from "../operations/context.ts";
-import type { Budget } from "./budget.ts";
+import type { Budget } from "../budget.ts";
 import type { ClientConnection } from "./client-connection.ts";
 
 /** Answers above this size must reserve memory even if they contain no records. */

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import type { RequestMetrics } from "../metrics/requests.ts";
-import type { Budget } from "./budget.ts";
+import type { Budget } from "../budget.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
 import type { QuotaUsage } from "./quotas/rates.ts";
 

@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { Clock, Logger, Timer } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { limits, pb, services, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import type { AskBroker } from "../clients/grpc/ask-broker.ts";
+import type { AskBroker } from "../ask-broker.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { LagHistory, type TopicLags } from "./lag-history.ts";

@@ -7,7 +7,7 @@ import type { Partition } from "../partition/partition.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { clusterSamples } from "./cluster-samples.ts";
 import type { GroupLag } from "./group-lag.ts";
-import type { TopicMetrics } from "./topic-metrics.ts";
+import type { TopicMetrics } from "../partition/topic-metrics.ts";
 
 /**
  * Limit on the topics that have their own label. The traffic of the other topics is summed under {@link OTHER_TOPICS_LABEL}, so that the

@@ -1,6 +1,6 @@
 import type { Address } from "@ottla/host";
 import type { QuotaKind } from "@ottla/protocol";
-import type { Budget } from "../clients/budget.ts";
+import type { Budget } from "../budget.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
 import type { Components } from "./components.ts";
 

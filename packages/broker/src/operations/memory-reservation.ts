@@ -1,4 +1,4 @@
-import type { Budget } from "../clients/budget.ts";
+import type { Budget } from "../budget.ts";
 
 /** Memory that is reserved for one response in several budgets (memory pools): the client's own, and the one shared by all clients. */
 export class MemoryReservation {

@@ -2,7 +2,7 @@ import type { Clock, Codecs, Disk, Limiter, Logger } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { pb, ProtocolError, RecordTimes, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
-import type { TopicMetrics } from "../metrics/topic-metrics.ts";
+import type { TopicMetrics } from "./topic-metrics.ts";
 import type { TieredLeader } from "../tiered/tiered-leader.ts";
 import type { Timeouts } from "../timeouts.ts";
 import type { Follower } from "./follower/follower.ts";

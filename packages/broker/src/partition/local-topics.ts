@@ -1,7 +1,7 @@
 import type { ClusterImage, Topic } from "@ottla/metadata";
 import type { Uuid } from "@ottla/protocol";
 import type { NodeConfig, TopicSettings } from "@ottla/settings";
-import { TopicMetrics } from "../metrics/topic-metrics.ts";
+import { TopicMetrics } from "./topic-metrics.ts";
 import { effectiveSettings } from "./settings.ts";
 
 /** The settings and metrics of a topic on this broker. */

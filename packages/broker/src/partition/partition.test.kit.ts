@@ -2,7 +2,7 @@ import { Limiter, memoryHost, type MemoryHost, silentLogger } from "@ottla/host"
 import { LogDirectory } from "@ottla/log";
 import { decodeBatchSync, encodeBatchSync, type pb, type Uuid } from "@ottla/protocol";
 import { type NodeConfig, testConfig, topicSettings } from "@ottla/settings";
-import { TopicMetrics } from "../metrics/topic-metrics.ts";
+import { TopicMetrics } from "./topic-metrics.ts";
 import { Timeouts } from "../timeouts.ts";
 import { Partition } from "./partition.ts";
 import type { PartitionPeers, PartitionEnvironment } from "./environment.ts";

@@ -1,7 +1,7 @@
 import type { CompactionResult, Log } from "@ottla/log";
 import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
-import type { TopicMetrics } from "../metrics/topic-metrics.ts";
+import type { TopicMetrics } from "./topic-metrics.ts";
 import type { PartitionRead } from "../tiered/tiered-reader.ts";
 import { type CompactionResources, compactLog, dirtyRatio, isCompacted } from "./cleanup/compaction.ts";
 import { deleteRecords } from "./cleanup/delete-records.ts";

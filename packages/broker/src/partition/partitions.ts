@@ -2,7 +2,7 @@ import { type Logger, Limiter } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
-import { TopicMetrics } from "../metrics/topic-metrics.ts";
+import { TopicMetrics } from "./topic-metrics.ts";
 import { damagedReplica } from "./damaged-replica.ts";
 import { FailedLogs } from "./failed-logs.ts";
 import { HighWatermarks } from "./high-watermarks.ts";

@@ -1,7 +1,7 @@
 import type { Log } from "@ottla/log";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
-import type { TopicMetrics } from "../metrics/topic-metrics.ts";
+import type { TopicMetrics } from "./topic-metrics.ts";
 import type { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import type { PartitionOptions, PartitionEnvironment, WaitingFetch } from "./environment.ts";
 

@@ -10,7 +10,7 @@ import {
   topicSettings,
   type TopicSettings,
 } from "@ottla/settings";
-import { rollLimits } from "../tiered/retention.ts";
+import { rollLimits } from "./cleanup/tiered-retention.ts";
 import { isCompacted } from "./cleanup/compaction.ts";
 
 /** The settings of a partition's log. Without `delete` in cleanup.policy nothing expires. */

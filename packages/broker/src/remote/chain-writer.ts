@@ -11,7 +11,7 @@ import {
   stableOffsetOf,
   writeExtent,
 } from "@ottla/remote";
-import { continuesLog } from "./divergence.ts";
+import { continuesLog } from "../tiered/divergence.ts";
 import { readExtent } from "./new-extent.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 

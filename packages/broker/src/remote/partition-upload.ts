@@ -3,7 +3,7 @@ import { type EarlierManifests, logPrefix, type Manifest, sizeFrom, unlessLost }
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import { type ChainContext, ChainWriter, smallExtentBytes } from "./chain-writer.ts";
-import { hasLaterHistory, lacksRemoteLog } from "./divergence.ts";
+import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 
 /** One partition gets at most this many extents in a round, so that it does not hold up the others. */

@@ -4,7 +4,7 @@ import { type BlobReader, extentsFrom, readManifest, unlessLost } from "@ottla/r
 import type { Replica } from "../partition/replica.ts";
 import type { DownloadedExtent, Downloads } from "../restore/downloads.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
-import { continuesLog } from "./divergence.ts";
+import { continuesLog } from "../tiered/divergence.ts";
 
 export interface RefillSource {
   /** That of the remote log, or what is left of it. */

@@ -6,8 +6,8 @@ import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";
 import { Downloads } from "../restore/downloads.ts";
-import { changeRemoteLog } from "./change-remote-log.ts";
-import { hasLaterHistory, lacksRemoteLog } from "./divergence.ts";
+import { changeRemoteLog } from "../tiered/change-remote-log.ts";
+import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { refillLog } from "./refill-log.ts";
 
 const LOGS_AT_ONCE = 32;

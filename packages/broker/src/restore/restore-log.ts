@@ -4,7 +4,7 @@ import { assert, encodeEndMarker, type pb } from "@ottla/protocol";
 import { type BlobReader, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
-import { startAfterRetention } from "../tiered/retention.ts";
+import { startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
 import type { Downloads } from "./downloads.ts";
 import { ExtentAppender } from "./extent-appender.ts";
 

@@ -2,7 +2,7 @@ import { type Clock, type Codecs, delay, type Logger, messageOf } from "@ottla/h
 import type { ClusterImage, Topic } from "@ottla/metadata";
 import { encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
 import { groupConfig, type NodeConfig } from "@ottla/settings";
-import type { AskBroker } from "../clients/grpc/ask-broker.ts";
+import type { AskBroker } from "../ask-broker.ts";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import { effectiveSettings } from "../partition/settings.ts";

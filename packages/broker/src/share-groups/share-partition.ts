@@ -3,7 +3,7 @@ import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
-import { DownloadPendingError } from "../tiered/errors.ts";
+import { DownloadPendingError } from "../partition/reading/download-errors.ts";
 import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
 import { isSuspect } from "./fetch-limit.ts";

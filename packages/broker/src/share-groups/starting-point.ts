@@ -2,7 +2,7 @@ import type { Log } from "@ottla/log";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
-import { afterDownloads } from "../tiered/waiting.ts";
+import { afterDownloads } from "../partition/reading/after-downloads.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";

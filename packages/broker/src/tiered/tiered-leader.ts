@@ -6,14 +6,14 @@ import type { ControllerLink } from "../membership/link.ts";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import { deleteUpTo } from "../partition/cleanup/delete-records.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import { changeRemoteLog } from "../remote/change-remote-log.ts";
-import { continuesLog } from "../remote/divergence.ts";
+import { changeRemoteLog } from "./change-remote-log.ts";
+import { continuesLog } from "./divergence.ts";
 import { withConfirmedLoss } from "./confirmed-loss.ts";
-import { RemoteReadError } from "./errors.ts";
+import { RemoteReadError } from "../partition/reading/download-errors.ts";
 import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";
-import { localLimits, localStartAfterRetention, startAfterRetention } from "./retention.ts";
+import { localLimits, localStartAfterRetention, startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
 import { type ReaderComponents, TieredReader } from "./tiered-reader.ts";
-import { waitUntil } from "./waiting.ts";
+import { waitUntil } from "../partition/reading/after-downloads.ts";
 
 const COMMAND_TIMEOUT_MS = 10_000;
 

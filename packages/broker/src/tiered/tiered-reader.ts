@@ -5,7 +5,7 @@ import type { ClientWarnings } from "../client-warnings.ts";
 import type { Replica } from "../partition/replica.ts";
 import type { BlobCache, Download } from "./blob-cache.ts";
 import { withConfirmedLoss } from "./confirmed-loss.ts";
-import { DownloadPendingError, RemoteReadError } from "./errors.ts";
+import { DownloadPendingError, RemoteReadError } from "../partition/reading/download-errors.ts";
 import { Span } from "./span.ts";
 
 /** How far a consumer's downloads are ahead of it. Small extents, as quiet partitions have them, are limited by their number. */

@@ -20,7 +20,7 @@ import type { PartitionTiering } from "../partition/environment.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partition } from "../partition/partition.ts";
 import { BlobCache } from "./blob-cache.ts";
-import { localLimits, localStartAfterRetention } from "./retention.ts";
+import { localLimits, localStartAfterRetention } from "../partition/cleanup/tiered-retention.ts";
 import { TieredLeader, type TieredLeaderComponents } from "./tiered-leader.ts";
 
 /** The disk is freed soon after an upload: a busy partition would fill it between two regular checks of retention. */

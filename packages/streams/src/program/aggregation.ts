@@ -1,7 +1,7 @@
 import type { Codec } from "@ottla/client";
 import { copyOf } from "../state/copy.ts";
 import { stateCodec } from "./codecs.ts";
-import type { StreamRecord } from "./record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { Step, StepContext, TopicUse } from "./step.ts";
 import { checkedSync } from "./synchronous.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";

@@ -1,5 +1,5 @@
 import { type Codec, type StoredValues, string, writesText } from "@ottla/client";
-import { parseExactly, stringifyExactly } from "./exact-json.ts";
+import { parseExactly, stringifyExactly } from "../exact-json.ts";
 import { type InternalCodec, upgraded } from "./value-codecs.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { OptionError } from "@ottla/client";
-import type { StreamRecord } from "./record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { Step, StepProcessor } from "./step.ts";
 
 /** The kinds of steps that can drop records. A loop with such a step counts as intended, for example to retry failed records later. */

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { globalTable } from "./global-table.ts";
 import { planOf } from "./plan.ts";
 import { listSteps } from "./step-list.ts";
-import { stream } from "./stream.ts";
+import { stream } from "../dsl/stream.ts";
 import { tumbling } from "./windows.ts";
 
 test("the list of a program's steps says where each gets its records, and names topics in full", () => {

@@ -2,10 +2,10 @@ import { type Codec, type ConsumerRecord, tombstoneError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import type { StepTime } from "../state/step-time.ts";
-import type { GlobalValues } from "../state/global-values.ts";
+import type { GlobalValues } from "./global-values.ts";
 import type { GlobalTable } from "./global-table.ts";
-import { type StreamRecord, withValue } from "./record.ts";
-import type { Table } from "./table.ts";
+import { type StreamRecord, withValue } from "../record.ts";
+import type { Table } from "../dsl/table.ts";
 
 /** A topic that a program reads or writes. */
 export interface TopicUse {

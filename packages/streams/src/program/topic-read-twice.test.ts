@@ -1,7 +1,7 @@
 import { json, string } from "@ottla/client";
 import { describe, expect, test } from "vitest";
 import { globalTable, type Program, type ProgramPart, stream, table, testProgram } from "../index.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import { GlobalValues } from "./global-values.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
 
 interface Employee {

@@ -1,5 +1,5 @@
 import { type Codec, json, type StoredValues, string, writesText } from "@ottla/client";
-import { parseExactly, stringifyExactly } from "./exact-json.ts";
+import { parseExactly, stringifyExactly } from "../exact-json.ts";
 import { checkInstanceOnce } from "./instances.ts";
 
 /** The codec with which a program stores values and passes them between its steps. */

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { textOrBase64 } from "../program/codecs.ts";
-import { ElsewhereError } from "../run/errors.ts";
+import { ElsewhereError } from "../errors.ts";
 import { timeOf, type When } from "./store-view.ts";
 import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 import { type QueryResponse, HttpError } from "./listener.ts";

@@ -1,7 +1,7 @@
 import { partitionOfKey } from "@ottla/protocol";
 import type { Stage } from "../program/plan.ts";
 import type { Stores } from "../program/step.ts";
-import { ElsewhereError } from "../run/errors.ts";
+import { ElsewhereError } from "../errors.ts";
 import { queryEntries, type Entry, type TableQuery } from "./entries.ts";
 import type { NamedTable } from "./tables.ts";
 

@@ -1,5 +1,5 @@
 import type { Admin, GroupMember } from "@ottla/client";
-import { addressFromClientId } from "./address.ts";
+import { addressFromClientId } from "../query-address.ts";
 import type { StageTopic } from "./local-part.ts";
 import { RefusedError } from "./wire.ts";
 

@@ -1,5 +1,5 @@
 import { delay } from "@ottla/host";
-import { ElsewhereError } from "../run/errors.ts";
+import { ElsewhereError } from "../errors.ts";
 import { queryProcess, type QueryProcessOptions } from "./ask-process.ts";
 import { queryEntries, type Entry, type TableQuery } from "./entries.ts";
 import { isPartitionedByKey, type LocalTasks, partitionCount, partitionOf } from "./local-part.ts";

@@ -1,8 +1,9 @@
 import { OptionError } from "@ottla/client";
 import { parseDurationMs } from "@ottla/host";
 import type { Duration } from "../program/duration.ts";
-import type { Windowed } from "../program/record.ts";
-import type { Table, WindowResult } from "../program/table.ts";
+import type { Windowed } from "../record.ts";
+import type { WindowResult } from "../program/table-internals.ts";
+import type { Table } from "../dsl/table.ts";
 import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 
 /** Finds entries of a table, as of the last commit.

@@ -1,6 +1,6 @@
 import type { Plan, Stage } from "../program/plan.ts";
 import type { Step } from "../program/step.ts";
-import type { Table } from "../program/table.ts";
+import type { Table } from "../dsl/table.ts";
 import { describeContent } from "../state/store.ts";
 
 export type AnyTable = Table<unknown, unknown>;

@@ -2,12 +2,12 @@ import { type Consumer, json, type Ottla } from "@ottla/client";
 import { memoryHost, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
-import { stream } from "../program/stream.ts";
+import { stream } from "../dsl/stream.ts";
 import { Assignments } from "./assignments.ts";
-import type { Input } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
+import type { Input } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
-import type { Task } from "./task.ts";
+import type { Task } from "../task/task.ts";
 import { Tasks } from "./tasks.ts";
 
 test("state is restored only after the former process's transaction, for whose end the committed offset waits", async () => {

@@ -1,8 +1,8 @@
 import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
-import { ChangedTopicError, howToCreate, LostTopicError } from "./errors.ts";
-import type { Input } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
+import { ChangedTopicError, howToCreate, LostTopicError } from "../errors.ts";
+import type { Input } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
 import type { OpenableTask, Tasks } from "./tasks.ts";
 

@@ -1,6 +1,6 @@
 import type { Consumer } from "@ottla/client";
 import { assignTasks, type MemberTasks, type pb } from "@ottla/protocol";
-import { partitionName } from "./input.ts";
+import { partitionName } from "../task/input.ts";
 
 type ClassicAssignor = Parameters<Consumer<unknown>["setClassicAssignor"]>[0];
 

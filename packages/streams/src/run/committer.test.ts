@@ -3,17 +3,17 @@ import { type Clock, memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce } from "./delivery.ts";
 import { IdleTimeAdvancer } from "./idle-time.ts";
-import { Input } from "./input.ts";
+import { Input } from "../task/input.ts";
 import { BacklogWait } from "./old-records.ts";
-import { Outbox } from "./outbox.ts";
-import { RunningTask } from "./running-task.ts";
-import { Task } from "./task.ts";
+import { Outbox } from "../task/outbox.ts";
+import { RunningTask } from "../task/running-task.ts";
+import { Task } from "../task/task.ts";
 
 /**
  * A program that counts clicks per second and emits each count when its window closes, at least once. `sent` and `committed` show what it

@@ -4,14 +4,14 @@ import type { StorePartitionWrites, LocalState } from "../state/state.ts";
 import type { SharedTime } from "../time/shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
 import type { IdleTimeAdvancer } from "./idle-time.ts";
-import type { Input } from "./input.ts";
-import { type Changelog, committedPosition, type TopicLayout } from "./layout.ts";
+import type { Input } from "../task/input.ts";
+import { type Changelog, committedPosition, type TopicLayout } from "../topics/layout.ts";
 import type { BacklogWait } from "./old-records.ts";
-import type { Outbox, Output } from "./outbox.ts";
-import type { RunningTask } from "./running-task.ts";
+import type { Outbox, Output } from "../task/outbox.ts";
+import type { RunningTask } from "../task/running-task.ts";
 import type { SavedOffsets } from "./saved-offsets.ts";
-import type { Task } from "./task.ts";
-import type { TopicCodecs } from "./topic-codecs.ts";
+import type { Task } from "../task/task.ts";
+import type { TopicCodecs } from "../program/topic-codecs.ts";
 
 /** After this many records, processing yields to the event loop so that network I/O can run. */
 const SLICE_RECORDS = 1_000;

@@ -2,12 +2,12 @@ import { isSameTopicId, OptionError, type Ottla } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
-import { LostTopicError } from "./errors.ts";
-import type { TopicLayout } from "./layout.ts";
+import { LostTopicError } from "../errors.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
-import { createProgramTopic, programTopic } from "./program-topic.ts";
-import { checkSettingsInForce } from "./settings-in-force.ts";
+import { createProgramTopic, programTopic } from "../topics/program-topic.ts";
+import { checkSettingsInForce } from "../topics/settings-in-force.ts";
 
 /**
  * The format version of stores. A release of @ottla/streams that changes the format raises this number, and still reads the older formats.

@@ -1,7 +1,7 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
-import type { ProcessError } from "./errors.ts";
-import type { Output } from "./outbox.ts";
+import type { ProcessError } from "../errors.ts";
+import type { Output } from "../task/outbox.ts";
 
 const PREFIX = "dead-letter.";
 const ERROR_HEADER = `${PREFIX}error`;

@@ -1,7 +1,7 @@
 import { errorLogger, type Logger, memoryHost, silentLogger } from "@ottla/host";
 import { expect, test, vi } from "vitest";
 import { DroppedRecords } from "./dropped.ts";
-import { ProcessError } from "./errors.ts";
+import { ProcessError } from "../errors.ts";
 
 /** Reports three late records and two that failed. */
 function drop(logger: Logger): DroppedRecords {

@@ -1,7 +1,7 @@
 import { type Clock, errorLogger, type Logger } from "@ottla/host";
 import type { DropReason } from "../program/step.ts";
 import type { WaitingResult } from "../time/waiting-results.ts";
-import type { ProcessError } from "./errors.ts";
+import type { ProcessError } from "../errors.ts";
 import { warnUser } from "./warnings.ts";
 import { dateText } from "../program/dates.ts";
 

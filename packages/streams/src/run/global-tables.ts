@@ -1,10 +1,10 @@
 import type { Consumer, Ottla, ReceivedRecord, TopicPartitionOffset } from "@ottla/client";
 import type { GlobalTable } from "../program/global-table.ts";
-import { GlobalValues } from "../state/global-values.ts";
-import { ProcessError } from "./errors.ts";
+import { GlobalValues } from "../program/global-values.ts";
+import { ProcessError } from "../errors.ts";
 import { isLostHistory } from "./lost-history.ts";
-import type { TopicCodecs } from "./topic-codecs.ts";
-import type { RunSettings } from "./options.ts";
+import type { TopicCodecs } from "../program/topic-codecs.ts";
+import type { RunSettings } from "../run-options.ts";
 
 type AnyTable = GlobalTable<unknown, unknown>;
 type InputLimits = RunSettings["inputLimits"];

@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/host";
-import type { RunningTask } from "./running-task.ts";
+import type { RunningTask } from "../task/running-task.ts";
 
 /** Without records, stream time advances in increments of this fraction of `idleMs`, because each increment costs a transaction. */
 const INCREMENT_FRACTION = 0.25;

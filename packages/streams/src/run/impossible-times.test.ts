@@ -2,14 +2,14 @@ import { type ConsumerRecord, json } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf, type Stage } from "../program/plan.ts";
-import { type Stream, stream } from "../program/stream.ts";
+import { type Stream, stream } from "../dsl/stream.ts";
 import { sessions, tumbling } from "../program/windows.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { deadLetter, fitDeadLetter } from "./dead-letter.ts";
-import { ProcessError } from "./errors.ts";
-import { Outbox } from "./outbox.ts";
-import { Task } from "./task.ts";
+import { ProcessError } from "../errors.ts";
+import { Outbox } from "../task/outbox.ts";
+import { Task } from "../task/task.ts";
 
 const NANOSECONDS = 1_797_902_498_383_000_000;
 

@@ -1,7 +1,7 @@
 import { type Admin, OptionError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { ottlaCommand } from "@ottla/protocol";
-import type { TopicLayout } from "./layout.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import { dateText } from "../program/dates.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
 

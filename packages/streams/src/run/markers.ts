@@ -1,6 +1,6 @@
 import type { Admin } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import { partitionName } from "./input.ts";
+import { partitionName } from "../task/input.ts";
 
 /** A transaction that is still open looks the same as one without markers, and may stay open for minutes. */
 const MAX_WAIT_MS = 1_000;

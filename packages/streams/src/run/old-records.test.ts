@@ -1,10 +1,10 @@
 import { memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
-import { Input } from "./input.ts";
+import { Input } from "../task/input.ts";
 import { BacklogWait } from "./old-records.ts";
-import { RunningTask } from "./running-task.ts";
-import type { Task } from "./task.ts";
+import { RunningTask } from "../task/running-task.ts";
+import type { Task } from "../task/task.ts";
 
 /** A partition of a topic with a task of its own. */
 function partitionOf(topic: string, partition: number, isInternal = false) {

@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
-import type { Input } from "./input.ts";
-import type { RunningTask } from "./running-task.ts";
+import type { Input } from "../task/input.ts";
+import type { RunningTask } from "../task/running-task.ts";
 
 /** Records older than this are not live: they were loaded from a file, or were written while the program was stopped. */
 const OLD_MS = 10_000;

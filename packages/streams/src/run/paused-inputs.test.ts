@@ -1,7 +1,7 @@
 import type { TopicPartition } from "@ottla/client";
 import { expect, test } from "vitest";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
-import { Input } from "./input.ts";
+import { Input } from "../task/input.ts";
 import { PausedInputs } from "./paused-inputs.ts";
 
 test("a paused partition is resumed once its records are processed, and when the group revokes it", () => {

@@ -1,5 +1,5 @@
 import type { Consumer, TopicPartition } from "@ottla/client";
-import type { Input } from "./input.ts";
+import type { Input } from "../task/input.ts";
 import type { Tasks } from "./tasks.ts";
 
 /** Applies backpressure: pauses fetching of partitions that have too many unprocessed records buffered. */

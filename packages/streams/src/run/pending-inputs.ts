@@ -1,6 +1,6 @@
 import type { TopicPartition } from "@ottla/client";
-import { type Input, partitionName } from "./input.ts";
-import type { RunningTask } from "./running-task.ts";
+import { type Input, partitionName } from "../task/input.ts";
+import type { RunningTask } from "../task/running-task.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
 import type { Tasks } from "./tasks.ts";
 

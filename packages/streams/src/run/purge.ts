@@ -1,7 +1,7 @@
 import { type ErrorName, type Ottla, ProtocolError, type TopicPartitionOffset } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { partitionName } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
+import { partitionName } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 
 const INTERVAL_MS = 30_000;
 /** The errors that every later deletion gets too. */

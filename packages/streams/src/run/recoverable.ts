@@ -1,8 +1,8 @@
 import { type ErrorName, ProtocolError } from "@ottla/client";
 import { DamagedStateError } from "../state/damage.ts";
-import { ChangedTopicError } from "./errors.ts";
+import { ChangedTopicError } from "../errors.ts";
 import { isLostHistory } from "./lost-history.ts";
-import { CodecWaitError } from "./topic-codecs.ts";
+import { CodecWaitError } from "../program/topic-codecs.ts";
 
 /** The group has removed this process, or the cluster has aborted its transaction. */
 const membershipErrors: ReadonlySet<ErrorName> = new Set([

@@ -2,7 +2,7 @@ import { Ottla, Telemetry } from "@ottla/client";
 import { errorLogger, type Host, nodeHost, silentLogger } from "@ottla/host";
 import { planOf, type Program } from "../program/plan.ts";
 import { warnOfUnknownOptions } from "../program/unknown-options.ts";
-import { clientIdOf } from "../queries/address.ts";
+import { clientIdOf } from "../query-address.ts";
 import { QueryListener } from "../queries/listener.ts";
 import { openDefaultState } from "../state/default-state.ts";
 import { LevelState } from "../state/level-state.ts";
@@ -10,12 +10,12 @@ import { programDirectory } from "../state/program-directory.ts";
 import { App, newProcessName } from "./app.ts";
 import { checkCompatibility } from "./compatibility.ts";
 import { GlobalTables } from "./global-tables.ts";
-import { prepareTopics } from "./layout.ts";
+import { prepareTopics } from "../topics/layout.ts";
 import { waitForMarkers } from "./markers.ts";
 import { warnUser, warnOfLoops, warnOfRemovedRecords, warnOfTombstones } from "./warnings.ts";
-import { type RunOptions, runOptionNames, runSettings } from "./options.ts";
+import { type RunOptions, runOptionNames, runSettings } from "../run-options.ts";
 import { checkSameId, markProgramEnded } from "./same-id.ts";
-import { TopicCodecs } from "./topic-codecs.ts";
+import { TopicCodecs } from "../program/topic-codecs.ts";
 
 /** Runs a program. Processes with the same id share its partitions; the promise resolves once this process has its share.
  *

@@ -2,7 +2,7 @@ import { json, type Ottla, ProtocolError } from "@ottla/client";
 import { memoryHost, silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
-import { stream } from "../program/stream.ts";
+import { stream } from "../dsl/stream.ts";
 import { checkSameId } from "./same-id.ts";
 
 test("old notes stay if the group cannot be described, and a program starts even if it cannot remove them", async () => {

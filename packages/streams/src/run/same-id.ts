@@ -3,9 +3,9 @@ import { type Clock, delay, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { type ListedStep, listSteps } from "../program/step-list.ts";
 import { areSameProgram, programNamesOf, type ProgramNames } from "../program/versions.ts";
-import { membersOf } from "./members.ts";
+import { membersOf } from "../topics/members.ts";
 import { warnUser } from "./warnings.ts";
-import { createProgramTopic, programTopic } from "./program-topic.ts";
+import { createProgramTopic, programTopic } from "../topics/program-topic.ts";
 
 /**
  * Key prefix of the notes in the {@link programTopic}. A note is the record that a process writes at startup to say which program it runs.

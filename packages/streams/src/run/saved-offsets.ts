@@ -9,11 +9,11 @@ import {
   type TopicPartitionOffset,
 } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
-import { partitionName } from "./input.ts";
-import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
+import { partitionName } from "../task/input.ts";
+import { savedOffsetsTopic, type TopicLayout } from "../topics/layout.ts";
 import { warnUser } from "./warnings.ts";
-import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "./own-topics.ts";
-import { checkSettingsInForce } from "./settings-in-force.ts";
+import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
+import { checkSettingsInForce } from "../topics/settings-in-force.ts";
 
 /** The delay before reading on, while an open transaction hides the last records. */
 const RETRY_MS = 50;

@@ -1,6 +1,6 @@
 import type { Telemetry, TopicPartition } from "@ottla/client";
 import type { Clock, Timer } from "@ottla/host";
-import { partitionName } from "./input.ts";
+import { partitionName } from "../task/input.ts";
 import type { PendingInput } from "./pending-inputs.ts";
 
 const STALLED_MS = 30_000;

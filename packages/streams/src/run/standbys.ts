@@ -2,10 +2,10 @@ import type { Consumer, Ottla, ReceivedRecord } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
 import type { LocalState } from "../state/state.ts";
 import { StoreRestorer } from "./store-restorer.ts";
-import { partitionName } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
-import type { RunSettings } from "./options.ts";
-import { chooseStandbys, type TaskId } from "./placement.ts";
+import { partitionName } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import type { RunSettings } from "../run-options.ts";
+import { chooseStandbys, type TaskId } from "../topics/placement.ts";
 import { forEachPipelined } from "./restore.ts";
 
 /** How often this process checks which tasks it should keep standby copies of, and measures their lag. */

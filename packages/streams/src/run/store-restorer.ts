@@ -3,7 +3,7 @@ import type { Clock } from "@ottla/host";
 import { storePartitionId, type StorePartition, type ChangelogPosition, type LocalState } from "../state/state.ts";
 import type { Write } from "../state/store.ts";
 import { LostHistoryError } from "./lost-history.ts";
-import type { Changelog } from "./layout.ts";
+import type { Changelog } from "../topics/layout.ts";
 
 /** Kafka's default of `delete.retention.ms`. */
 const DEFAULT_TOMBSTONE_RETENTION_MS = 86_400_000;

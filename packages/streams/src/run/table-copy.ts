@@ -1,6 +1,6 @@
 import type { Ottla, TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import type { Input } from "./input.ts";
+import type { Input } from "../task/input.ts";
 
 const POLL_MS = 100;
 /** After this long without progress, checks whether only markers and aborted records are left, whose offsets may never be committed. */

@@ -1,22 +1,22 @@
 import type { ConsumerRecord, Ottla, Telemetry } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
-import type { GlobalValues } from "../state/global-values.ts";
+import type { GlobalValues } from "../program/global-values.ts";
 import type { LocalState } from "../state/state.ts";
 import { deadLetter, fitDeadLetter } from "./dead-letter.ts";
 import type { DroppedRecords } from "./dropped.ts";
-import type { ProcessError } from "./errors.ts";
-import type { TopicLayout } from "./layout.ts";
-import type { RunSettings } from "./options.ts";
-import type { Outbox } from "./outbox.ts";
+import type { ProcessError } from "../errors.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import type { RunSettings } from "../run-options.ts";
+import type { Outbox } from "../task/outbox.ts";
 import type { RecordLimits } from "./record-limits.ts";
-import { RecordSpans } from "./record-spans.ts";
+import { RecordSpans } from "../task/record-spans.ts";
 import { restore } from "./restore.ts";
-import type { StepCounts } from "./step-counts.ts";
+import type { StepCounts } from "../task/step-counts.ts";
 import type { Standbys } from "./standbys.ts";
 import { StoreRestorer } from "./store-restorer.ts";
-import { Task } from "./task.ts";
-import type { TopicCodecs } from "./topic-codecs.ts";
+import { Task } from "../task/task.ts";
+import type { TopicCodecs } from "../program/topic-codecs.ts";
 
 export interface TaskOpenerOptions {
   readonly ottla: Ottla;

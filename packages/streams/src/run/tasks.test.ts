@@ -1,9 +1,9 @@
 import { type Consumer, json } from "@ottla/client";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
-import { stream } from "../program/stream.ts";
-import type { TopicLayout } from "./layout.ts";
-import type { Task } from "./task.ts";
+import { stream } from "../dsl/stream.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import type { Task } from "../task/task.ts";
 import { Tasks } from "./tasks.ts";
 
 test("a partition that is revoked and assigned again while its state is being restored gets one task, even if the first restoration fails", async () => {

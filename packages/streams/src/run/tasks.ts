@@ -1,10 +1,10 @@
 import type { Consumer, ConsumerBatch, TopicPartition, UnreadBatch } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { Input, partitionName } from "./input.ts";
-import type { TopicLayout } from "./layout.ts";
-import type { TaskId } from "./placement.ts";
-import { RunningTask, type TaskInput } from "./running-task.ts";
-import type { Task } from "./task.ts";
+import { Input, partitionName } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import type { TaskId } from "../topics/placement.ts";
+import { RunningTask, type TaskInput } from "../task/running-task.ts";
+import type { Task } from "../task/task.ts";
 
 /** How many tasks restore their state at the same time. */
 const MAX_OPENING = 8;

@@ -2,7 +2,7 @@ import { json } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
-import { stream } from "../program/stream.ts";
+import { stream } from "../dsl/stream.ts";
 import { warnOfChangedSteps, warnOfLoops } from "./warnings.ts";
 
 test("a warning names topics that a program both reads and writes, for dead letters too", () => {

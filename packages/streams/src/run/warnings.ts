@@ -2,9 +2,9 @@ import type { Ottla, TopicPartition } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import { programNamesOf } from "../program/versions.ts";
-import { partitionName } from "./input.ts";
-import { savedOffsetsTopic, type TopicLayout } from "./layout.ts";
-import type { RunSettings } from "./options.ts";
+import { partitionName } from "../task/input.ts";
+import { savedOffsetsTopic, type TopicLayout } from "../topics/layout.ts";
+import type { RunSettings } from "../run-options.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
 const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;

@@ -4,9 +4,9 @@ import type { Plan } from "../program/plan.ts";
 import type { LocalState, StorePartition } from "../state/state.ts";
 import { StoreSizes } from "../state/store-sizes.ts";
 import { createNoteTopic, noteTopic } from "../time/note-log.ts";
-import type { RunSettings } from "./options.ts";
-import type { RunningTask } from "./running-task.ts";
-import type { StepCounts } from "./step-counts.ts";
+import type { RunSettings } from "../run-options.ts";
+import type { RunningTask } from "../task/running-task.ts";
+import type { StepCounts } from "../task/step-counts.ts";
 
 /** Prefix of the keys of the statistics, in the topic in which the processes of a program publish their progress ({@link noteTopic}). */
 const WORK_PREFIX = "@work/";

@@ -1,7 +1,7 @@
 import type { Codec } from "@ottla/client";
 import { messageOf } from "@ottla/host";
-import { losesParts } from "../program/exact-json.ts";
-import type { Change } from "../program/record.ts";
+import { losesParts } from "../exact-json.ts";
+import type { Change } from "../record.ts";
 import { fromLatin1, retainedText, toLatin1 } from "./latin1.ts";
 
 /** The name of a store, and how its keys and values are encoded. */

@@ -1,8 +1,8 @@
 import type { Codec } from "@ottla/client";
-import { type Change, type StreamRecord, withValue } from "../program/record.ts";
+import { type Change, type StreamRecord, withValue } from "../record.ts";
 import { Step, type Stores } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
-import type { Lookup, TableInternals } from "../program/table.ts";
+import type { Lookup, TableInternals } from "../program/table-internals.ts";
 
 /** A table whose values are computed from those of another one, as by `map` and `filter`. It has no store: lookups compute the value again.
  * @param kind the name of the operation, such as `filter`

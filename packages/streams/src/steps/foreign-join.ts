@@ -1,9 +1,9 @@
 import { json } from "@ottla/client";
 import { checkedKey } from "../program/keys.ts";
 import { checkedSync } from "../program/synchronous.ts";
-import type { Change, StreamRecord, Windowed } from "../program/record.ts";
+import type { Change, StreamRecord, Windowed } from "../record.ts";
 import { Step, type StepContext, type Stores, upstreamStores, type TopicUse, type StepProcessor, writeTo } from "../program/step.ts";
-import type { Lookup, TableInternals } from "../program/table.ts";
+import type { Lookup, TableInternals } from "../program/table-internals.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";

@@ -1,8 +1,8 @@
 import { type Codec, json } from "@ottla/client";
 import { windowedStoreCodec } from "../program/codecs.ts";
-import type { Change, StreamRecord, Windowed } from "../program/record.ts";
+import type { Change, StreamRecord, Windowed } from "../record.ts";
 import { Step } from "../program/step.ts";
-import type { TableInternals } from "../program/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";

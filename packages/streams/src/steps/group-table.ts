@@ -3,9 +3,9 @@ import { type GroupInternals, type ResultDefinition, checkedResult, copyingNext 
 import { changeCodec } from "../program/codecs.ts";
 import { checkedKey } from "../program/keys.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
-import { type Change, type StreamRecord, withValue } from "../program/record.ts";
+import { type Change, type StreamRecord, withValue } from "../record.ts";
 import { Step, type Stores, upstreamStores, writeTo } from "../program/step.ts";
-import type { TableInternals } from "../program/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { materialized } from "./stored-table.ts";

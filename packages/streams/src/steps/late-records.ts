@@ -1,4 +1,4 @@
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import { Step, type StepContext, type TopicUse } from "../program/step.ts";
 
 /** Handles a record whose windows are all closed: sends it to the topic for late records, or drops it if there is none. */

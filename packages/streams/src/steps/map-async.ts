@@ -1,6 +1,6 @@
 import type { Codec } from "@ottla/client";
 import { deadline, Limiter } from "@ottla/host";
-import { type StreamRecord, withValue } from "../program/record.ts";
+import { type StreamRecord, withValue } from "../record.ts";
 import type { StepContext, StepProcessor } from "../program/step.ts";
 import { retainedText } from "../state/latin1.ts";
 

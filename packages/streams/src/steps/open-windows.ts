@@ -1,7 +1,7 @@
 import { windowKeyPrefix } from "../program/codecs.ts";
-import type { StreamRecord, Windowed } from "../program/record.ts";
+import type { StreamRecord, Windowed } from "../record.ts";
 import type { StepContext } from "../program/step.ts";
-import type { WindowedTable } from "../program/table.ts";
+import type { WindowedTable } from "../program/table-internals.ts";
 import type { StepTime } from "../state/step-time.ts";
 import type { Store } from "../state/store.ts";
 

@@ -1,5 +1,5 @@
 import type { Codec } from "@ottla/client";
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { StepContext } from "../program/step.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";

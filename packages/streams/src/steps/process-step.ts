@@ -1,7 +1,7 @@
 import { type Codec, json } from "@ottla/client";
 import { stateCodec, windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
-import type { StreamRecord, Windowed } from "../program/record.ts";
+import type { StreamRecord, Windowed } from "../record.ts";
 import { Step, type StepContext } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import { copyOf } from "../state/copy.ts";

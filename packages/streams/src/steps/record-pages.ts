@@ -1,4 +1,4 @@
-import type { Windowed } from "../program/record.ts";
+import type { Windowed } from "../record.ts";
 import type { Store } from "../state/store.ts";
 
 /** A stored record, for example one that a later record may join. */

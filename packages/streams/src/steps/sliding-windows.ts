@@ -1,7 +1,7 @@
 import { type Codec, json } from "@ottla/client";
 import type { AggregationDefinition } from "../program/aggregation.ts";
 import { windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
-import type { StreamRecord, Windowed } from "../program/record.ts";
+import type { StreamRecord, Windowed } from "../record.ts";
 import type { SlidingWindows } from "../program/windows.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";

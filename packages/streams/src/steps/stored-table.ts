@@ -1,8 +1,8 @@
 import { type AggregationDefinition, copyingNext } from "../program/aggregation.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
-import { type Change, type StreamRecord, withValue } from "../program/record.ts";
+import { type Change, type StreamRecord, withValue } from "../record.ts";
 import { Step, type StepContext, type StepOptions, type Stores } from "../program/step.ts";
-import type { TableInternals } from "../program/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import { streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { createExpirySweeper } from "./sweeper.ts";

@@ -1,6 +1,6 @@
 import { type Codec, json } from "@ottla/client";
 import { windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
-import { type StreamRecord, type Windowed, withValue } from "../program/record.ts";
+import { type StreamRecord, type Windowed, withValue } from "../record.ts";
 import { Step, type StepContext } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";

@@ -1,9 +1,9 @@
 import type { GlobalTable } from "../program/global-table.ts";
 import { checkedKey } from "../program/keys.ts";
-import { type StreamRecord, withValue } from "../program/record.ts";
+import { type StreamRecord, withValue } from "../record.ts";
 import { Step } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
-import type { TableInternals } from "../program/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import type { StepTime } from "../state/step-time.ts";
 
 interface LookupJoin {

@@ -1,7 +1,7 @@
 import { type Codec, json } from "@ottla/client";
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import { Step, type StepContext, type TopicUse, type StepProcessor } from "../program/step.ts";
-import type { Lookup, TableInternals } from "../program/table.ts";
+import type { Lookup, TableInternals } from "../program/table-internals.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 

@@ -1,9 +1,9 @@
 import { json } from "@ottla/client";
 import { checkSameKeyCodec } from "../program/keys.ts";
-import { type Change, type StreamRecord, withValue } from "../program/record.ts";
+import { type Change, type StreamRecord, withValue } from "../record.ts";
 import { Step, type Stores, upstreamTopics } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
-import type { Lookup, TableInternals, WindowedTable } from "../program/table.ts";
+import type { Lookup, TableInternals, WindowedTable } from "../program/table-internals.ts";
 import { retainedText } from "../state/latin1.ts";
 import { inheritedWindows } from "./computed-table.ts";
 

@@ -1,9 +1,10 @@
 import { type AggregationDefinition, copyingNext } from "../program/aggregation.ts";
 import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../program/codecs.ts";
 import { withNonFiniteNumbers } from "../program/numbers.ts";
-import type { StreamRecord, Windowed } from "../program/record.ts";
+import type { StreamRecord, Windowed } from "../record.ts";
 import { Step, type Stores, type StepProcessor } from "../program/step.ts";
-import { Table, type WindowedTable, type WindowResult } from "../program/table.ts";
+import type { WindowedTable, WindowResult } from "../program/table-internals.ts";
+import { Table } from "../dsl/table.ts";
 import { latestRecordTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";

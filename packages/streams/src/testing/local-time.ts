@@ -1,7 +1,7 @@
 import type { Plan } from "../program/plan.ts";
-import { Input, partitionName } from "../run/input.ts";
-import { RunningTask } from "../run/running-task.ts";
-import type { Task } from "../run/task.ts";
+import { Input, partitionName } from "../task/input.ts";
+import { RunningTask } from "../task/running-task.ts";
+import type { Task } from "../task/task.ts";
 import { noteOf, othersTime, progressOfTopic, type TaskNote } from "../time/task-notes.ts";
 import { HeldTopicWriters } from "../time/writers.ts";
 

@@ -2,11 +2,11 @@ import type { ConsumerRecord } from "@ottla/client";
 import { type Clock, nodeHost } from "@ottla/host";
 import { encodeField, partitionOfKey } from "@ottla/protocol";
 import { type Plan, planOf, type Program, type ProgramPart } from "../program/plan.ts";
-import type { Windowed } from "../program/record.ts";
-import type { Table } from "../program/table.ts";
-import { Outbox, type Output } from "../run/outbox.ts";
-import { Task } from "../run/task.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import type { Windowed } from "../record.ts";
+import type { Table } from "../dsl/table.ts";
+import { Outbox, type Output } from "../task/outbox.ts";
+import { Task } from "../task/task.ts";
+import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 
 export interface MovingTasksOptions {

@@ -5,12 +5,12 @@ import { type Duration, toMs } from "../program/duration.ts";
 import type { GlobalTable } from "../program/global-table.ts";
 import { heldTopics } from "../program/held-topics.ts";
 import { type Plan, planOf, type Program, type ProgramPart } from "../program/plan.ts";
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { DropReason, Step, TopicUse } from "../program/step.ts";
-import type { Table } from "../program/table.ts";
-import { Outbox, type Output } from "../run/outbox.ts";
-import { Task } from "../run/task.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import type { Table } from "../dsl/table.ts";
+import { Outbox, type Output } from "../task/outbox.ts";
+import { Task } from "../task/task.ts";
+import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { LocalTime } from "./local-time.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { RunningTask } from "../run/running-task.ts";
+import type { RunningTask } from "../task/running-task.ts";
 import { HeadStartLimiter } from "./head-start.ts";
 
 const taskWith = (recordCount: number): RunningTask => ({ recordCount, isAhead: false }) as RunningTask;

@@ -1,4 +1,4 @@
-import type { RunningTask } from "../run/running-task.ts";
+import type { RunningTask } from "../task/running-task.ts";
 
 /**
  * How many records a process may be ahead of the slowest process. The windows of these records stay open, and the records stay stored,

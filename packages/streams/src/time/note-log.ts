@@ -1,6 +1,6 @@
 import { type Consumer, type GroupMember, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
-import type { TopicLayout } from "../run/layout.ts";
-import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../run/own-topics.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
 import type { Progress, TaskNote } from "./task-notes.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the

@@ -1,8 +1,8 @@
 import type { Ottla } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
-import type { TopicLayout } from "../run/layout.ts";
-import { membersOf } from "../run/members.ts";
-import { ownedTasks } from "../run/placement.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import { membersOf } from "../topics/members.ts";
+import { ownedTasks } from "../topics/placement.ts";
 import type { NoteLog } from "./note-log.ts";
 import type { HeldTopicWriters } from "./writers.ts";
 

@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/host";
-import type { RunningTask } from "../run/running-task.ts";
+import type { RunningTask } from "../task/running-task.ts";
 import { isAtEnd, type Progress, progressIn } from "./task-notes.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
-import { type Input, partitionName } from "../run/input.ts";
-import type { TopicLayout } from "../run/layout.ts";
-import type { RunningTask } from "../run/running-task.ts";
+import { type Input, partitionName } from "../task/input.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import type { RunningTask } from "../task/running-task.ts";
 import { HeadStartLimiter } from "./head-start.ts";
 import { NoteLog } from "./note-log.ts";
 import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";

@@ -1,8 +1,8 @@
 import type { Stage } from "../program/plan.ts";
 import type { Step } from "../program/step.ts";
 import type { OutputTiming } from "../program/timing.ts";
-import { partitionName } from "../run/input.ts";
-import type { RunningTask, TaskInput } from "../run/running-task.ts";
+import { partitionName } from "../task/input.ts";
+import type { RunningTask, TaskInput } from "../task/running-task.ts";
 import type { HeldTopicWriters } from "./writers.ts";
 
 export interface Progress {

@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
-import type { RunningTask } from "../run/running-task.ts";
-import type { HeldResults } from "./task-time.ts";
+import type { RunningTask } from "../task/running-task.ts";
+import type { HeldResults } from "../task/task-time.ts";
 
 /** A task counts as quiet once it has had nothing to do for this long. */
 const QUIET_MS = 1_000;

@@ -1,7 +1,7 @@
 import { heldTopics } from "../program/held-topics.ts";
 import type { Plan, Stage } from "../program/plan.ts";
-import type { TopicLayout } from "../run/layout.ts";
-import { ownedTasks, type TaskId } from "../run/placement.ts";
+import type { TopicLayout } from "../topics/layout.ts";
+import { ownedTasks, type TaskId } from "../topics/placement.ts";
 
 /**
  * Maps each held topic to the stage (sub-topology) that writes it, and each stage to the names of its tasks. A held topic is an internal

@@ -1,7 +1,7 @@
 import { Secret } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { type BrokerRig, type BrokerRigOptions, startBroker } from "../../broker.test.kit.ts";
-import { credentialsOf } from "../authentication/authentication.test.kit.ts";
+import { credentialsOf } from "../../authentication/authentication.test.kit.ts";
 
 const basic = (text: string): { authorization: string } => ({ authorization: `Basic ${Buffer.from(text).toString("base64")}` });
 

@@ -1,8 +1,8 @@
 import type { Session } from "@ottla/host";
 import { hostOf } from "../../operations/context.ts";
-import type { Authentication } from "../authentication/authentication.ts";
-import { AuthenticationFailed } from "../authentication/failure.ts";
-import type { Identity } from "../authentication/identity.ts";
+import type { Authentication } from "../../authentication/authentication.ts";
+import { AuthenticationFailed } from "../../authentication/failure.ts";
+import type { Identity } from "../../authentication/identity.ts";
 import { sessionRejection } from "./handshake.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { Attributes, Session } from "@ottla/host";
-import type { Identity } from "../authentication/identity.ts";
+import type { Identity } from "../../authentication/identity.ts";
 import type { Transport } from "../client-protocol.ts";
 import { sessionRejection } from "./handshake.ts";
 

@@ -1,7 +1,7 @@
 import { errors, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { type BrokerRig, type BrokerRigOptions, startBroker } from "../../broker.test.kit.ts";
-import { credentialsOf, ScramClient } from "../authentication/authentication.test.kit.ts";
+import { credentialsOf, ScramClient } from "../../authentication/authentication.test.kit.ts";
 import { KafkaClient } from "./apis/kafka-client.test.kit.ts";
 import { recordingLogger, Wire, withSize } from "./wire.test.kit.ts";
 

@@ -1,7 +1,7 @@
 import { type Frame, type FramedConnection, LARGE_FRAME_BYTES } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
-import type { SaslSession } from "../authentication/sasl-session.ts";
-import type { Budget } from "../budget.ts";
+import type { SaslSession } from "../../authentication/sasl-session.ts";
+import type { Budget } from "../../budget.ts";
 import { CloseConnection, type KafkaComponents } from "./api.ts";
 import { supportedVersions, unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
 

@@ -1,6 +1,6 @@
 import type { Clock, FramedConnection, FramedListenOptions, MemoryBudget, Logger, Timer } from "@ottla/host";
 import type { NodeConfig } from "@ottla/settings";
-import { Budget } from "../budget.ts";
+import { Budget } from "../../budget.ts";
 import { ClientWarnings } from "../../client-warnings.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { LARGE_FRAME_BYTES } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
-import type { Budget } from "../budget.ts";
+import type { Budget } from "../../budget.ts";
 import type { ClientProtocol } from "../client-protocol.ts";
 import { type Api, CloseConnection, type KafkaComponents } from "./api.ts";
 import { unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";

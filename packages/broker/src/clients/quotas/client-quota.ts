@@ -2,7 +2,7 @@ import type { Clock } from "@ottla/host";
 import type { ClusterImage, QuotaLimit, Quotas } from "@ottla/metadata";
 import { ANONYMOUS, type QuotaKind } from "@ottla/protocol";
 import type { Quota, RequestContext } from "../../operations/context.ts";
-import type { Budget } from "../budget.ts";
+import type { Budget } from "../../budget.ts";
 import type { QuotaUsage } from "./rates.ts";
 
 /**

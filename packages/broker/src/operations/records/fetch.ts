@@ -8,7 +8,7 @@ import { makeBeyondEndRetriable, viewPartition, type PartitionView } from "./par
 import { mapInTurns } from "../bulk.ts";
 import { ParkedFetch } from "./parked-fetch.ts";
 import { readPartitions } from "./read-partitions.ts";
-import { RemoteReadError } from "../../tiered/errors.ts";
+import { RemoteReadError } from "../../partition/reading/download-errors.ts";
 
 export interface FetchRequest {
   readonly maxWaitMs: number;

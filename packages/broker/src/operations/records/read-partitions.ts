@@ -5,7 +5,7 @@ import type { FetchedPartition, FetchPartition } from "./fetch.ts";
 import { asProtocolError, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import type { PartitionView } from "./partition-view.ts";
 import { readRecords } from "../../partition/reading/read-records.ts";
-import { DownloadPendingError } from "../../tiered/errors.ts";
+import { DownloadPendingError } from "../../partition/reading/download-errors.ts";
 import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 
 const NO_RECORDS: readonly Uint8Array[] = [];

@@ -1,6 +1,6 @@
 import type { ReadResult } from "@ottla/log";
 import { type BatchHeader, batches, emptyBatch } from "@ottla/protocol";
-import { DownloadPendingError } from "../../tiered/errors.ts";
+import { DownloadPendingError } from "./download-errors.ts";
 import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 import type { Partition } from "../partition.ts";
 

@@ -1,5 +1,5 @@
 import { readBatchHeader } from "@ottla/protocol";
-import { afterDownloads } from "../../tiered/waiting.ts";
+import { afterDownloads } from "./after-downloads.ts";
 import { findRecord } from "./find-record.ts";
 import type { FoundOffset } from "./list-offsets.ts";
 import type { Partition } from "../partition.ts";

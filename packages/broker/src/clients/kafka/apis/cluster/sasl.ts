@@ -1,5 +1,5 @@
 import { errors, kafka } from "@ottla/protocol";
-import { SaslSession } from "../../../authentication/sasl-session.ts";
+import { SaslSession } from "../../../../authentication/sasl-session.ts";
 import { defineApi, type KafkaRequest } from "../../api.ts";
 
 /** Begins the re-authentication of a client (KIP-368). The first authentication is handled in `authenticate.ts`. */

@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/host";
-import { DownloadPendingError } from "./errors.ts";
+import { DownloadPendingError } from "./download-errors.ts";
 
 /** A download that takes longer is no longer waited for, so that a store that hangs does not delay request after request. */
 const DOWNLOAD_WAIT_MAX_MS = 5000;

@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import { errors } from "@ottla/protocol";
-import type { AuthSession } from "../client-protocol.ts";
+import type { AuthSession } from "../clients/client-protocol.ts";
 import type { Authentication, ConnectingClient } from "./authentication.ts";
 import type { Exchange } from "./exchange.ts";
 import { AuthenticationFailed, failureTextForClient } from "./failure.ts";

@@ -1,5 +1,5 @@
 import { groupTable, type AddAndSubtract } from "../steps/group-table.ts";
-import { type GroupInternals, defineAggregation, type ResultOptions } from "./aggregation.ts";
+import { type GroupInternals, defineAggregation, type ResultOptions } from "../program/aggregation.ts";
 import type { Table } from "./table.ts";
 
 /** The class {@link Table} is passed as an argument, because importing it would create a cycle: table.ts imports this file. */

@@ -3,7 +3,7 @@ import { nodeHost } from "@ottla/host";
 import { describe, expect, test } from "vitest";
 import { type Program, sessions, stream, table, testProgram, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
-import { GlobalValues } from "../state/global-values.ts";
+import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { heldTopics } from "../program/held-topics.ts";

@@ -1,6 +1,6 @@
 import { type Admin, isSameTopicId, type TopicDescription } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
-import { LostTopicError } from "./errors.ts";
+import { LostTopicError } from "../errors.ts";
 
 const CHECK_MS = 10_000;
 

@@ -3,20 +3,20 @@ import type { Clock } from "@ottla/host";
 import { sourceKeyCodec } from "../program/key-codecs.ts";
 import { withEndlessLoopCheck } from "../program/loops.ts";
 import type { Plan, Stage } from "../program/plan.ts";
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { DropReason, Step, StepContext, Stores, TopicUse, StepProcessor } from "../program/step.ts";
-import type { GlobalValues } from "../state/global-values.ts";
+import type { GlobalValues } from "../program/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
 import { isImpossibleTime } from "../state/step-time.ts";
 import { type CommittedEntries, Store, type StoreDefinition, type Write } from "../state/store.ts";
-import { carriedSourceTime, withoutSourceTime, withSourceTime } from "../time/source-times.ts";
-import { TaskTime } from "../time/task-time.ts";
+import { carriedSourceTime, withoutSourceTime, withSourceTime } from "./source-times.ts";
+import { TaskTime } from "./task-time.ts";
 import { boundOutput } from "./bound-output.ts";
-import { ProcessError } from "./errors.ts";
+import { ProcessError } from "../errors.ts";
 import type { Outbox } from "./outbox.ts";
 import type { RecordSpans } from "./record-spans.ts";
 import { StepCounts } from "./step-counts.ts";
-import { type BoundCodecs, type TopicCodecs, withoutSchemaIds } from "./topic-codecs.ts";
+import { type BoundCodecs, type TopicCodecs, withoutSchemaIds } from "../program/topic-codecs.ts";
 
 export interface TaskOptions {
   readonly stage: Stage;

@@ -1,8 +1,8 @@
 import { type CodecStep, encoded } from "@ottla/client";
-import type { StreamRecord } from "../program/record.ts";
+import type { StreamRecord } from "../record.ts";
 import type { TopicUse } from "../program/step.ts";
 import type { Output } from "./outbox.ts";
-import { type BoundCodecs, withoutSchemaIds } from "./topic-codecs.ts";
+import { type BoundCodecs, withoutSchemaIds } from "../program/topic-codecs.ts";
 
 type Field = Uint8Array | string | null;
 

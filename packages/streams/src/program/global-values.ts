@@ -1,8 +1,8 @@
 import { type ConsumerRecord, tombstoneError } from "@ottla/client";
-import type { GlobalTable } from "../program/global-table.ts";
-import { sourceKeyCodec } from "../program/key-codecs.ts";
-import type { BoundCodecs } from "../run/topic-codecs.ts";
-import { encodedText, toLatin1 } from "./latin1.ts";
+import type { GlobalTable } from "./global-table.ts";
+import { sourceKeyCodec } from "./key-codecs.ts";
+import type { BoundCodecs } from "./topic-codecs.ts";
+import { encodedText, toLatin1 } from "../state/latin1.ts";
 
 type AnyTable = GlobalTable<unknown, unknown>;
 type ReadRecord = Pick<ConsumerRecord, "partition" | "offset" | "key" | "value"> & Partial<Pick<ConsumerRecord, "headers">>;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { localStartAfterRetention } from "./retention.ts";
+import { localStartAfterRetention } from "./tiered-retention.ts";
 
 test("a segment with a timestamp in the future leaves the disk by the time of its last write", () => {
   const segments = [

@@ -1,7 +1,7 @@
 import { OptionError, type OttlaOptions, type SecurityOptions } from "@ottla/client";
 import type { Address } from "@ottla/host";
-import { type Duration, toMs } from "../program/duration.ts";
-import { parseListen } from "../queries/address.ts";
+import { type Duration, toMs } from "./program/duration.ts";
+import { parseListen } from "./query-address.ts";
 
 /**
  * What happens with a record that fails: `stop` ends the program with the error, `skip` drops the record, and a dead-letter topic gets a

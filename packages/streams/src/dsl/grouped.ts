@@ -13,11 +13,11 @@ import {
   defineAggregation,
   type ResultOptions,
   checkedResult,
-} from "./aggregation.ts";
-import type { StreamRecord, Windowed } from "./record.ts";
+} from "../program/aggregation.ts";
+import type { StreamRecord, Windowed } from "../record.ts";
 import { Table } from "./table.ts";
-import type { CalendarWindows, SessionWindows, SlidingWindows, TimeWindows } from "./windows.ts";
-import { externalCodec } from "./value-codecs.ts";
+import type { CalendarWindows, SessionWindows, SlidingWindows, TimeWindows } from "../program/windows.ts";
+import { externalCodec } from "../program/value-codecs.ts";
 
 /** The methods of all grouped streams. `R` is the key type of the results: `K`, or `Windowed<K>` for windowed groups. */
 abstract class Countable<V, K, R> {

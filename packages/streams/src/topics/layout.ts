@@ -2,7 +2,7 @@ import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/clien
 import type { Clock } from "@ottla/host";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
-import { MissingTopicError } from "./errors.ts";
+import { MissingTopicError } from "../errors.ts";
 import { ChangelogEnds } from "./lost-topics.ts";
 import { createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";

@@ -9,7 +9,7 @@ import {
   type JWTVerifyOptions,
   type LocalJWKSet,
 } from "jose";
-import type { ClientWarnings } from "../../client-warnings.ts";
+import type { ClientWarnings } from "../client-warnings.ts";
 import { AuthenticationFailed } from "./failure.ts";
 
 const FETCH_TIMEOUT_MS = 5000;

@@ -3,7 +3,7 @@ import type { Credentials } from "@ottla/metadata";
 import { scramMechanisms } from "@ottla/protocol";
 import { configOfListener, type NodeConfig } from "@ottla/settings";
 import { principalOfCertificate } from "./principal-of-certificate.ts";
-import type { ClientWarnings } from "../../client-warnings.ts";
+import type { ClientWarnings } from "../client-warnings.ts";
 import { AttemptThrottle } from "./attempts.ts";
 import type { Exchange, SaslReply } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";

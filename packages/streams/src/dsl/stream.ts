@@ -4,18 +4,18 @@ import { mapAsync } from "../steps/map-async.ts";
 import { processStep, type OwnStepOptions } from "../steps/process-step.ts";
 import { streamJoin } from "../steps/stream-join.ts";
 import { globalTableJoin, streamTableJoin } from "../steps/stream-table-join.ts";
-import { sinkKeyCodec } from "./codecs.ts";
-import { type Duration, toMs } from "./duration.ts";
-import { GlobalTable } from "./global-table.ts";
+import { sinkKeyCodec } from "../program/codecs.ts";
+import { type Duration, toMs } from "../program/duration.ts";
+import { GlobalTable } from "../program/global-table.ts";
 import { Grouped } from "./grouped.ts";
-import { hasVaryingBytes, internalKeyCodec } from "./key-codecs.ts";
-import { checkSameKeyCodec, checkedKey } from "./keys.ts";
-import { type Change, type StreamRecord, type Windowed, withValue } from "./record.ts";
-import { unchanged, Step, type StepContext, type StepProcessor, writeTo } from "./step.ts";
-import { checkedIterable, checkedSync } from "./synchronous.ts";
+import { hasVaryingBytes, internalKeyCodec } from "../program/key-codecs.ts";
+import { checkSameKeyCodec, checkedKey } from "../program/keys.ts";
+import { type Change, type StreamRecord, type Windowed, withValue } from "../record.ts";
+import { unchanged, Step, type StepContext, type StepProcessor, writeTo } from "../program/step.ts";
+import { checkedIterable, checkedSync } from "../program/synchronous.ts";
 import { Table } from "./table.ts";
-import { warnOfUnknownOptions } from "./unknown-options.ts";
-import { externalCodec, internalCodec, sourceCodec } from "./value-codecs.ts";
+import { warnOfUnknownOptions } from "../program/unknown-options.ts";
+import { externalCodec, internalCodec, sourceCodec } from "../program/value-codecs.ts";
 
 export interface StreamOptions<V, K, KeyInput = K> {
   /** The codec of the keys. Text by default. */

@@ -1,6 +1,6 @@
 import type { Codec, CodecStep, ConsumerRecord, Ottla, RecordHeader, TopicCodec } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import type { Plan } from "../program/plan.ts";
+import type { Plan } from "./plan.ts";
 
 /** How long an open transaction waits for a codec. It is well below the transaction's timeout, and rebalances wait for it. */
 const MAX_TRANSACTION_WAIT_MS = 3_000;
