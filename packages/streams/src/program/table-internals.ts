@@ -1,4 +1,4 @@
-import { type Codec, string } from "@ottla/client";
+import { type Codec } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
 import type { FormerValues } from "../steps/former-values.ts";
 import { Step, type Stores } from "./step.ts";

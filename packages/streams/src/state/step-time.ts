@@ -22,6 +22,14 @@ export function isImpossibleTime(ms: number): boolean {
   return ms > Number.MAX_SAFE_INTEGER;
 }
 
+/** The record that a task is processing. */
+export interface CurrentRecord {
+  /** Its source time; 0 for a result that is emitted because time has advanced, whose timestamp is its source time. */
+  sourceMs: number;
+  /** Whether it has got as far as a step that needs its source time. */
+  hasReachedTimedStep: boolean;
+}
+
 export interface StepTimeRules {
   /** Returns the stream time at which all results of records up to `latestMs` have been emitted. */
   settledMs(latestMs: number): number;
@@ -30,8 +38,8 @@ export interface StepTimeRules {
    * results are emitted spares an idle task its transactions.
    */
   readonly withoutRecords: "never" | "until settled" | "always";
-  /** Returns the source time of the record that the step is receiving; 0 if only its timestamp counts. */
-  sourceMs(): number;
+  /** null if only the timestamps of records count. */
+  readonly current: CurrentRecord | null;
 }
 
 /**
@@ -74,7 +82,9 @@ export class StepTime {
    * @returns the record's arrival time, at which its windows must still be open. That is its source time, unless stream time has passed it
    */
   receive(timestamp: number): number {
-    const sourceMs = Math.max(timestamp, this.#rules.sourceMs());
+    const { current } = this.#rules;
+    if (current !== null) current.hasReachedTimedStep = true;
+    const sourceMs = Math.max(timestamp, current?.sourceMs ?? 0);
     this.observe(sourceMs);
     return Math.max(sourceMs, this.#now);
   }

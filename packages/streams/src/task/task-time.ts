@@ -1,7 +1,7 @@
 import type { Plan, Stage } from "../program/plan.ts";
 import type { Step, StepTimeOptions } from "../program/step.ts";
 import type { StepTiming } from "../program/timing.ts";
-import { StepTime } from "../state/step-time.ts";
+import { type CurrentRecord, StepTime } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import { SourceTimes } from "./source-times.ts";
 
@@ -10,8 +10,7 @@ export interface TaskTimeOptions {
   readonly topicNames: Plan["topicNames"];
   /** The internal topics whose readers advance to a time only when all their writers have reached it. */
   readonly heldTopics: ReadonlySet<string>;
-  /** Returns the source time of the record that a timed step is receiving. */
-  sourceMs(): number;
+  readonly current: CurrentRecord;
 }
 
 /** Results that a step holds until its stream time has advanced. */
@@ -49,9 +48,9 @@ export class TaskTime {
   /** By the store that keeps the time. Each step comes after its inputs. */
   readonly #steps = new Map<StoreDefinition<number, string>, TimedStep>();
   /** A watermark for each held topic that the task reads: no record with an earlier source time will follow. */
-  readonly #completeMs = new Map<string, number>();
+  readonly #watermarks = new Map<string, number>();
   /** See {@link follow}. */
-  #othersMs = 0;
+  #followedMs = 0;
   /** Whether to advance without waiting for the writers of held topics. */
   ignoresHeldTopics = false;
   /** How often the time of a step has advanced. */
@@ -61,7 +60,7 @@ export class TaskTime {
     const { stage, heldTopics } = options;
     this.#options = options;
     this.sources = new SourceTimes(stage.timing.sources);
-    for (const topic of heldTopics) if (stage.sourceSteps.has(topic)) this.#completeMs.set(topic, 0);
+    for (const topic of heldTopics) if (stage.sourceSteps.has(topic)) this.#watermarks.set(topic, 0);
   }
 
   /** Gives a step its stream time. Steps must be opened from upstream to downstream. */
@@ -71,15 +70,15 @@ export class TaskTime {
     onAdvance: () => Promise<void>,
     options: StepTimeOptions,
   ): StepTime {
-    const { stage, topicNames, sourceMs } = this.#options;
+    const { stage, topicNames, current } = this.#options;
     const timing = stage.timing.steps.get(step) as StepTiming;
     const topics = (options.waitsForAll === true ? stage.steps : timing.sources).map(({ reads }) => (reads && topicNames.get(reads)) ?? "");
-    const heldTopics = topics.filter((topic) => this.#completeMs.has(topic));
+    const heldTopics = topics.filter((topic) => this.#watermarks.has(topic));
     const time = new StepTime(store, {
       settledMs: options.settledMs ?? ((latestMs) => latestMs),
       // The writers of held topics report their progress. Of any other topic, only its records tell.
       withoutRecords: heldTopics.length < topics.length ? "never" : timing.isAwaited ? "always" : "until settled",
-      sourceMs: timing.usesSourceTime ? sourceMs : () => 0,
+      current: timing.usesSourceTime ? current : null,
     });
     const upstream = [...this.#steps.values()].filter((other) => timing.upstream.includes(other.step));
     const timed = { step, timing, options, time, onAdvance, heldTopics, upstream, idleTimeMs: 0 };
@@ -104,7 +103,7 @@ export class TaskTime {
       isOver = true;
       for (const timed of this.#steps.values()) {
         const { time } = timed;
-        time.observe(this.#followedMs(timed));
+        time.observe(this.#observedMsOf(timed));
         time.holdAt(this.#limitOf(timed));
         if (!time.storeIfAdvanced()) continue;
         this.advanceCount++;
@@ -123,7 +122,7 @@ export class TaskTime {
     const limits = new Map<TimedStep, number>();
     for (const timed of this.#steps.values()) {
       const limitMs = this.#limitOf(timed, limits);
-      if (timed.time.advancesAt(limitMs) || this.#followedMs(timed) > timed.time.latest) return true;
+      if (timed.time.advancesAt(limitMs) || this.#observedMsOf(timed) > timed.time.latest) return true;
       limits.set(timed, limitMs);
     }
     return false;
@@ -156,18 +155,17 @@ export class TaskTime {
    * Lets the steps whose results other tasks wait for advance to the time of other partitions. The task must have read its external topics
    * to the end.
    */
-  follow(othersMs: number): void {
-    this.#othersMs = Math.max(this.#othersMs, othersMs);
+  follow(followedMs: number): void {
+    this.#followedMs = Math.max(this.#followedMs, followedMs);
   }
 
-  /** The time up to which a topic is complete; Infinity if it is not a held topic. */
-  completeUntilMs(topic: string): number {
-    return this.#completeMs.get(topic) ?? Infinity;
+  /** Infinity if it is not a held topic. */
+  watermarkOf(topic: string): number {
+    return this.#watermarks.get(topic) ?? Infinity;
   }
 
-  /** Called when a held topic is known to be complete up to the time `ms`. */
-  markCompleteUntil(topic: string, ms: number): void {
-    if (ms > this.completeUntilMs(topic)) this.#completeMs.set(topic, ms);
+  raiseWatermark(topic: string, ms: number): void {
+    if (ms > this.watermarkOf(topic)) this.#watermarks.set(topic, ms);
   }
 
   /**
@@ -205,13 +203,13 @@ export class TaskTime {
     return found;
   }
 
-  #followedMs({ step, timing }: TimedStep): number {
-    const othersMs = this.#options.stage.timing.outputHolders.includes(step) ? this.#othersMs : 0;
-    return Math.max(othersMs, ...timing.follows.map((source) => this.sources.of(source)));
+  #observedMsOf({ step, timing }: TimedStep): number {
+    const followedMs = this.#options.stage.timing.outputHolders.includes(step) ? this.#followedMs : 0;
+    return Math.max(followedMs, ...timing.follows.map((source) => this.sources.of(source)));
   }
 
   #topicsLimitOf({ heldTopics }: TimedStep): number {
-    return this.ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.completeUntilMs(topic)));
+    return this.ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.watermarkOf(topic)));
   }
 
   /** @param newLimits limits of earlier steps that are not in force yet */

@@ -54,7 +54,7 @@ function tasksOf(program: Program, { state = new MemoryState(), skip = false } =
     outbox,
     /** Says that a topic of the program is complete up to a time, and what follows from that. */
     async complete(topic: string, ms: number, isDone = false): Promise<unknown[]> {
-      for (const task of tasks) task.time.markCompleteUntil(topic, isDone ? Math.max(ms, task.time.latestMsOfReaders(topic)) : ms);
+      for (const task of tasks) task.time.raiseWatermark(topic, isDone ? Math.max(ms, task.time.latestMsOfReaders(topic)) : ms);
       return await this.commit(tasks);
     },
     /** One transaction.

@@ -7,7 +7,7 @@ import type { StreamRecord } from "../record.ts";
 import type { DropReason, Step, StepContext, Stores, TopicUse, StepProcessor } from "../program/step.ts";
 import type { GlobalValues } from "../program/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
-import { isImpossibleTime } from "../state/step-time.ts";
+import { type CurrentRecord, isImpossibleTime } from "../state/step-time.ts";
 import { type CommittedEntries, Store, type StoreDefinition, type Write } from "../state/store.ts";
 import { carriedSourceTime, withoutSourceTime, withSourceTime } from "./source-times.ts";
 import { TaskTime } from "./task-time.ts";
@@ -81,13 +81,7 @@ export class Task implements Stores {
   readonly #sources = new Map<string, { readonly step: Step; readonly worker: StepProcessor }[]>();
   /** The external topics whose records are not simply passed to their codecs' `encode` and `decode`. */
   readonly #schemaTopics = new Map<TopicUse, SchemaTopic>();
-  /**
-   * The source time of the record that is being processed; 0 for a result that is emitted because time has advanced, whose timestamp is its
-   * source time.
-   */
-  #sourceMs = 0;
-  /** Whether the record that is being processed has got as far as a step that needs its source time. */
-  #isSourceTimeUsed = false;
+  readonly #current: CurrentRecord = { sourceMs: 0, hasReachedTimedStep: false };
   /** Times up to this one are known not to be far ahead of the clock. */
   #plausibleUntilMs = 0;
   /** The current run of `#attempt`. */
@@ -109,7 +103,7 @@ export class Task implements Stores {
     this.stage = options.stage;
     this.partition = options.partition;
     const { stage, topicNames, heldTopics = new Set<string>() } = options;
-    this.time = new TaskTime({ stage, topicNames, heldTopics, sourceMs: () => this.#useSourceTime() });
+    this.time = new TaskTime({ stage, topicNames, heldTopics, current: this.#current });
     for (const definition of this.stage.stores)
       this.#stores.set(definition, new Store(definition, options.committedEntries(definition.name)));
     for (const topic of stage.steps.map(({ reads, writes }) => reads ?? writes)) {
@@ -244,13 +238,13 @@ export class Task implements Stores {
       keepsFormer: this.#options.skipsFailed || this.stage.steps.some((next) => next.writes === null && next.inputs.includes(step)),
       forward,
       forwardAt: (record, sourceMs) => {
-        const currentMs = this.#sourceMs;
+        const currentMs = this.#current.sourceMs;
         // The steps after one that holds results wait for it. After any other, they may have advanced to the time of the current record.
-        this.#sourceMs = step.time === "holds results" ? sourceMs : Math.max(sourceMs, currentMs);
+        this.#current.sourceMs = step.time === "holds results" ? sourceMs : Math.max(sourceMs, currentMs);
         try {
           forward(record);
         } finally {
-          this.#sourceMs = currentMs;
+          this.#current.sourceMs = currentMs;
         }
       },
       send: (topic, record, partition) => {
@@ -284,11 +278,11 @@ export class Task implements Stores {
     // timestamps.
     const isDoubtful = isLatest && this.#isFarAhead(sourceMs);
     if (isLatest && !isDoubtful) sources.advance(step, sourceMs);
-    this.#sourceMs = timeOf !== null && decoded.value === null ? reachedMs : sourceMs;
-    this.#isSourceTimeUsed = false;
+    this.#current.sourceMs = timeOf !== null && decoded.value === null ? reachedMs : sourceMs;
+    this.#current.hasReachedTimedStep = false;
     const headers = this.#options.spans?.inject(record, decoded.headers) ?? decoded.headers;
     worker.take({ key: decoded.key, value: decoded.value, timestamp, headers }, 0);
-    if (isDoubtful && this.#isSourceTimeUsed) sources.advance(step, sourceMs);
+    if (isDoubtful && this.#current.hasReachedTimedStep) sources.advance(step, sourceMs);
   }
 
   /** The time of a record as a source step defines it; -1 if it has no valid one. */
@@ -301,11 +295,6 @@ export class Task implements Stores {
     } catch {
       return -1; // the record will fail in the same way when it is processed
     }
-  }
-
-  #useSourceTime(): number {
-    this.#isSourceTimeUsed = true;
-    return this.#sourceMs;
   }
 
   #isFarAhead(ms: number): boolean {
@@ -333,7 +322,9 @@ export class Task implements Stores {
       return typeof output === "function" ? outbox.addUnfinished({ topic: topic.name, timestamp }, output) : outbox.add(output);
     }
     const name = this.#nameOf(topic);
-    const sourceMs = topic.isInternal && this.stage.timing.timedOutputs.includes(name) ? this.#useSourceTime() : 0;
+    const isTimed = topic.isInternal && this.stage.timing.timedOutputs.includes(name);
+    if (isTimed) this.#current.hasReachedTimedStep = true;
+    const sourceMs = isTimed ? this.#current.sourceMs : 0;
     const headers = topic.isInternal ? withSourceTime(record.headers, timestamp, sourceMs) : record.headers;
     const output = {
       topic: name,
@@ -368,7 +359,7 @@ export class Task implements Stores {
     const attempt = { record, outer: null, isUndone: false };
     this.#currentAttempt = attempt;
     this.#failedStep = null;
-    this.#sourceMs = sourceMs;
+    this.#current.sourceMs = sourceMs;
     try {
       run();
     } catch (cause) {
@@ -409,7 +400,8 @@ export class Task implements Stores {
   #later<T>(step: Step, call: Promise<T>, then: (result: T) => void): Promise<void> {
     const caller = this.#currentAttempt;
     const record = caller?.record ?? null;
-    const sourceMs = this.#useSourceTime();
+    const { sourceMs } = this.#current;
+    this.#current.hasReachedTimedStep = true;
     const done = call
       .then(
         (result) => {

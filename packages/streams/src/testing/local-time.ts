@@ -2,7 +2,8 @@ import type { Plan } from "../program/plan.ts";
 import { Input, partitionName } from "../task/input.ts";
 import { RunningTask } from "../task/running-task.ts";
 import type { Task } from "../task/task.ts";
-import { noteOf, othersTime, progressOfTopic, type TaskNote } from "../time/task-notes.ts";
+import { noteOf, type TaskNote } from "../time/task-notes.ts";
+import { timeLimitsOf } from "../time/time-limits.ts";
 import { HeldTopicWriters } from "../time/writers.ts";
 
 /**
@@ -41,15 +42,15 @@ export class LocalTime {
       const name = writers.nameOf(running.task);
       this.#notes.set(name, noteOf(running, [this.#notes.get(name)]));
     }
-    const known = { notes: this.#notes, endOffsets: this.#endOffsets, stopped: new Set<string>() };
+    const limits = timeLimitsOf(writers, { notes: this.#notes, endOffsets: this.#endOffsets, stopped: new Set() });
     let hasChanged = before !== JSON.stringify([...this.#notes]);
     for (const { task, inputs } of this.#tasks) {
-      if (task.stage.timing.sources.length > 0) task.time.follow(othersTime(writers.peersOf(task.stage), writers, known));
-      for (const { name } of inputs.filter((input) => writers.heldTopics.has(input.name))) {
-        const { untilMs, isDone } = progressOfTopic(name, writers, known);
-        const completeMs = task.time.completeUntilMs(name);
-        task.time.markCompleteUntil(name, isDone ? Math.max(untilMs, task.time.latestMsOfReaders(name)) : untilMs);
-        hasChanged ||= task.time.completeUntilMs(name) > completeMs;
+      if (task.stage.timing.sources.length > 0) task.time.follow(limits.following.get(task.stage)?.followedMs ?? 0);
+      for (const [name, { watermarkMs, isDone }] of limits.topics) {
+        if (!inputs.some((input) => input.name === name)) continue;
+        const previousMs = task.time.watermarkOf(name);
+        task.time.raiseWatermark(name, isDone ? Math.max(watermarkMs, task.time.latestMsOfReaders(name)) : watermarkMs);
+        hasChanged ||= task.time.watermarkOf(name) > previousMs;
       }
     }
     return hasChanged;

@@ -2,7 +2,7 @@ import type { RunningTask } from "../task/running-task.ts";
 
 /**
  * How many records a process may be ahead of the slowest process. The windows of these records stay open, and the records stay stored,
- * until the slowest process has reached the same stream time.
+ * until the slowest process has reached the same source time.
  */
 const MAX_AHEAD_RECORDS = 200_000;
 /** The process samples its progress once every this many records. */
@@ -11,24 +11,24 @@ const RECORDS_PER_SAMPLE = 1_000;
 /** Limits the head start of this process: pauses its tasks while it is too many records ahead of the slowest process of the program. */
 export class HeadStartLimiter {
   readonly #maxAheadRecords: number;
-  /** Progress samples, the oldest first: how many records this process had processed when it reached a stream time. */
-  #progress: { readonly timeMs: number; readonly count: number }[] = [{ timeMs: -Infinity, count: 0 }];
+  /** Progress samples, the oldest first: how many records this process had processed when it reached a source time. */
+  #progress: { readonly sourceMs: number; readonly count: number }[] = [{ sourceMs: -Infinity, count: 0 }];
 
   constructor(maxAheadRecords = MAX_AHEAD_RECORDS) {
     this.#maxAheadRecords = maxAheadRecords;
   }
 
   /** Sets `isAhead` on the tasks that have to pause, and clears it on the others.
-   * @param tasks maps each task to its stream time
-   * @param slowestMs the stream time of the slowest task of all processes; Infinity if all are idle */
-  update(tasks: ReadonlyMap<RunningTask, number>, slowestMs: number): void {
+   * @param tasks maps each task to its source time
+   * @param slowestSourceMs the source time of the slowest task of all processes; Infinity if all are idle */
+  update(tasks: ReadonlyMap<RunningTask, number>, slowestSourceMs: number): void {
     const count = [...tasks.keys()].reduce((sum, { recordCount }) => sum + recordCount, 0);
-    const timeMs = Math.max(...tasks.values());
+    const sourceMs = Math.max(...tasks.values());
     if (count < (this.#progress.at(-1)?.count ?? 0)) this.#progress = []; // other processes have taken tasks over
-    if (count >= (this.#progress.at(-1)?.count ?? -Infinity) + RECORDS_PER_SAMPLE) this.#progress.push({ timeMs, count });
+    if (count >= (this.#progress.at(-1)?.count ?? -Infinity) + RECORDS_PER_SAMPLE) this.#progress.push({ sourceMs, count });
     // Drops samples until the first is the last one that the slowest task has reached. The records processed since then are the head start.
-    while (this.#progress.length > 1 && (this.#progress[1]?.timeMs ?? Infinity) <= slowestMs) this.#progress.shift();
-    const isTooFarAhead = slowestMs < Infinity && count - (this.#progress[0]?.count ?? 0) > this.#maxAheadRecords;
-    for (const [task, reachedMs] of tasks) task.isAhead = isTooFarAhead && reachedMs > slowestMs;
+    while (this.#progress.length > 1 && (this.#progress[1]?.sourceMs ?? Infinity) <= slowestSourceMs) this.#progress.shift();
+    const isTooFarAhead = slowestSourceMs < Infinity && count - (this.#progress[0]?.count ?? 0) > this.#maxAheadRecords;
+    for (const [task, ownSourceMs] of tasks) task.isAhead = isTooFarAhead && ownSourceMs > slowestSourceMs;
   }
 }

@@ -1,6 +1,7 @@
 import type { Clock } from "@ottla/host";
 import type { RunningTask } from "../task/running-task.ts";
-import { isAtEnd, type Progress, progressIn } from "./task-notes.ts";
+import { type Progress, progressIn } from "./task-notes.ts";
+import { isAtEnd } from "./time-limits.ts";
 
 /**
  * A partition follows a time of the others only after it has stayed without records for this long. Producers write to partitions moments
@@ -10,7 +11,7 @@ const FOLLOW_DELAY_MS = 500;
 
 /** A time of the other partitions, and where the task stood when they had reached it. */
 interface Offer {
-  readonly othersMs: number;
+  readonly followedMs: number;
   readonly own: Progress;
   /** The monotonic time from which it may be followed. */
   readonly dueMs: number;
@@ -29,10 +30,10 @@ export class QuietPartitions {
     this.#clock = clock;
   }
 
-  /** @param own the task's progress, which was at the end of its partitions after the others had reached `othersMs` */
-  offer(task: RunningTask, own: Progress, othersMs: number): void {
+  /** @param own the task's progress, which was at the end of its partitions after the others had reached `followedMs` */
+  offer(task: RunningTask, own: Progress, followedMs: number): void {
     const offers = this.#offers.get(task) ?? [];
-    this.#offers.set(task, [...offers, { othersMs, own, dueMs: this.#clock.monotonicMs() + FOLLOW_DELAY_MS }]);
+    this.#offers.set(task, [...offers, { followedMs, own, dueMs: this.#clock.monotonicMs() + FOLLOW_DELAY_MS }]);
   }
 
   advance(tasks: readonly RunningTask[]): void {
@@ -42,7 +43,7 @@ export class QuietPartitions {
       for (let [next] = offers; next !== undefined && next.dueMs <= nowMs; [next] = offers) {
         offers.shift();
         const { ends } = progressIn(running, running.task.stage.timing.sources);
-        if (ends !== null && isAtEnd(next.own, { endOffsets: new Map(Object.entries(ends)) })) running.task.time.follow(next.othersMs);
+        if (ends !== null && isAtEnd(next.own, { endOffsets: new Map(Object.entries(ends)) })) running.task.time.follow(next.followedMs);
       }
     }
   }

@@ -8,16 +8,8 @@ import { HeadStartLimiter } from "./head-start.ts";
 import { NoteLog } from "./note-log.ts";
 import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";
 import { QuietPartitions } from "./quiet-partitions.ts";
-import {
-  isAtEnd,
-  type KnownTasks,
-  noteOf,
-  othersTime,
-  progressOfTopic,
-  sourceProgressOf,
-  type TaskNote,
-  type TopicProgress,
-} from "./task-notes.ts";
+import { noteOf, type TaskNote } from "./task-notes.ts";
+import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress } from "./time-limits.ts";
 import { HeldTopicWriters } from "./writers.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
@@ -47,10 +39,10 @@ export interface SharedTimeOptions {
   onFailed(error: unknown): void;
 }
 
-/** A pending watermark: from `offset` on, an input has no records with a time before `untilMs`. */
+/** A pending watermark: from `offset` on, an input has no records with a time before `watermarkMs`. */
 interface PendingWatermark {
   readonly offset: number;
-  readonly untilMs: number;
+  readonly watermarkMs: number;
   /** Whether the writers of the input had nothing more to write. */
   readonly isDone: boolean;
 }
@@ -166,9 +158,9 @@ export class SharedTime implements AsyncDisposable {
           // A watermark that says that the writers are done is outdated if the input has moved past its offset: they have written more
           // since.
           const isOutdated = next.isDone && next.offset < input.position;
-          if (!isOutdated) task.time.markCompleteUntil(name, next.untilMs);
+          if (!isOutdated) task.time.raiseWatermark(name, next.watermarkMs);
           // Writers that are done publish no further notes, so nothing else would make `exchange` request end offsets again.
-          if (isOutdated || (next.isDone && task.time.latestMsOfReaders(name) > task.time.completeUntilMs(name)))
+          if (isOutdated || (next.isDone && task.time.latestMsOfReaders(name) > task.time.watermarkOf(name)))
             this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
         }
       }
@@ -198,51 +190,37 @@ export class SharedTime implements AsyncDisposable {
       ),
     ]);
     const known: KnownTasks = { notes, endOffsets: ends, stopped: this.#stopped };
-    const progress = new Map([...this.heldTopics].map((topic) => [topic, progressOfTopic(topic, this.#writers, known)]));
+    const limits = timeLimitsOf(this.#writers, known);
     for (const { input, name, latestMs } of heldInputs) {
-      const { isDone, untilMs: writtenMs } = progress.get(name) as TopicProgress;
-      const untilMs = isDone ? Math.max(writtenMs, latestMs) : writtenMs;
+      const { isDone, watermarkMs: writtenMs } = limits.topics.get(name) as TopicProgress;
+      const watermarkMs = isDone ? Math.max(writtenMs, latestMs) : writtenMs;
       const offset = highWatermarks.get(partitionName(input));
       if (offset === undefined) continue;
       // Keep two watermarks: the oldest and the newest. If the newest replaced the oldest too, a slow task would never reach the offset of
       // any.
       const [first] = this.#watermarks.get(input) ?? [];
-      this.#watermarks.set(input, first === undefined ? [{ offset, untilMs, isDone }] : [first, { offset, untilMs, isDone }]);
+      this.#watermarks.set(input, first === undefined ? [{ offset, watermarkMs, isDone }] : [first, { offset, watermarkMs, isDone }]);
     }
-    this.#offerOthersTime(tasks, known);
-    this.#limitHeadStart(known);
+    this.#offerFollowedTime(tasks, limits, known);
+    this.#limitHeadStart(limits);
     this.#options.onProgress();
   }
 
   /** Tells the tasks that hold results for others, and have read their external partitions to the end, how far the other partitions are. */
-  #offerOthersTime(tasks: readonly RunningTask[], known: KnownTasks): void {
+  #offerFollowedTime(tasks: readonly RunningTask[], limits: TimeLimits, known: KnownTasks): void {
     this.#waitsToFollow = false;
-    for (const stage of this.#writers.stages) {
-      if (stage.timing.outputHolders.length === 0) continue;
-      const peers = this.#writers.peersOf(stage);
-      const othersMs = othersTime(peers, this.#writers, known);
-      const hasSlowerPeer = peers.some((peer) => sourceProgressOf(peer, this.#writers, known).some(({ timeMs }) => timeMs > othersMs));
-      for (const running of tasks.filter(({ task }) => task.stage === stage)) {
-        const source = known.notes.get(this.#writers.nameOf(running.task))?.source;
-        if (source === undefined || source.ends === null) continue;
-        this.#waitsToFollow ||= hasSlowerPeer;
-        if (isAtEnd(source, known)) this.#quiet.offer(running, source, othersMs);
-      }
+    for (const running of tasks) {
+      const following = limits.following.get(running.task.stage);
+      const source = following && known.notes.get(this.#writers.nameOf(running.task))?.source;
+      if (following === undefined || source === undefined || source.ends === null) continue;
+      this.#waitsToFollow ||= following.waitsForSlowest;
+      if (isAtEnd(source, known)) this.#quiet.offer(running, source, following.followedMs);
     }
   }
 
-  /** Among the tasks that read no held topic, pauses those that are too far ahead of the slowest one with unread records. */
-  #limitHeadStart(known: KnownTasks): void {
-    const stages = [...this.#writers.stages].filter(
-      ({ sourceSteps }) => ![...sourceSteps.keys()].some((topic) => this.heldTopics.has(topic)),
-    );
-    const ownTimes = [...this.#ownNotes].flatMap(([running, note]) =>
-      stages.includes(running.task.stage) ? [[running, (note.source ?? note).timeMs] as const] : [],
-    );
-    const working = stages
-      .flatMap((stage) => sourceProgressOf(stage, this.#writers, known))
-      .filter((progress) => !isAtEnd(progress, known));
-    this.#headStart.update(new Map(ownTimes), Math.min(...working.map(({ timeMs }) => timeMs)));
+  #limitHeadStart({ slowestSourceMs }: TimeLimits): void {
+    const first = [...this.#ownNotes].filter(([{ task }]) => this.#writers.firstStages.includes(task.stage));
+    this.#headStart.update(new Map(first.map(([running, note]) => [running, (note.source ?? note).timeMs])), slowestSourceMs);
   }
 
   /** The tasks that cannot run because an input topic was deleted. No task waits for them. */

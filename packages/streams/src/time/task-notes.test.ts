@@ -12,7 +12,8 @@ import { Task } from "../task/task.ts";
 import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
-import { noteOf, othersTime, progressOfTopic, type TaskNote } from "./task-notes.ts";
+import { noteOf, type TaskNote } from "./task-notes.ts";
+import { timeLimitsOf } from "./time-limits.ts";
 import { HeldTopicWriters } from "./writers.ts";
 
 const orders = stream("orders", json<number>());
@@ -41,42 +42,43 @@ function known(notes: Readonly<Record<string, TaskNote>>, ends: Readonly<Record<
   return { notes: new Map(Object.entries(notes)), endOffsets: new Map(Object.entries(ends)), stopped: new Set(stopped) };
 }
 
-const until = (untilMs: number) => ({ isDone: false, untilMs });
+const until = (watermarkMs: number) => ({ isDone: false, watermarkMs });
 
 test("a stage is complete up to the time of its slowest task", () => {
-  expect(progressOfTopic(first, writers, known({ "orders/0": working(5_000), "orders/1": working(2_000) }))).toEqual(until(2_000));
+  expect(timeLimitsOf(writers, known({ "orders/0": working(5_000), "orders/1": working(2_000) })).topics.get(first)!).toEqual(until(2_000));
 });
 
 test("a task without a note holds up the others, unless it cannot run", () => {
   const notes = { "orders/0": working(5_000) };
-  expect(progressOfTopic(first, writers, known(notes))).toEqual(until(0));
-  expect(progressOfTopic(first, writers, known(notes, {}, ["orders/1"]))).toEqual(until(5_000));
+  expect(timeLimitsOf(writers, known(notes)).topics.get(first)!).toEqual(until(0));
+  expect(timeLimitsOf(writers, known(notes, {}, ["orders/1"])).topics.get(first)!).toEqual(until(5_000));
 });
 
 test("a task that has read its whole partition is waited for again once that has more records", () => {
   const notes = { "orders/0": working(5_000), "orders/1": done(2_000, { "orders-1": 10 }) };
-  expect(progressOfTopic(first, writers, known(notes, { "orders-1": 10 }))).toEqual(until(5_000));
-  expect(progressOfTopic(first, writers, known(notes, { "orders-1": 11 }))).toEqual(until(2_000));
+  expect(timeLimitsOf(writers, known(notes, { "orders-1": 10 })).topics.get(first)!).toEqual(until(5_000));
+  expect(timeLimitsOf(writers, known(notes, { "orders-1": 11 })).topics.get(first)!).toEqual(until(2_000));
 });
 
 test("a task that waits for a slower stage is not done, although it has read all of its input", () => {
   const idle = { "by-country-input/0": done(3_000, { "by-country-input-0": 7 }), "orders/0": done(3_000, { "orders-0": 4 }) };
   const ends = { "by-country-input-0": 7, "orders-0": 4, "orders-1": 10 };
-  expect(progressOfTopic(second, writers, known({ ...idle, "orders/1": done(2_000, { "orders-1": 10 }) }, ends))).toEqual({
+  expect(timeLimitsOf(writers, known({ ...idle, "orders/1": done(2_000, { "orders-1": 10 }) }, ends)).topics.get(second)!).toEqual({
     isDone: true,
-    untilMs: 3_000,
+    watermarkMs: 3_000,
   });
-  expect(progressOfTopic(second, writers, known({ ...idle, "orders/1": working(2_000) }, ends))).toEqual(until(3_000));
+  expect(timeLimitsOf(writers, known({ ...idle, "orders/1": working(2_000) }, ends)).topics.get(second)!).toEqual(until(3_000));
 });
 
 test("a task is not done while it has results of windows to emit that closed with the last record", () => {
   const ends = { "by-country-input-0": 7, "orders-0": 4, "orders-1": 10 };
   const sources = { "orders/0": done(3_000, { "orders-0": 4 }), "orders/1": done(4_000, { "orders-1": 10 }) };
   expect(
-    progressOfTopic(second, writers, known({ ...sources, "by-country-input/0": done(3_999, { "by-country-input-0": 7 }) }, ends)),
+    timeLimitsOf(writers, known({ ...sources, "by-country-input/0": done(3_999, { "by-country-input-0": 7 }) }, ends)).topics.get(second)!,
   ).toEqual(until(3_999));
   expect(
-    progressOfTopic(second, writers, known({ ...sources, "by-country-input/0": done(4_000, { "by-country-input-0": 7 }) }, ends)).isDone,
+    timeLimitsOf(writers, known({ ...sources, "by-country-input/0": done(4_000, { "by-country-input-0": 7 }) }, ends)).topics.get(second)!
+      .isDone,
   ).toBe(true);
 });
 
@@ -86,9 +88,9 @@ test("a task that holds results is waited for at the end of its partition too, u
   const ends = { "orders-0": 4, "orders-1": 10 };
   const [quiet, busy] = [done(2_000, { "orders-0": 4 }), done(90_000, { "orders-1": 10 })];
   const current = known({ "orders/0": { ...quiet, source: quiet }, "orders/1": { ...busy, source: busy } }, ends);
-  expect(progressOfTopic(second, holding, current)).toEqual(until(2_000));
-  expect(othersTime(holding.peersOfTopic(second), holding, current)).toBe(90_000);
-  expect(progressOfTopic(second, holding, known({ "orders/0": quiet, "orders/1": { ...busy, source: busy } }, ends))).toEqual(
+  expect(timeLimitsOf(holding, current).topics.get(second)!).toEqual(until(2_000));
+  expect(timeLimitsOf(holding, current).following.get(holding.writerOf(second)!)?.followedMs).toBe(90_000);
+  expect(timeLimitsOf(holding, known({ "orders/0": quiet, "orders/1": { ...busy, source: busy } }, ends)).topics.get(second)!).toEqual(
     until(90_000),
   );
 });
@@ -139,7 +141,7 @@ test("a task that has read everything is done only after it has emitted the wind
   const perHour = stream(perMinute).keyBy(String).group().window(tumbling("1h")).count();
   const { task, note } = await taskOf(perHour.to("out"), "counts-input", [10_000, 90_000], 2);
   expect(note().ends).toBeNull();
-  task.time.markCompleteUntil("counts-input", task.time.latestMsOfReaders("counts-input"));
+  task.time.raiseWatermark("counts-input", task.time.latestMsOfReaders("counts-input"));
   expect(note()).toEqual({ timeMs: 0, ends: null });
   await task.runDueWork();
   expect(note().ends).toEqual({ "counts-input-0": 2 });
