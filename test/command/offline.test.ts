@@ -26,6 +26,27 @@ test("help names every command", async () => {
     expect(stdout).toContain(`  ${name}`);
 });
 
+test("help lists every command under a task", async () => {
+  const { stdout } = await ottla(["--help"]);
+  const group = stdout.split("\n\n").find((text) => text.startsWith("Backup and recovery:"));
+  expect(group?.match(/(?<=^ {2})\w+/gm)).toEqual(["backup", "restore", "recover"]);
+  expect(stdout).not.toContain("Commands:");
+});
+
+test.each([
+  ["recover", "restore"],
+  ["offsets", "group"],
+])("the help of %s and of %s point to each other", async (one, other) => {
+  expect((await ottla([one, "--help"])).stdout).toContain(`see \`ottla ${other}\``);
+  expect((await ottla(["help", other])).stdout).toContain(`see \`ottla ${one}\``);
+});
+
+test("cluster start --port names --base-port", async () => {
+  // With no nodes, the command ends before it opens a port.
+  const { stderr } = await ottla(["cluster", "start", "--port", "26092", "--nodes", "0"]);
+  expect(stderr).toContain("--port has no effect; choose the cluster's ports with --base-port");
+});
+
 test.each([
   ["cluster status", ["STATE", "BEHIND", "DISK FREE", "below-min-isr"]],
   ["group describe", ["COMMITTED", "LAG", "BEHIND"]],

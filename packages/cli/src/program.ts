@@ -37,6 +37,26 @@ import { InterruptedError, interruptSignal } from "./interrupt.ts";
 import type { CommandContext } from "./invocation.ts";
 import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts";
 
+/** The commands by task, in the order of `ottla --help`. */
+const commandGroups: Record<string, readonly ((context: CommandContext, program: Command) => Command)[]> = {
+  "Run and inspect": [startCommand, clusterCommand, consoleCommand],
+  "Topics and records": [topicCommand, produceCommand, consumeCommand, schemaCommand],
+  "Groups and transactions": [groupCommand, offsetsCommand, transactionCommand],
+  "Scale and configure": [brokerCommand, partitionCommand, controllerCommand, configCommand, featureCommand],
+  Security: [certCommand, userCommand, aclCommand, quotaCommand],
+  "Backup and recovery": [backupCommand, restoreCommand, recoverCommand],
+  "Test and debug": [testCommand, captureCommand, benchCommand, debugCommand],
+  "Setup and help": [contextCommand, completionCommand],
+};
+
+/** The last line of the help of commands that are easily mistaken for each other. */
+const seeAlso = new Map([
+  ["group", "For a topic's first and next offsets, or those at a time, see `ottla offsets`."],
+  ["offsets", "For a group's members and rebalances, or to preview a reset, see `ottla group`."],
+  ["restore", "For damaged records in a node's data directory, see `ottla recover`."],
+  ["recover", "To get a cluster or a topic back from the backup, see `ottla restore`."],
+]);
+
 /** Runs the command line.
  * @returns the exit code */
 export async function run(argv: readonly string[], given: Partial<CommandContext> = {}): Promise<number> {
@@ -76,37 +96,16 @@ export function createProgram(context: CommandContext): Command {
       "after",
       "\nStart a node with `ottla start`, then in another terminal:\n  ottla topic create orders\n  echo hello | ottla produce orders\n  ottla consume orders\n\nExit codes: 0 done (for a node: shut down cleanly), 1 refused or failed, 2 wrong command line or setting, 130 interrupted.",
     );
-  for (const createCommand of [
-    startCommand,
-    topicCommand,
-    produceCommand,
-    consumeCommand,
-    consoleCommand,
-    schemaCommand,
-    groupCommand,
-    offsetsCommand,
-    transactionCommand,
-    clusterCommand,
-    brokerCommand,
-    partitionCommand,
-    controllerCommand,
-    configCommand,
-    featureCommand,
-    certCommand,
-    userCommand,
-    aclCommand,
-    quotaCommand,
-    contextCommand,
-    captureCommand,
-    testCommand,
-    benchCommand,
-    backupCommand,
-    restoreCommand,
-    recoverCommand,
-    debugCommand,
-  ])
-    program.addCommand(createCommand(context));
-  program.addCommand(completionCommand(context, program));
+  for (const [heading, commands] of Object.entries(commandGroups)) {
+    program.commandsGroup(`${heading}:`);
+    for (const createCommand of commands) program.addCommand(createCommand(context, program));
+  }
+  // Puts Commander's own `help` into the last group.
+  program.helpCommand(true);
+  for (const command of program.commands) {
+    const hint = seeAlso.get(command.name());
+    if (hint !== undefined) command.addHelpText("after", `\n${hint}`);
+  }
   // The shell scripts that `ottla completion` prints call `ottla complete`.
   program.addCommand(completeCommand(context, program), { hidden: true });
   // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.

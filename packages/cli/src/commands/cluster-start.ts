@@ -47,7 +47,10 @@ export function clusterStartCommand(context: CommandContext): Command {
     .option("--json", "one JSON line for every event on standard output, for programs", false)
     .allowUnknownOption()
     .action(async (settings: string[], options: Options) => {
-      for (const name of Object.keys(parseSettingFlags(settings))) throwIfReserved(name);
+      const names = Object.keys(parseSettingFlags(settings));
+      for (const name of names) throwIfReserved(name);
+      // Nodes accept Kafka's setting `port`, and ignore it.
+      if (names.includes("port")) context.terminal.error("ottla: --port has no effect; choose the cluster's ports with --base-port\n");
       const existingNodes = await countNodesIn(options.dataDir);
       const nodes = options.nodes === undefined ? Math.max(existingNodes, 1) : parseWholeNumber("--nodes", options.nodes, 1, maxNodes);
       if (nodes < existingNodes)

@@ -8,7 +8,7 @@ import { clusterStatusCommand } from "./cluster-status.ts";
 import { rollingRestartCommand } from "./rolling-restart.ts";
 
 export function clusterCommand(context: CommandContext): Command {
-  const command = new Command("cluster").description("the cluster as a whole");
+  const command = new Command("cluster").description("check a cluster's health, restart its nodes, or run one on this machine");
   for (const make of [clusterStatusCommand, clusterCheckCommand, clusterEventsCommand, rollingRestartCommand])
     command.addCommand(withClusterOptions(make(context)));
   for (const make of [clusterStartCommand, clusterNodeCommand("kill"), clusterNodeCommand("stop"), clusterNodeCommand("restart")])
