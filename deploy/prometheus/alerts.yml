@@ -1,4 +1,4 @@
-# docs/operations/monitor.md explains each alert and what to do about it.
+# docs/operations/alerts.md explains each alert and what to do about it.
 # With several clusters in one Prometheus, add the label that tells them apart to each `sum by ()` and `max by ()`.
 groups:
   - name: ottla

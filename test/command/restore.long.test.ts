@@ -5,13 +5,12 @@ import { NodeProcess } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "./ottla.ts";
 import { ThreeNodes } from "./three-nodes.ts";
 
-const page = new URL("../../docs/operations/backup.md", import.meta.url);
+const page = new URL("../../docs/operations/restore-directory.md", import.meta.url);
 
-/** The commands that the backup page shows below a heading. */
+/** The commands that the page shows below a heading. */
 async function commandsBelow(heading: string): Promise<string[]> {
-  const [, section = ""] = (await readFile(page, "utf8")).split(`### ${heading}\n`);
-  const block = /```sh\n(.*?)```/s.exec(section)?.[1] ?? "";
-  return block.split("\n").flatMap((line) => /^ottla (.*?)(?: +#.*)?$/.exec(line)?.[1] ?? []);
+  const [, section = ""] = (await readFile(page, "utf8")).split(`## ${heading}\n`);
+  return section.split("\n").flatMap((line) => /^ *\$ ottla (.*)$/.exec(line)?.[1] ?? []);
 }
 
 test("a single node whose copied data directory is put back has the records, topics and offsets of the copy", async () => {
@@ -36,7 +35,7 @@ test("a single node whose copied data directory is put back has the records, top
   expect(JSON.parse((await ottla(["topic", "list", "--json"], at(restored))).stdout)).toMatchObject([{ name: "orders" }]);
 });
 
-test("a cluster that lost every disk comes back from the newest copy, with the commands that the backup page gives", async () => {
+test("a cluster that lost every disk comes back from the newest copy, with the commands that the manual gives", async () => {
   await using directory = await temporaryDirectory();
   await using cluster = await ThreeNodes.start();
   const { nodes } = cluster;
