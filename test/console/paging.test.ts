@@ -58,6 +58,22 @@ describe.skipIf(browserPath === null)("paging through records (skipped without C
     await page.close();
   });
 
+  test("on a phone the records get about half the screen, and the range is shown on request or when it is set", async () => {
+    await ottla.admin().createTopic({ name: "calls", partitions: 1 });
+    await using producer = ottla.producer();
+    await producer.sendAll("calls", [{ value: "a" }, { value: "b" }]);
+    const page = await browsing.open(`${shown.url}/#/topics/calls`);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await pageFrom(page, "0/1");
+    expect((await page.locator(".records .row").first().boundingBox())?.y).toBeLessThan(844 * 0.55);
+    await page.getByRole("button", { name: "Range" }).click();
+    await page.getByLabel("From").selectOption("the beginning");
+    await pageFrom(page, "0/0");
+    await page.reload();
+    await page.getByLabel("From").waitFor();
+    await page.close();
+  });
+
   test("a long cursor stays out of the URLs of requests", async () => {
     await ottla.admin().createTopic({ name: "letters", partitions: 1 });
     await using producer = ottla.producer();

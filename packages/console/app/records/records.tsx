@@ -83,7 +83,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           {outcome}
         </p>
       )}
-      <div class="toolbar">
+      <div class="toolbar record-actions">
         <Progress result={result} isLive={isLive} isOnlyNewest={isOnlyNewest} stop={stop} />
         {deadLetters.length === 0 ? null : (
           <button type="button" class="changes" onClick={() => setDialog("sendBack")}>

@@ -26,6 +26,10 @@ export function SearchForm({ search, submit }: { search: Search; submit(search: 
   const zone = useTimeZone();
   const [fields, setFields] = useState(() => fieldsOf(search));
   useLayoutEffect(() => setFields(fieldsOf(search)), [search.from, search.find, search.partition, zone]);
+  // A phone shows the fields for the start and the partition only on request, or when the search uses them.
+  const hasRange = search.from !== "" || search.partition !== "";
+  const [isRangeOpen, setRangeOpen] = useState(hasRange);
+  useLayoutEffect(() => setRangeOpen((isOpen) => isOpen || hasRange), [search.from, search.partition]);
   const send = ({ start, at, find, partition }: typeof fields, isLive = search.isLive): void =>
     submit({ from: toFromParameter(at.trim()) || start, find: find.trim(), partition: partition.trim(), isLive });
   const bind = (name: keyof typeof fields): { value: string; onInput(event: { currentTarget: HTMLInputElement }): void } => ({
@@ -41,8 +45,8 @@ export function SearchForm({ search, submit }: { search: Search; submit(search: 
     send({ ...fields, start, at: "" });
   };
   return (
-    <form class="search" role="search" onSubmit={submitted}>
-      <label>
+    <form class={isRangeOpen ? "search" : "search range-closed"} role="search" onSubmit={submitted}>
+      <label class="search-from">
         From
         <select name="from" value={fields.at === "" ? fields.start : TYPED} onChange={(event) => startChosen(event.currentTarget.value)}>
           {Array.from(starts, ([value, title]) => (
@@ -65,14 +69,23 @@ export function SearchForm({ search, submit }: { search: Search; submit(search: 
         Partition
         <input name="partition" inputMode="numeric" placeholder="all" {...bind("partition")} />
       </label>
-      <label class="wide">
+      <label class="wide search-find">
         Find
-        <input name="text" type="search" placeholder="tea, key=k5, value.total>100, or tea and headers.source=web" {...bind("find")} />
+        <input
+          name="text"
+          type="search"
+          placeholder="tea and value.total>100"
+          title="Text or conditions: tea, key=k5, value.total>100, or tea and headers.source=web"
+          {...bind("find")}
+        />
       </label>
       <button type="submit">Search</button>
       <label class="check">
         <input type="checkbox" checked={search.isLive} onChange={(event) => send(fields, event.currentTarget.checked)} /> Live
       </label>
+      <button type="button" class="search-range" aria-expanded={isRangeOpen} onClick={() => setRangeOpen(!isRangeOpen)}>
+        Range <span aria-hidden="true">{isRangeOpen ? "▴" : "▾"}</span>
+      </button>
     </form>
   );
 }
