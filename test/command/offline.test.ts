@@ -31,6 +31,7 @@ test("help lists every command under a task", async () => {
   const group = stdout.split("\n\n").find((text) => text.startsWith("Backup and recovery:"));
   expect(group?.match(/(?<=^ {2})\w+/gm)).toEqual(["backup", "restore", "recover"]);
   expect(stdout).not.toContain("Commands:");
+  expect((await ottla(["topic", "--help"])).stdout).not.toContain("Setup and help:");
 });
 
 test.each([

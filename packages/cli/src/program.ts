@@ -100,8 +100,6 @@ export function createProgram(context: CommandContext): Command {
     program.commandsGroup(`${heading}:`);
     for (const createCommand of commands) program.addCommand(createCommand(context, program));
   }
-  // Puts Commander's own `help` into the last group.
-  program.helpCommand(true);
   for (const command of program.commands) {
     const hint = seeAlso.get(command.name());
     if (hint !== undefined) command.addHelpText("after", `\n${hint}`);
@@ -112,7 +110,8 @@ export function createProgram(context: CommandContext): Command {
   program.addCommand(kafkaCommand(context), { hidden: true });
   // Commander's `addCommand` does not pass `exitOverride` and `configureOutput` on, so copy them to both levels of subcommands.
   for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)]) command.copyInheritedSettings(program);
-  return program;
+  // Puts Commander's own `help` into the last group. Before the copy, the subcommands would inherit that heading.
+  return program.helpCommand(true);
 }
 
 function isInterruption(error: unknown): boolean {
