@@ -58,6 +58,15 @@ describe("what the leader still has is uploaded again without an operator", () =
   });
 });
 
+test("a repair also finds the damaged records behind a lost manifest", async () => {
+  await using at = await Operated.with({ archive: TIERED });
+  const { manifest, extents } = await at.objectsOf("archive");
+  const { key, from, until } = extents[1]!;
+  at.bucket().delete(manifest);
+  at.bucket().damage(key);
+  expect((await at.after(at.admin().repairBackup())).problems).toContainEqual(expect.objectContaining({ offsets: { from, until } }));
+});
+
 test("the status is not up to date until a restore point has the repair", async () => {
   await using at = await Operated.with({ orders: {} });
   at.bucket().delete((await at.objectsOf("orders")).extents[1]!.key);

@@ -1,5 +1,5 @@
 import { type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
-import type { pb } from "@ottla/protocol";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import type { Replica } from "../replica.ts";
@@ -43,6 +43,8 @@ export class Checker {
   readonly #requests = { made: 0, done: 0 };
   /** What the last check has found that was not known to be lost. */
   #unconfirmed: AuditFinding[] = [];
+  /** The samples that a check could not take because a manifest was lost, by partition. The next check takes them. */
+  #owedBytes = new Map<string, number>();
   /** Whether a leader has repaired something since the last check began. The same object may have had more. */
   #isOutdated = false;
   /** The newest restore point, if it cannot be read; else 0. */
@@ -137,13 +139,12 @@ export class Checker {
   }
 
   async #check(depth: Depth, signal: AbortSignal): Promise<void> {
-    const { host, logger, config, store, replica } = this.#options;
+    const { logger, store, replica } = this.#options;
     const { state, proposer } = replica;
     await this.#checkPoint(signal);
     const logs = [...state.remoteLogs.all()];
     this.#isOutdated = false;
-    const sampleBytes = { listing: 0, sample: config.remoteBackupCheckBytes, everything: Infinity }[depth];
-    const findings = await audit({ store, random: host.random, logs, sampleBytes }, signal);
+    const findings = await this.#audit(logs, depth, signal);
     const found = new Map(findings.map((finding) => [finding.log, finding]));
     const suspects = logs.flatMap((log) => {
       const ranges = suspectsOf(log, found.get(log), depth);
@@ -162,6 +163,19 @@ export class Checker {
     else if (hadFindings) this.#options.onPointNeeded();
   }
 
+  async #audit(logs: readonly pb.RemoteLogRecord[], depth: Depth, signal: AbortSignal): Promise<AuditFinding[]> {
+    const { host, config, store } = this.#options;
+    const wantedBytes = { listing: 0, sample: config.remoteBackupCheckBytes, everything: Infinity }[depth];
+    const bytesOf = (log: pb.RemoteLogRecord): number => Math.max(wantedBytes, this.#owedBytes.get(nameOf(log)) ?? 0);
+    let findings: AuditFinding[] = [];
+    for (const sampleBytes of new Set(logs.map(bytesOf))) {
+      const some = logs.filter((log) => bytesOf(log) === sampleBytes);
+      findings = findings.concat(await audit({ store, random: host.random, logs: some, sampleBytes }, signal));
+    }
+    this.#owedBytes = new Map(findings.filter(({ isManifestLost }) => isManifestLost).map(({ log }) => [nameOf(log), bytesOf(log)]));
+    return findings;
+  }
+
   async #checkPoint(signal: AbortSignal): Promise<void> {
     const { host, logger, store, replica } = this.#options;
     const { point, pointMs } = backupOf(replica.state);
@@ -171,6 +185,10 @@ export class Checker {
     await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ fingerprint: new Uint8Array(0) })));
     this.#options.onPointNeeded();
   }
+}
+
+function nameOf({ topicId, partition }: pb.RemoteLogRecord): string {
+  return `${uuidFromBytes(topicId)}-${partition}`;
 }
 
 function isNews({ log, isManifestLost, ranges }: AuditFinding): boolean {
