@@ -1,4 +1,15 @@
-import { deadline, delay, NetworkError, type Address, type Attributes, type Host, type Logger, type Session } from "@ottla/host";
+import {
+  type Address,
+  type Attributes,
+  deadline,
+  delay,
+  doublingMs,
+  type Host,
+  type Logger,
+  messageOf,
+  NetworkError,
+  type Session,
+} from "@ottla/host";
 import { services } from "@ottla/protocol";
 import { readHandshake, type Handshake } from "./handshake.ts";
 import { UNKNOWN_NODE, type Peer } from "./options.ts";
@@ -137,7 +148,7 @@ export class Link {
           this.#options.onReconnectFailed();
         }
         wasConnected = false;
-        const backoffMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failures++, 10));
+        const backoffMs = doublingMs(++failures, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS });
         await this.#pause(backoffMs / 2 + host.random.below(backoffMs));
         continue;
       }
@@ -180,7 +191,7 @@ export class Link {
       if (this.#stop.signal.aborted) session.close();
       else return this.#adoptSession(session, address);
     } catch (error) {
-      this.#failure = error instanceof Error ? error.message : String(error);
+      this.#failure = messageOf(error);
       this.#duplicateIdError = error instanceof NetworkError && error.reason.code === "INVALID_REGISTRATION" ? error.message : null;
       logger.debug({ controller: nodeId, address, error }, "Cannot connect to another controller");
     } finally {
@@ -213,7 +224,7 @@ export class Link {
     } catch (error) {
       this.#session = null;
       this.#handshake = null;
-      session.close({ code: "INVALID_REQUEST", message: error instanceof Error ? error.message : String(error) });
+      session.close({ code: "INVALID_REQUEST", message: messageOf(error) });
       logger.warn({ controller: nodeId, address, error }, "Closed a connection to another controller: its handshake does not match");
       throw error;
     }

@@ -1,5 +1,6 @@
 import type { Header, RecordView } from "@ottla/protocol";
 import type { SchemaId, SchemaRecords, SchemaRegistry } from "@ottla/schemas";
+import { BoundedMap } from "@ottla/host";
 import { type DecodedPart, type DecodedRecord, type RecordPart, schemaIdHeaders, type SchemaLabel } from "./decoded-record.ts";
 import { compactJson, jsonString, jsonTypeOf } from "./json-parts.ts";
 
@@ -26,7 +27,7 @@ export class RecordDecoder {
   readonly #records: SchemaRecords;
   readonly #parts: readonly RecordPart[];
   /** By id and subject, because an id means another schema in each context of a registry. */
-  readonly #facts = new Map<string, IdFacts>();
+  readonly #facts = new BoundedMap<string, IdFacts>(MAX_IDS);
   readonly #isRegistryOptional: boolean;
   /** Why an optional registry has failed. It is not asked again, because each id would cost another timeout. */
   #outage: string | null = null;
@@ -110,7 +111,6 @@ export class RecordDecoder {
       facts = { denial: `Cannot read schema ${id}. ${error.message}` };
       this.#registryProblem ??= facts.denial;
     }
-    if (this.#facts.size >= MAX_IDS) this.#facts.delete(this.#facts.keys().next().value as string);
     this.#facts.set(keyOf(id, subject), facts);
   }
 

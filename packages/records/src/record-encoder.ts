@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import type { OutgoingRecord } from "@ottla/client";
-import { asBuffer } from "@ottla/host";
+import { asBuffer, BoundedMap } from "@ottla/host";
 import type { ChosenEncoder, SchemaId, SchemaRecords, SchemaRegistry } from "@ottla/schemas";
 import { advice, option } from "./advice.ts";
 import { type RecordPart, schemaIdHeaders } from "./decoded-record.ts";
@@ -23,7 +23,7 @@ export class RecordEncoder {
   readonly #encoding: Encoding;
   readonly #signal: AbortSignal;
   /** Null for a subject that does not exist. */
-  readonly #encoders = new Map<string, ChosenEncoder | null>();
+  readonly #encoders = new BoundedMap<string, ChosenEncoder | null>(MAX_ENCODERS);
 
   /** Loads the schema libraries, and the schemas that the user has named.
    * @throws UsageError for one that does not exist; SchemaRegistryError */
@@ -102,7 +102,6 @@ export class RecordEncoder {
       if (!this.#schemas.isNotRegistered(error)) throw error;
       encoder = null;
     }
-    if (this.#encoders.size >= MAX_ENCODERS) this.#encoders.clear();
     this.#encoders.set(key, encoder);
     return encoder;
   }

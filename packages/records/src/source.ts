@@ -1,5 +1,6 @@
 import { createReadStream, fstatSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { messageOf } from "@ottla/host";
 import { InputError } from "./errors.ts";
 import { decompress } from "./decompress.ts";
 import { toUtf8 } from "./text-encoding.ts";
@@ -37,7 +38,7 @@ export async function* readText(source: Source, encoding: string | undefined, si
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof InputError) throw error;
-    throw new InputError(`Cannot read ${nameOf(source)}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new InputError(`Cannot read ${nameOf(source)}: ${messageOf(error)}`);
   } finally {
     signal.removeEventListener("abort", stop);
     input.destroy();

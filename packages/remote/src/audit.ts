@@ -1,10 +1,9 @@
 // Finds the objects that remote logs need and the store lacks. Listings show a missing or shortened object; only a download shows a
 // damaged one, so the records are sampled.
 
-import type { ObjectStore, Random } from "@ottla/host";
+import { forEachConcurrently, type ObjectStore, type Random } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { type BlobReader, blobReader, unlessLost } from "./blobs.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { readManifest, readPage } from "./extents.ts";
 import { logPrefix, PACKS } from "./keys.ts";
 import { unionOf } from "./ranges.ts";

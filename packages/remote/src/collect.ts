@@ -4,10 +4,9 @@
 // is committed after the floor has a generation of at least its barrier. So what is garbage for one floor is garbage for all later ones,
 // and a collection may be interrupted anywhere or run beside another one (B10).
 
-import type { Codecs, ObjectStore } from "@ottla/host";
+import { type Codecs, forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { type BlobReader, blobReader, unlessLost } from "./blobs.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { blobsOfUpload } from "./extents.ts";
 import { logPrefix, LOGS, PACKS, parseDataKey, parsePointKey, type PointName, POINTS } from "./keys.ts";
 import { cutOf, type ListedPoint, listPoints, readPoint } from "./points.ts";

@@ -1,11 +1,12 @@
 import { type BatchHeader, batches, type pb } from "@ottla/protocol";
+import { BoundedMap } from "@ottla/host";
 import type { BlobReader } from "./blobs.ts";
+import { Downloads } from "./downloads.ts";
 import { abortedWithin, extentsFrom, readManifest } from "./extents.ts";
 import type { IsCommitted } from "./outcomes.ts";
 import { cutOf } from "./points.ts";
 
-const READ_AHEAD_EXTENTS = 16;
-const READ_AHEAD_BYTES = 12 * 1024 * 1024;
+const READ_AHEAD = { maxBytes: 12 << 20, maxRequests: 16 };
 const CACHED_BLOBS = 32;
 
 export interface StoredBatch {
@@ -31,10 +32,10 @@ export async function* committedBatches(
   const readCached = cached(read);
 
   let nextOffset = from;
-  for await (const { extent, bytes } of readAhead(read, extentsFrom(readCached, log.extents, from))) {
+  for await (const { extent, bytes } of new Downloads(READ_AHEAD).inOrder(read, extentsFrom(readCached, log.extents, from))) {
     if (extent.baseOffset > nextOffset) throw missingOffsets(nextOffset, extent.baseOffset);
     const aborted = await abortedWithin(readCached, log.extents, extent.baseOffset, extent.endOffset);
-    yield withoutAborted(await bytes, [...aborted, ...unfinished], nextOffset);
+    yield withoutAborted(bytes, [...aborted, ...unfinished], nextOffset);
     nextOffset = extent.endOffset;
   }
   if (nextOffset < cut.endOffset) throw missingOffsets(nextOffset, cut.endOffset);
@@ -61,32 +62,12 @@ function* withoutAborted(bytes: Uint8Array, aborted: readonly pb.AbortedRange[],
   }
 }
 
-interface Download {
-  readonly extent: pb.Extent;
-  readonly bytes: Promise<Uint8Array>;
-}
-
-async function* readAhead(read: BlobReader, extents: AsyncIterable<pb.Extent>): AsyncGenerator<Download, void, undefined> {
-  const downloads: Download[] = [];
-  const size = (): number => downloads.reduce((sum, { extent }) => sum + extent.sizeBytes, 0);
-  for await (const extent of extents) {
-    const bytes = read(extent.blob);
-    // A failure is reported when it is the turn of its extent.
-    bytes.catch(() => {});
-    downloads.push({ extent, bytes });
-    while (downloads.length > READ_AHEAD_EXTENTS || size() > READ_AHEAD_BYTES) yield* downloads.splice(0, 1);
-  }
-  yield* downloads;
-}
-
 function cached(read: BlobReader): BlobReader {
-  const recent = new Map<string, Uint8Array>();
+  const recent = new BoundedMap<string, Uint8Array>(CACHED_BLOBS);
   return async (blob) => {
     const id = `${blob?.key} ${blob?.position}`;
     const bytes = recent.get(id) ?? (await read(blob));
-    recent.delete(id);
     recent.set(id, bytes);
-    for (const oldest of recent.keys()) if (recent.size > CACHED_BLOBS) recent.delete(oldest);
     return bytes;
   };
 }

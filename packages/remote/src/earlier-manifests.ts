@@ -1,4 +1,4 @@
-import type { Codecs, ObjectStore } from "@ottla/host";
+import { BoundedMap, type Codecs, type ObjectStore } from "@ottla/host";
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { blobReader, unlessLost } from "./blobs.ts";
 import { emptyChain, readManifest } from "./extents.ts";
@@ -26,7 +26,7 @@ export class EarlierManifests {
   readonly #signal: AbortSignal;
   readonly #afterBarrier: number;
   #points: Promise<PointName[]> | null = null;
-  readonly #uploads = new Map<number, Promise<Map<string, pb.RemoteUpload | undefined> | null>>();
+  readonly #uploads = new BoundedMap<number, Promise<Map<string, pb.RemoteUpload | undefined> | null>>(MAX_POINTS_READ);
 
   /** @param afterBarrier only later restore points are used */
   constructor(store: ObjectStore, codecs: Codecs, afterBarrier: number, signal: AbortSignal) {
@@ -86,7 +86,6 @@ export class EarlierManifests {
     };
     const uploads = this.#uploads.get(point.barrier) ?? unlessLost(read());
     this.#uploads.set(point.barrier, uploads);
-    for (const oldest of this.#uploads.keys()) if (this.#uploads.size > MAX_POINTS_READ) this.#uploads.delete(oldest);
     return uploads;
   }
 }

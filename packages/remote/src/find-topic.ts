@@ -1,9 +1,8 @@
 // Finds a topic among the restore points without reading them all. The points that have one topic are consecutive, so once a sample has
 // hit one of them, bisection finds the last. Only a name that no point has makes the search read every point.
 
-import { type Codecs, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { type Codecs, forEachConcurrently, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { forEachConcurrently } from "./concurrently.ts";
 import { DamagedObjectError } from "./errors.ts";
 import type { PointName } from "./keys.ts";
 import { readPoint } from "./points.ts";

@@ -1,7 +1,6 @@
-import type { Codecs, ObjectStore, Random } from "@ottla/host";
+import { type Codecs, forEachConcurrently, type ObjectStore, type Random } from "@ottla/host";
 import { crc32c, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { blobReader, unlessLost } from "./blobs.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { stableOffsetOf } from "./describe-extent.ts";
 import { EarlierManifests } from "./earlier-manifests.ts";
 import { readManifest, sizeFrom } from "./extents.ts";

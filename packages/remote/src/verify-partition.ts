@@ -1,7 +1,6 @@
-import { asBuffer, type Limiter, ObjectStoreError } from "@ottla/host";
+import { asBuffer, forEachConcurrently, type Limiter, ObjectStoreError } from "@ottla/host";
 import { countRecords, pb } from "@ottla/protocol";
 import type { BlobReader } from "./blobs.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { DamagedObjectError } from "./errors.ts";
 import { emptyChain, readManifest, readPage } from "./extents.ts";
 import { batchesFault, pageFault } from "./verify-extent.ts";

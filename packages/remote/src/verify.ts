@@ -1,7 +1,6 @@
-import { type Codecs, Limiter, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { type Codecs, forEachConcurrently, Limiter, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { blobReader } from "./blobs.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { type PointName, pointKey } from "./keys.ts";
 import { topicsOf } from "./point-topics.ts";
 import { cutOf, readPoint } from "./points.ts";

@@ -1,3 +1,4 @@
+import { messageOf } from "./message-of.ts";
 import { NetworkError, type Attributes, type Service, type Session } from "./network.ts";
 
 /** The answer to a peer that opens a session (a bidirectional stream): the key-value pairs to send back to it, or why it is refused. */
@@ -25,7 +26,7 @@ function refusalOf(service: Service, error: unknown): Acceptance {
   return {
     refused: {
       code: "INTERNAL",
-      message: `${service.name} failed to accept the session: ${error instanceof Error ? error.message : String(error)}`,
+      message: `${service.name} failed to accept the session: ${messageOf(error)}`,
     },
   };
 }

@@ -10,15 +10,20 @@ const JITTER_STEPS = 1024;
 const FAST_ATTEMPTS = 20;
 const FAST_MS = 100;
 
+/** A wait that doubles with each failure, without jitter.
+ * @param failures the number of failed attempts, from 1 */
+export function doublingMs(failures: number, { firstMs, maxMs }: BackoffBounds): number {
+  return Math.min(maxMs, firstMs * 2 ** Math.min(failures - 1, 31));
+}
+
 /**
  * The wait before the next attempt. It doubles up to 100 ms, stays there until the 20th attempt, and then doubles up to `maxMs`. A jitter
  * of 20 % keeps clients that lost the same broker from retrying at the same time.
  * @param failures the number of failed attempts, from 1
  */
 export function backoffMs(random: Random, failures: number, { firstMs, maxMs }: BackoffBounds): number {
-  const fast = Math.min(FAST_MS, firstMs * 2 ** Math.min(failures - 1, 20));
-  const baseMs = Math.min(maxMs, fast * 2 ** Math.min(Math.max(0, failures - FAST_ATTEMPTS), 20));
-  return withJitter(random, baseMs);
+  const fastMs = doublingMs(failures, { firstMs, maxMs: FAST_MS });
+  return withJitter(random, doublingMs(1 + Math.max(0, failures - FAST_ATTEMPTS), { firstMs: fastMs, maxMs }));
 }
 
 /** Lengthens or shortens a time randomly by up to 20 %. */

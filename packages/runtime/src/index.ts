@@ -7,11 +7,11 @@ export { DiskError, type DirectoryLock, type Disk, type DiskFile, type OpenMode 
 export type { DeriveKey, HashName } from "./hashing.ts";
 export type { Host, Runtime } from "./host.ts";
 export { asBuffer } from "./as-buffer.ts";
-export { backoffMs, withJitter } from "./backoff.ts";
+export { backoffMs, doublingMs, withJitter } from "./backoff.ts";
 export { BoundedMap } from "./bounded-map.ts";
 export { parseDurationMs } from "./duration.ts";
 export { Fifo } from "./fifo.ts";
-export { Limiter } from "./limiter.ts";
+export { forEachConcurrently, Limiter } from "./limiter.ts";
 export { silentLogger, type Logger } from "./logger.ts";
 export {
   DETECTION_CLIENT_ID,

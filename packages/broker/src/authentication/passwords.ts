@@ -1,4 +1,4 @@
-import { type DeriveKey, hmacOf, Limiter, type Random, sameSecret } from "@ottla/host";
+import { BoundedMap, type DeriveKey, hmacOf, Limiter, type Random, sameSecret } from "@ottla/host";
 import { scramKeys, scramMechanisms } from "@ottla/protocol";
 import { AuthenticationFailed, wrongPassword } from "./failure.ts";
 import type { StoredCredential, KnownCredentials } from "./known-credentials.ts";
@@ -16,7 +16,7 @@ export class PasswordVerifier {
   readonly #limiter = new Limiter(THREADS_MAX);
   readonly #secret: Uint8Array;
   /** The credentials of correct passwords, by the hash of user and password. */
-  readonly #verified = new Map<string, StoredCredential>();
+  readonly #verified = new BoundedMap<string, StoredCredential>(CACHED_MAX);
   /** Checks in flight, so that clients with the same user and password share one check. */
   readonly #checks = new Map<string, Promise<StoredCredential>>();
 
@@ -66,8 +66,6 @@ export class PasswordVerifier {
   }
 
   #remember(key: string, credential: StoredCredential): void {
-    // Evicts one entry, the oldest: a Map iterates in the order of insertion.
-    if (this.#verified.size >= CACHED_MAX) for (const oldest of this.#verified.keys()) if (this.#verified.delete(oldest)) break;
     this.#verified.set(key, credential);
   }
 }

@@ -1,4 +1,4 @@
-import { type Clock, deadline, messageOf, type Timer } from "@ottla/host";
+import { type Clock, deadline, doublingMs, messageOf, type Timer } from "@ottla/host";
 import type { NodeConfig } from "@ottla/settings";
 import {
   createLocalJWKSet,
@@ -75,7 +75,7 @@ export class TokenKeys {
   async #fetchUnlessRecent(): Promise<void> {
     const { config, clock } = this.#options;
     const { saslOauthbearerJwksEndpointRetryBackoffMs: initialMs, saslOauthbearerJwksEndpointRetryBackoffMaxMs: maxMs } = config;
-    const backoffMs = Math.min(maxMs, initialMs * 2 ** Math.min(20, this.#failures));
+    const backoffMs = doublingMs(this.#failures + 1, { firstMs: initialMs, maxMs });
     if (this.#pendingFetch === null && clock.monotonicMs() - this.#fetchStartedMs < backoffMs) return;
     await this.#fetchOnce();
   }

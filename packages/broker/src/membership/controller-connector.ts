@@ -1,4 +1,4 @@
-import { type Attributes, type Clock, deadline, delay, type Logger, NetworkError, type Session } from "@ottla/host";
+import { type Attributes, type Clock, deadline, delay, doublingMs, type Logger, NetworkError, type Session } from "@ottla/host";
 import type { DialTarget } from "./controllers.ts";
 
 const FIRST_PAUSE_MS = 20;
@@ -77,17 +77,18 @@ export class ControllerConnector {
 
   async #run(): Promise<void> {
     const { clock } = this.#options;
-    let pauseMs = FIRST_PAUSE_MS;
+    let pauses = 0;
     while (!this.#stop.signal.aborted) {
       this.#interrupt = new AbortController();
       this.#current = this.#nextCandidate();
       if (this.#current === null) {
         this.#reportIfAllRefuse();
-        await delay(clock, pauseMs, this.#interrupt.signal).catch(() => {});
-        pauseMs = Math.min(LONGEST_PAUSE_MS, pauseMs * 2);
+        await delay(clock, doublingMs(++pauses, { firstMs: FIRST_PAUSE_MS, maxMs: LONGEST_PAUSE_MS }), this.#interrupt.signal).catch(
+          () => {},
+        );
         this.#failedNames.clear();
       } else if (await this.#attempt(this.#current, this.#interrupt.signal)) {
-        pauseMs = FIRST_PAUSE_MS;
+        pauses = 0;
       }
     }
   }

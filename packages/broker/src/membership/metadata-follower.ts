@@ -1,4 +1,4 @@
-import type { Attributes, Clock, Logger, NetworkError, Session, Timer } from "@ottla/host";
+import { type Attributes, type Clock, type Logger, messageOf, type NetworkError, type Session, type Timer } from "@ottla/host";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import type { AppliedIndex } from "./applied-index.ts";
@@ -120,7 +120,7 @@ export class MetadataFollower {
       // A change that cannot be applied must not be skipped, because the broker would then act on wrong metadata. So its index never counts
       // as applied.
       onFatal(
-        new Error(`Cannot apply the metadata at index ${delta.index}: ${error instanceof Error ? error.message : String(error)}`, {
+        new Error(`Cannot apply the metadata at index ${delta.index}: ${messageOf(error)}`, {
           cause: error,
         }),
       );

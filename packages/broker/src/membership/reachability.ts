@@ -1,4 +1,4 @@
-import { type Address, deadline, type Host, type Logger } from "@ottla/host";
+import { type Address, deadline, type Host, type Logger, messageOf } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { formatAddress } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
@@ -41,7 +41,7 @@ async function connectionError(host: Host, address: Address, withinMs: number, s
     await host.network.probe(address, limit.signal);
     return null;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   } finally {
     limit.cancel();
   }

@@ -1,4 +1,4 @@
-import { type Clock, type Logger, Debounced } from "@ottla/host";
+import { type Clock, Debounced, type Logger, messageOf } from "@ottla/host";
 import { type pb, ProtocolError } from "@ottla/protocol";
 
 const REGISTER_TIMEOUT_MS = 10_000;
@@ -60,10 +60,8 @@ export class Registration {
       (error: unknown) => {
         if (this.#stopped) return;
         if (!this.#worthRetrying(error))
-          return onFatal(
-            new Error(`The controllers refuse this broker: ${error instanceof Error ? error.message : String(error)}`, { cause: error }),
-          );
-        const reason = error instanceof Error ? error.message : String(error);
+          return onFatal(new Error(`The controllers refuse this broker: ${messageOf(error)}`, { cause: error }));
+        const reason = messageOf(error);
         logger[reason === this.#loggedReason ? "debug" : "warn"]({ err: error }, `Cannot register the broker yet, trying again: ${reason}`);
         this.#loggedReason = reason;
         this.#begun = false;

@@ -1,4 +1,5 @@
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
+import { messageOf } from "@ottla/host";
 import type { Partition } from "../partition/partition.ts";
 import type { Components } from "./components.ts";
 
@@ -55,11 +56,7 @@ export function leaderHint(
 /** Converts an error for a response. Any error other than a ProtocolError is taken to be a disk error. */
 export function asProtocolError(error: unknown): ProtocolError {
   if (error instanceof ProtocolError) return error;
-  return new ProtocolError(
-    "KAFKA_STORAGE_ERROR",
-    `The broker could not use its disk: ${error instanceof Error ? error.message : String(error)}`,
-    { cause: error },
-  );
+  return new ProtocolError("KAFKA_STORAGE_ERROR", `The broker could not use its disk: ${messageOf(error)}`, { cause: error });
 }
 
 export function isNotLeaderError(error: ProtocolError): boolean {

@@ -1,8 +1,16 @@
-import { assert, pb, uuidToBytes } from "@ottla/protocol";
-import { type EarlierManifests, logPrefix, type Manifest, sizeFrom, unlessLost } from "@ottla/remote";
+import { assert, type pb, uuidToBytes } from "@ottla/protocol";
+import {
+  type ChainContext,
+  ChainWriter,
+  type EarlierManifests,
+  logPrefix,
+  type Manifest,
+  sizeFrom,
+  smallExtentBytes,
+  unlessLost,
+} from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import { type ChainContext, ChainWriter, smallExtentBytes } from "./chain-writer.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 
@@ -121,7 +129,7 @@ export async function uploadPartition(
     }
   }
   const next = { log: await chain.finish(), replacement: await replacement?.finish() };
-  const [blob] = await round.objects.writeShared([pb.Manifest.encode(next)]);
+  const blob = await round.objects.writeManifest(next);
   const { endOffset, stableOffset } = chain;
   const committedTo = Math.max(leader.replica.highWatermark, remote?.upload?.endOffset ?? 0, startOffset);
   assert(endOffset <= committedTo, `the upload of ${name} ends at ${endOffset}, beyond the committed offset ${committedTo} (B7)`);

@@ -1,10 +1,8 @@
 import type { Log } from "@ottla/log";
 import { batches, type pb } from "@ottla/protocol";
-import { type BlobReader, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
+import { type BlobReader, continuesLog, type DownloadedExtent, type Downloads, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
 import type { Replica } from "../partition/replica.ts";
-import type { DownloadedExtent, Downloads } from "../restore/downloads.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
-import { continuesLog } from "../tiered/divergence.ts";
 
 export interface RefillSource {
   /** That of the remote log, or what is left of it. */

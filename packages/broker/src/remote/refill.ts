@@ -1,11 +1,10 @@
-import { delay, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { delay, doublingMs, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
-import { abortedText, blobReader, covers, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
+import { abortedText, blobReader, covers, Downloads, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";
-import { Downloads } from "../restore/downloads.ts";
 import { changeRemoteLog } from "../tiered/change-remote-log.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { refillLog } from "./refill-log.ts";
@@ -94,7 +93,7 @@ class Refill implements PartitionRefill {
         if (signal.aborted) return;
         await this.#reportFailure(error, failures === 0).catch(() => {});
       }
-      await delay(environment.clock, Math.min(FIRST_RETRY_MS * 2 ** failures, MAX_RETRY_MS), signal).catch(() => {});
+      await delay(environment.clock, doublingMs(failures + 1, { firstMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }), signal).catch(() => {});
     }
   }
 

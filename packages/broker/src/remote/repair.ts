@@ -3,6 +3,7 @@
 import { type pb, shellQuote } from "@ottla/protocol";
 import {
   abortedText,
+  type ChainContext,
   type EarlierManifests,
   emptyChain,
   formatRange,
@@ -10,11 +11,11 @@ import {
   type Manifest,
   mendChain,
   type Ranges,
+  readExtent,
   unionOf,
   without,
+  writeBlobs,
 } from "@ottla/remote";
-import { type ChainContext, writeBlobs } from "./chain-writer.ts";
-import { readExtent } from "./new-extent.ts";
 import type { UploadGoal } from "./partition-upload.ts";
 
 /** As many as a round uploads of one partition. */

@@ -1,8 +1,16 @@
 import { type Clock, type Codecs, Limiter, type ObjectStore, ObjectStoreError, type Random } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
-import { type BlobReader, blobReader, EarlierManifests, listOwnership, type Manifest, readManifest, unlessLost } from "@ottla/remote";
+import {
+  type BlobReader,
+  blobReader,
+  EarlierManifests,
+  listOwnership,
+  type Manifest,
+  ObjectWriter,
+  readManifest,
+  unlessLost,
+} from "@ottla/remote";
 import type { Leader } from "../partition/leader/leader.ts";
-import { ObjectWriter } from "./object-writer.ts";
 import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
 import { type KnownManifest, lostManifestError, suspectsOf } from "./repair.ts";
 

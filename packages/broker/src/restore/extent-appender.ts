@@ -1,8 +1,8 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { assert, batches } from "@ottla/protocol";
+import type { DownloadedExtent } from "@ottla/remote";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
-import type { DownloadedExtent } from "./downloads.ts";
 
 export interface AppenderOptions {
   readonly log: Log;

@@ -1,11 +1,10 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { assert, encodeEndMarker, type pb } from "@ottla/protocol";
-import { type BlobReader, extentsFrom, type IsCommitted } from "@ottla/remote";
+import { type BlobReader, type Downloads, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
-import type { Downloads } from "./downloads.ts";
 import { ExtentAppender } from "./extent-appender.ts";
 
 export interface LogToRestore {

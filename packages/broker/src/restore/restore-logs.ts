@@ -1,7 +1,7 @@
-import { type Host, Limiter, type Logger, messageOf, onAbort } from "@ottla/host";
+import { forEachConcurrently, type Host, Limiter, type Logger, messageOf, onAbort } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { type BlobReader, type IsCommitted, sizeFrom } from "@ottla/remote";
+import { type BlobReader, Downloads, type IsCommitted, sizeFrom } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { openLogDirectory } from "../open-log-directory.ts";
 import { logName } from "../partition/environment.ts";
@@ -9,7 +9,6 @@ import { writeHighWatermarks } from "../partition/high-watermarks.ts";
 import { PRODUCERS_MAX, ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
 import { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { logSettings } from "../partition/settings.ts";
-import { Downloads } from "./downloads.ts";
 import { LogRestore, type LogSource, type LogToRestore } from "./restore-log.ts";
 
 export type { LogToRestore };
@@ -70,21 +69,19 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
     signal,
     onWritten: (bytes) => options.onWritten(bytes),
   };
-  const slots = new Limiter(LOGS_AT_ONCE);
   const snapshotSlots = new Limiter(LOGS_AT_ONCE);
   /** Settles only when no job runs any more. */
   const forEach = async <Item extends { readonly name: string }, Result>(items: readonly Item[], job: (item: Item) => Promise<Result>) => {
-    const run = async (item: Item): Promise<Result[]> => {
+    const results: Result[] = [];
+    await forEachConcurrently(items.entries(), LOGS_AT_ONCE, async ([at, item]) => {
       try {
-        return signal.aborted ? [] : [await job(item)];
+        if (!signal.aborted) results[at] = await job(item);
       } catch (error) {
         stop.abort(new Error(`Cannot restore partition ${item.name}: ${messageOf(error)}`, { cause: error }));
-        return [];
       }
-    };
-    const results = await Promise.all(items.map((item) => slots.run(() => run(item))));
+    });
     signal.throwIfAborted();
-    return results.flat();
+    return results;
   };
   const opened = await forEach(options.logs, async (wanted) => {
     const { name, cut, chain, startOffset, settings } = wanted;

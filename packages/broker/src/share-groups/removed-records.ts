@@ -1,4 +1,4 @@
-import type { Logger } from "@ottla/host";
+import { BoundedMap, type Logger } from "@ottla/host";
 import type { SharePartition } from "./share-partition.ts";
 
 /** Limit on the pairs of group and topic that have a count. Beyond it, the oldest pair is dropped. */
@@ -16,7 +16,7 @@ export interface RemovedCount {
  */
 export class RemovedRecords {
   readonly #logger: Logger;
-  readonly #counts = new Map<string, RemovedCount>();
+  readonly #counts = new BoundedMap<string, RemovedCount>(MAX_COUNTS);
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -48,7 +48,5 @@ export class RemovedRecords {
   #add({ group, partition: { topicName: topic } }: SharePartition, count: number): void {
     const key = `${topic} ${group}`;
     this.#counts.set(key, { group, topic, count: (this.#counts.get(key)?.count ?? 0) + count });
-    const [oldest] = this.#counts.keys();
-    if (oldest !== undefined && this.#counts.size > MAX_COUNTS) this.#counts.delete(oldest);
   }
 }

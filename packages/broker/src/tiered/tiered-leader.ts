@@ -1,13 +1,12 @@
 import type { FoundBatch } from "@ottla/log";
 import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb, ProtocolError } from "@ottla/protocol";
-import { overlaps, readManifest } from "@ottla/remote";
+import { continuesLog, overlaps, readManifest } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import { deleteUpTo } from "../partition/cleanup/delete-records.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import { changeRemoteLog } from "./change-remote-log.ts";
-import { continuesLog } from "./divergence.ts";
 import { withConfirmedLoss } from "./confirmed-loss.ts";
 import { RemoteReadError } from "../partition/reading/download-errors.ts";
 import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";

@@ -1,6 +1,7 @@
 import { copyReadResult, type ReadOptions, type ReadResult } from "@ottla/log";
 import type { pb } from "@ottla/protocol";
 import { abortedWithin, DamagedObjectError, extentsFrom, readManifest } from "@ottla/remote";
+import { BoundedMap } from "@ottla/host";
 import type { ClientWarnings } from "../client-warnings.ts";
 import type { Replica } from "../partition/replica.ts";
 import type { BlobCache, Download } from "./blob-cache.ts";
@@ -44,7 +45,7 @@ export class TieredReader {
   #gap: Span | null = null;
   /** Both by the offset that a reader wants. */
   readonly #loads = new Map<number, Load>();
-  readonly #failures = new Map<number, { readonly error: RemoteReadError; readonly retryMs: number }>();
+  readonly #failures = new BoundedMap<number, { readonly error: RemoteReadError; readonly retryMs: number }>(OFFSETS_MAX);
   #isReadingAhead = false;
 
   /** @param onLost called with offsets whose object is missing or damaged */
@@ -128,8 +129,6 @@ export class TieredReader {
       if (cause instanceof DamagedObjectError) this.#onLost(span === undefined ? { from, until: from + 1 } : { from, until });
       const retryMs = environment.clock.monotonicMs() + (cause instanceof DamagedObjectError ? RETRY_DAMAGED_MS : RETRY_MS);
       this.#failures.set(offset, { error, retryMs });
-      const [oldest] = this.#failures.keys();
-      if (oldest !== undefined && this.#failures.size > OFFSETS_MAX) this.#failures.delete(oldest);
       this.#components.warnings.warn("read", { partition: name, offset }, error.message);
     }
   }

@@ -1,12 +1,11 @@
 import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } from "@ottla/client";
-import { messageOf, nodeHost } from "@ottla/host";
+import { forEachConcurrently, messageOf, nodeHost } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import {
   blobReader,
   committedBatches,
   cutOf,
   findTopic,
-  forEachConcurrently,
   type MissingOffsets,
   outcomesAt,
   type PointName,

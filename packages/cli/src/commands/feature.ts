@@ -1,6 +1,7 @@
 import type { Admin, Feature } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
+import { messageOf } from "@ottla/host";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
@@ -61,7 +62,7 @@ async function upgradeObstacle(admin: Admin, name: string, level: number, signal
     return null;
   } catch (error) {
     if (error instanceof ProtocolError && error.details?.unsupportedLevel !== undefined) return null;
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }
 

@@ -3,6 +3,7 @@ import type { Node } from "@ottla/node";
 import { shellQuote, version } from "@ottla/protocol";
 import { clientAuthOf, configOfListener, httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
 import { Command } from "commander";
+import { messageOf } from "@ottla/host";
 import { backupLine } from "../backup/banner.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { createTopics } from "../kafka-emulation/environment/create-topics.ts";
@@ -80,7 +81,7 @@ export function startCommand(context: CommandContext): Command {
 }
 
 function abortReason({ reason }: AbortSignal): string {
-  return reason instanceof Error ? reason.message : String(reason);
+  return messageOf(reason);
 }
 
 /** Prints that the node is ready, with its addresses and the commands to try next. */

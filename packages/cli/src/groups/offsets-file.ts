@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { TopicPartitionOffset } from "@ottla/client";
+import { messageOf } from "@ottla/host";
 import { InputError } from "../exit-codes.ts";
 import { bomEncoding } from "@ottla/records";
 
@@ -92,7 +93,7 @@ async function parseRows(text: string, path: string): Promise<Row[]> {
       },
     });
   } catch (error) {
-    throw new InputError(`${path} is not valid CSV: ${error instanceof Error ? error.message : String(error)}`);
+    throw new InputError(`${path} is not valid CSV: ${messageOf(error)}`);
   }
   return rows;
 }

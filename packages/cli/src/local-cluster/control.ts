@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { shellQuote } from "@ottla/protocol";
+import { messageOf } from "@ottla/host";
 import { type ControlFile, controlFilePath } from "./control-file.ts";
 import type { LocalCluster, NodeAction } from "./local-cluster.ts";
 
@@ -83,7 +84,7 @@ async function perform(line: string, cluster: LocalCluster): Promise<ControlResp
     if (!known || typeof nodeId !== "number") throw new Error(`Unknown request to the cluster: ${line}`);
     return { done: await cluster.perform(known, nodeId) };
   } catch (error) {
-    return { failed: error instanceof Error ? error.message : String(error) };
+    return { failed: messageOf(error) };
   }
 }
 

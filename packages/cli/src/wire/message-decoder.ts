@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { BoundedMap, messageOf } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 
 /**
@@ -42,7 +42,7 @@ const API_VERSIONS_KEY = 18;
 /** Decodes the requests and answers of one connection, and pairs them by correlation id. */
 export class MessageDecoder {
   readonly #connection: number;
-  readonly #pending = new Map<number, PendingRequest>();
+  readonly #pending = new BoundedMap<number, PendingRequest>(MAX_UNANSWERED);
 
   constructor(connection: number) {
     this.#connection = connection;
@@ -52,8 +52,6 @@ export class MessageDecoder {
     try {
       const { apiKey, apiVersion: version, correlationId, clientId, bodyAt } = kafka.decodeRequestHeader(frame);
       const api = kafka.apiByKey(apiKey);
-      // Evict the oldest pending request.
-      if (this.#pending.size >= MAX_UNANSWERED) this.#pending.delete(this.#pending.keys().next().value ?? 0);
       const pending = { api, version, clientId, atMs: performance.now() };
       const message = this.#message("request", api?.name ?? `API ${apiKey}`, pending, correlationId, frame);
       const decoded = decodeFields(api, version, (known) => kafka.decodeRequest(known, version, frame, bodyAt));

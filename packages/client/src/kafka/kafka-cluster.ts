@@ -1,4 +1,4 @@
-import type { Address, Runtime } from "@ottla/runtime";
+import { type Address, BoundedMap, type Runtime } from "@ottla/runtime";
 import { kafka } from "@ottla/protocol";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import type { KafkaTransport } from "./kafka-transport.ts";
@@ -28,7 +28,7 @@ export class KafkaCluster {
   readonly onRebootstrapRequired: () => void;
   readonly topicIds = new TopicIds();
   readonly producerIds = new kafka.ProducerIdAliases();
-  readonly #coordinators = new Map<string, number>();
+  readonly #coordinators = new BoundedMap<string, number>(MAX_COORDINATORS);
   #versions: ApiVersions | null = null;
 
   constructor(options: KafkaClusterOptions) {
@@ -62,7 +62,6 @@ export class KafkaCluster {
   }
 
   setCoordinator(coordinator: CoordinatorKey, nodeId: number): void {
-    if (this.#coordinators.size >= MAX_COORDINATORS) this.#coordinators.clear();
     this.#coordinators.set(keyOf(coordinator), nodeId);
   }
 

@@ -1,4 +1,4 @@
-import { abortable, deadline, Limiter } from "@ottla/runtime";
+import { deadline, Limiter } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import type { RequestOptions } from "../transport/pending-requests.ts";
 import type {
@@ -79,13 +79,12 @@ export class KafkaTransport implements Transport {
     const { what, timeoutMs, signal } = options;
     const untilMs = clock.monotonicMs() + timeoutMs;
     const wait = deadline(clock, timeoutMs / 2, what, signal);
-    const response = this.#adminRequests.run(() => {
+    const send = (): Promise<R> => {
       wait.cancel();
-      wait.signal.throwIfAborted();
       return this.#requestAlone(api, body, { ...options, timeoutMs: Math.max(1, untilMs - clock.monotonicMs()) });
-    });
+    };
     try {
-      return await abortable(response, wait.signal);
+      return await this.#adminRequests.run(send, wait.signal);
     } catch (error) {
       if (!wait.signal.aborted || signal?.aborted) throw error;
       const { label } = this.link;

@@ -1,4 +1,4 @@
-import { type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { doublingMs, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
@@ -121,7 +121,7 @@ export class Checker {
 
   #nextPauseMs(): number {
     const { config } = this.#options;
-    return Math.min(config.remoteBackupIntervalMs * 2 ** this.#setbacks++, config.remoteBackupCheckIntervalMs);
+    return doublingMs(++this.#setbacks, { firstMs: config.remoteBackupIntervalMs, maxMs: config.remoteBackupCheckIntervalMs });
   }
 
   get #needsRecheck(): boolean {

@@ -1,4 +1,4 @@
-import { delay, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { delay, doublingMs, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { writePoint } from "@ottla/remote";
@@ -175,7 +175,7 @@ export class Coordinator implements ActiveBackup {
         if (signal.aborted) return;
         // If the controllers cannot write now, the next attempt reports that.
         await this.#failed(error).catch(() => {});
-        pauseMs = Math.min(FIRST_RETRY_MS * 2 ** failures++, MAX_RETRY_MS, intervalMs);
+        pauseMs = doublingMs(++failures, { firstMs: FIRST_RETRY_MS, maxMs: Math.min(MAX_RETRY_MS, intervalMs) });
         if (error instanceof IncompleteStoreError) pauseMs = Math.max(pauseMs, (clock.monotonicMs() - startedMs) / REJECTED_STORE_SHARE);
       }
       await delay(clock, Math.max(pauseMs, 0), this.#wake.signal).catch(() => {});

@@ -1,11 +1,10 @@
-import type { Codecs, ObjectStore } from "@ottla/host";
+import { type Codecs, forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import {
   type BlobReader,
   blobReader,
   cutOf,
   extentsFrom,
-  forEachConcurrently,
   type ListedPoint,
   listPoints,
   readManifest,

@@ -1,4 +1,4 @@
-import { Limiter, readWhole } from "@ottla/host";
+import { forEachConcurrently, readWhole } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { isDiskFull } from "../errors.ts";
 import { backUpDamagedFile } from "../log/damaged-file.ts";
@@ -29,17 +29,13 @@ export async function replayJournal(resources: DirectoryResources): Promise<void
 
   const entries = files.flatMap((file) => file.entries);
   const logs = neededEntries(resources, entries);
-  const limiter = new Limiter(MAX_CONCURRENT_LOGS);
-  // All must have ended before an error closes the directory.
-  const outcomes = await Promise.allSettled(Array.from(logs, ([name, own]) => limiter.run(() => replayLog(resources, name, own))));
-  for (const outcome of outcomes) {
-    if (outcome.status === "fulfilled") continue;
-    if (!isDiskFull(outcome.reason)) throw outcome.reason;
+  try {
+    await forEachConcurrently(logs, MAX_CONCURRENT_LOGS, ([name, own]) => replayLog(resources, name, own));
+  } catch (cause) {
+    if (!isDiskFull(cause)) throw cause;
     const bytes = [...logs.values()].flat().reduce((sum, entry) => sum + entry.bytes, 0);
     const fix = `Free ${Math.ceil(bytes / 2 ** 20) + Math.ceil(logs.size / 100)} MiB and start again. Do not delete the journal`;
-    throw new Error(`Cannot replay the journal in ${path}: the disk is full. ${fix}: it holds acknowledged records`, {
-      cause: outcome.reason,
-    });
+    throw new Error(`Cannot replay the journal in ${path}: the disk is full. ${fix}: it holds acknowledged records`, { cause });
   }
   if (logs.size > 0) {
     await resources.syncRootDirectory();

@@ -1,3 +1,4 @@
+import { messageOf } from "@ottla/host";
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
 import { assert } from "@ottla/protocol";
 import { LogFailedError } from "../errors.ts";
@@ -39,11 +40,7 @@ export async function reopen(core: LogCore): Promise<Mark> {
     core.failure = null;
     return end;
   } catch (error) {
-    throw new LogFailedError(
-      `Cannot reopen log ${core.name} in ${core.path}: ${error instanceof Error ? error.message : String(error)}`,
-      failure.reason,
-      error,
-    );
+    throw new LogFailedError(`Cannot reopen log ${core.name} in ${core.path}: ${messageOf(error)}`, failure.reason, error);
   }
 }
 

@@ -1,8 +1,8 @@
 // The object store of a restored cluster, which gets a copy of the tiered partitions' objects.
 
-import type { ObjectStore } from "@ottla/host";
+import { forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
-import { blobReader, blobsOfUpload, DamagedObjectError, forEachConcurrently, listOwnership } from "@ottla/remote";
+import { blobReader, blobsOfUpload, DamagedObjectError, listOwnership } from "@ottla/remote";
 import { overlapOf } from "./overlap.ts";
 
 const PARTITIONS_AT_ONCE = 32;

@@ -1,8 +1,8 @@
 import type { LogToRestore } from "@ottla/broker";
 import type { RestoredPartition } from "@ottla/controller";
-import { messageOf } from "@ottla/host";
+import { forEachConcurrently, messageOf } from "@ottla/host";
 import { assert } from "@ottla/protocol";
-import { type BlobReader, emptyChain, extentsFrom, forEachConcurrently, readManifest, sizeFrom } from "@ottla/remote";
+import { type BlobReader, emptyChain, extentsFrom, readManifest, sizeFrom } from "@ottla/remote";
 import { type NodeConfig, topicSettings } from "@ottla/settings";
 
 const MANIFESTS_AT_ONCE = 64;

@@ -1,3 +1,4 @@
+import { BoundedMap } from "@ottla/runtime";
 import { batchCrcMatches, writeBatchCrc } from "../batch/checksum.ts";
 import { dataView, readInt64, writeInt64 } from "../batch/int64.ts";
 import { BATCH_HEADER_BYTES, field } from "../batch/layout.ts";
@@ -14,7 +15,7 @@ const MAX_OWN_IDS = 100_000;
  * such an id is replaced by an alias from 2^52 on. An id always has the same alias, and ids with the same top 12 bits never share one.
  */
 export class ProducerIdAliases {
-  readonly #ownIds = new Map<number, bigint>();
+  readonly #ownIds = new BoundedMap<number, bigint>(MAX_OWN_IDS);
 
   aliasOf(id: bigint): number {
     return FIRST_ALIAS + Number(BigInt.asUintN(Number(ALIAS_BITS), id ^ ((id >> ALIAS_BITS) * MIXER)));
@@ -23,8 +24,6 @@ export class ProducerIdAliases {
   /** Like {@link aliasOf}, for an id that this client will send. */
   remember(id: bigint): number {
     const alias = this.aliasOf(id);
-    this.#ownIds.delete(alias);
-    if (this.#ownIds.size >= MAX_OWN_IDS) this.#ownIds.delete(this.#ownIds.keys().next().value ?? alias);
     this.#ownIds.set(alias, id);
     return alias;
   }

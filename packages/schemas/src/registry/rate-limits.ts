@@ -1,4 +1,4 @@
-import { type Clock, delay, nodeClock } from "@ottla/runtime";
+import { type Clock, delay, doublingMs, nodeClock } from "@ottla/runtime";
 import type { RegistryTransport } from "./http.ts";
 
 /** How a `SchemaRegistry` deals with a registry that limits the rate of requests. */
@@ -23,7 +23,7 @@ export function waitingOutRateLimits(
       const response = await transport(request, signal);
       const { status, retryAfterMs } = response;
       if (status !== 429 && !(status === 503 && retryAfterMs !== undefined)) return response;
-      const waitMs = Math.max(retryAfterMs ?? 0, Math.min(BACKOFF.firstMs * 2 ** attempt, BACKOFF.maxMs));
+      const waitMs = Math.max(retryAfterMs ?? 0, doublingMs(attempt + 1, BACKOFF));
       waitedMs += waitMs;
       if (waitedMs > maxWaitMs) return response;
       onWait?.(waitMs);

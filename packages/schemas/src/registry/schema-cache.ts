@@ -1,3 +1,4 @@
+import { BoundedMap } from "@ottla/runtime";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { isNotRegistered, reworded, SchemaRegistryError } from "./errors.ts";
@@ -33,7 +34,7 @@ export class SchemaCache<T> {
   readonly #fallback: SchemaFallback<T> | undefined;
   readonly #known = new Map<string, { readonly made: T; readonly size: number }>();
   /** Apart from the known ones, so that records with random bytes for an id do not push those out. */
-  readonly #failures = new Map<string, Failure<T>>();
+  readonly #failures = new BoundedMap<string, Failure<T>>(MAX_FAILURES);
   readonly #requests = new SharedRequests<string, void>();
   #size = 0;
   /** Most records have the schema of the one before, and building a key for each would slow them down. */
@@ -106,8 +107,6 @@ export class SchemaCache<T> {
   }
 
   #fail(key: string, message: string, substitute?: T): void {
-    this.#failures.delete(key);
-    if (this.#failures.size >= MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value as string);
     this.#failures.set(key, { message, substitute, atMs: performance.now() });
   }
 }

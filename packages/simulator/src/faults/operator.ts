@@ -1,5 +1,5 @@
 import { Ottla } from "@ottla/client";
-import { type Clock, delay, type SeededRandom, silentLogger } from "@ottla/host";
+import { type Clock, delay, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../cluster/cluster.ts";
 
@@ -168,7 +168,7 @@ export class Operator {
     try {
       await act(ottla);
     } catch (error) {
-      note(`could not ${what}: ${error instanceof Error ? error.message : String(error)}`);
+      note(`could not ${what}: ${messageOf(error)}`);
     } finally {
       await ottla.close();
       this.#busy = false;

@@ -1,5 +1,5 @@
 import { Ottla } from "@ottla/client";
-import { delay, type Host, type Random } from "@ottla/host";
+import { delay, type Host, messageOf, type Random } from "@ottla/host";
 import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Trace } from "../trace.ts";
 
@@ -81,7 +81,7 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
 
   /** Counts an error and waits a moment. */
   protected async countErrorAndPause(error: unknown): Promise<void> {
-    const text = `${this.#task}: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `${this.#task}: ${messageOf(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
     await delay(this.options.host.clock, 200);
   }

@@ -1,5 +1,5 @@
 import { Ottla, type Producer } from "@ottla/client";
-import { delay, type Host, type Random } from "@ottla/host";
+import { delay, type Host, messageOf, type Random } from "@ottla/host";
 import type { ClusterAccess } from "../cluster/cluster.ts";
 import type { Anomaly } from "../history/history.ts";
 import type { Trace } from "../trace.ts";
@@ -154,7 +154,7 @@ export class TableClient {
   }
 
   #countError(what: string, error: unknown): void {
-    const text = `${what}: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `${what}: ${messageOf(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
   }
 }

@@ -1,5 +1,5 @@
 import { json, type Ottla, topic } from "@ottla/client";
-import { type Clock, delay, type Random } from "@ottla/host";
+import { type Clock, delay, messageOf, type Random } from "@ottla/host";
 
 // The input topics of the simulated streams programs, and the writer that fills them with random records.
 
@@ -134,7 +134,7 @@ export class InputWriter {
   }
 
   #countError(error: unknown): void {
-    const text = `write the input: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `write the input: ${messageOf(error)}`;
     this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
   }
 }

@@ -1,4 +1,4 @@
-import { delay } from "@ottla/host";
+import { delay, doublingMs } from "@ottla/host";
 import { ElsewhereError } from "../errors.ts";
 import { queryProcess, type QueryProcessOptions } from "./ask-process.ts";
 import { queryEntries, type Entry, type TableQuery } from "./entries.ts";
@@ -50,7 +50,8 @@ export async function* queryAllPartitions(table: NamedTable, query: TableQuery, 
  * @param missing the partitions to read; each is removed from the set once it has been read */
 async function* readPartitions(table: NamedTable, missing: Set<number>, query: TableQuery, options: ReadOptions): AsyncGenerator<Entry> {
   const { program, clock, local, owners, timeoutMs, signal } = options;
-  let [deadlineMs, retryMs] = [clock.monotonicMs() + timeoutMs, FIRST_RETRY_MS];
+  let deadlineMs = clock.monotonicMs() + timeoutMs;
+  let failures = 0;
   // Each round takes the first partition that is still missing.
   for (let [partition] = missing; partition !== undefined; [partition] = missing) {
     const stores = local.storesOf(table.stage).get(partition);
@@ -74,16 +75,16 @@ async function* readPartitions(table: NamedTable, missing: Set<number>, query: T
       }
       for (const each of requested) missing.delete(each);
       yield* buffered;
-      [deadlineMs, retryMs] = [clock.monotonicMs() + timeoutMs, FIRST_RETRY_MS];
+      deadlineMs = clock.monotonicMs() + timeoutMs;
+      failures = 0;
     } catch (cause) {
       signal.throwIfAborted();
       // A refusal on the first attempt may come from a former owner of the partition. On a retry the owner was looked up again, so a
       // refusal is final.
-      const isRefused = cause instanceof RefusedError && retryMs > FIRST_RETRY_MS;
+      const isRefused = cause instanceof RefusedError && failures > 0;
       if (hasYielded || isRefused || clock.monotonicMs() >= deadlineMs) throw new ElsewhereError(table.name, partition, cause);
       owners.forget();
-      await delay(clock, retryMs, signal);
-      retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
+      await delay(clock, doublingMs(++failures, { firstMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }), signal);
     }
   }
 }

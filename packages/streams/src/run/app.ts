@@ -1,5 +1,5 @@
 import { type Ottla, ProtocolError, type Telemetry } from "@ottla/client";
-import { type Clock, delay, type Host, type Logger, messageOf } from "@ottla/host";
+import { type Clock, delay, doublingMs, type Host, type Logger, messageOf } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { Windowed } from "../record.ts";
 import type { DropReason, Stores } from "../program/step.ts";
@@ -224,7 +224,7 @@ export class App implements AsyncDisposable {
   /** Runs sessions until the program is closed, starting a new one with backoff after each recoverable error. Throws any other error. */
   async #runSessions(): Promise<void> {
     const { instanceId } = this.#dependencies.settings;
-    let retryMs = FIRST_RETRY_MS;
+    let failures = 0;
     let slowTransactions = 0;
     while (!this.#closing.signal.aborted) {
       try {
@@ -240,7 +240,10 @@ export class App implements AsyncDisposable {
         await this.#session.close().catch(() => {}); // keep the original error, which says more than one from closing
         if (this.#closing.signal.aborted) return;
         // A session that has committed made progress, so the backoff and the count of consecutive timeouts start over.
-        if (this.#session.hasCommitted) [retryMs, slowTransactions] = [FIRST_RETRY_MS, 0];
+        if (this.#session.hasCommitted) {
+          failures = 0;
+          slowTransactions = 0;
+        }
         // An error about a missing or recreated topic is recoverable, unless the topic is an internal one or a changelog, whose records are
         // then lost.
         const lostTopic = isTopicError(error) ? await this.#findLostTopic() : null;
@@ -253,8 +256,9 @@ export class App implements AsyncDisposable {
         this.#state = "recovering";
         await this.#repairState(error);
         if (error instanceof CodecWaitError) await this.#waitForCodec(error);
-        await delay(this.#clock, retryMs, this.#closing.signal).catch(() => {});
-        retryMs = Math.min(2 * retryMs, MAX_RETRY_MS);
+        await delay(this.#clock, doublingMs(++failures, { firstMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }), this.#closing.signal).catch(
+          () => {},
+        );
         if (error instanceof ChangedTopicError) await this.#updateLayout();
         if (!this.#closing.signal.aborted) this.#session = this.#newSession();
       }

@@ -1,4 +1,4 @@
-import type { Frame, Logger } from "@ottla/host";
+import { type Frame, type Logger, messageOf } from "@ottla/host";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
@@ -47,11 +47,7 @@ function withinTimeout<T>(timeouts: Timeouts, timeoutMs: number, name: string, w
 function asCallError(cause: unknown, name: string, logger: Logger): ProtocolError {
   if (cause instanceof ProtocolError) return cause;
   logger.error({ err: cause, call: name }, `Call ${name} failed unexpectedly`);
-  return new ProtocolError(
-    "UNKNOWN_SERVER_ERROR",
-    `${name} failed unexpectedly: ${cause instanceof Error ? cause.message : String(cause)}`,
-    { cause },
-  );
+  return new ProtocolError("UNKNOWN_SERVER_ERROR", `${name} failed unexpectedly: ${messageOf(cause)}`, { cause });
 }
 
 /** The name in metrics: `listOffsets` becomes ListOffsets, which dashboards for Kafka expect. */

@@ -1,4 +1,5 @@
 import { batches, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { messageOf } from "@ottla/host";
 import { BatchReassembler } from "./chunks.ts";
 import { LogStart } from "./log-start.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
@@ -372,6 +373,6 @@ export class Follower {
     environment.logger.error({ partition: name, err: error }, `Cannot align the log of ${name} with that of its leader; trying again`);
     this.#stage = "detached";
     if (!producers.matchesLog) this.#onFailed();
-    else if (!this.#ended) this.#retry.schedule(error instanceof Error ? error.message : String(error));
+    else if (!this.#ended) this.#retry.schedule(messageOf(error));
   }
 }

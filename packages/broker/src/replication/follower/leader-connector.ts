@@ -1,4 +1,4 @@
-import { type Clock, deadline, delay, type Logger, NetworkError, type Session } from "@ottla/host";
+import { type Clock, deadline, delay, doublingMs, type Logger, messageOf, NetworkError, type Session } from "@ottla/host";
 
 const DIAL_TIMEOUT_MS = 2000;
 const FIRST_PAUSE_MS = 50;
@@ -53,7 +53,7 @@ export class LeaderConnector {
 
   async #run(): Promise<void> {
     const { clock, logger, leader, dial } = this.#options;
-    let pauseMs = 0;
+    let pauses = 0;
     while (!this.stopped) {
       const limit = deadline(clock, DIAL_TIMEOUT_MS, `Dialling broker ${leader}`, this.#stop.signal);
       try {
@@ -64,18 +64,17 @@ export class LeaderConnector {
         await this.#serve(session);
         // Only a session that has lasted resets the backoff, so that a leader which closes each session at once is not dialled in a tight
         // loop.
-        if (clock.monotonicMs() - startedMs >= LONGEST_PAUSE_MS) pauseMs = 0;
+        if (clock.monotonicMs() - startedMs >= LONGEST_PAUSE_MS) pauses = 0;
       } catch (error) {
         if (this.stopped) return;
         const isNetworkError = error instanceof NetworkError;
-        this.#failure = `broker ${leader}, its leader, cannot be followed: ${error instanceof Error ? error.message : String(error)}`;
+        this.#failure = `broker ${leader}, its leader, cannot be followed: ${messageOf(error)}`;
         logger[isNetworkError ? "debug" : "warn"](
           { leader, err: error },
           `Cannot follow broker ${leader}, which leads some partitions; dialling it again`,
         );
       }
-      pauseMs = Math.min(LONGEST_PAUSE_MS, Math.max(FIRST_PAUSE_MS, pauseMs * 2));
-      await this.#backOff(pauseMs);
+      await this.#backOff(doublingMs(++pauses, { firstMs: FIRST_PAUSE_MS, maxMs: LONGEST_PAUSE_MS }));
     }
   }
 

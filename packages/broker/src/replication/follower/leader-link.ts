@@ -1,4 +1,4 @@
-import type { Session, Timer } from "@ottla/host";
+import { messageOf, type Session, type Timer } from "@ottla/host";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Follower } from "../../partition/follower/follower.ts";
 import { decodeFrame, encodeFrame, type ReplicationFrame } from "../frames.ts";
@@ -106,7 +106,7 @@ export class LeaderLink {
         this.#receive(decodeFrame(bytes));
       }
     } catch (error) {
-      session.close({ code: "INVALID_REQUEST", message: error instanceof Error ? error.message : String(error) });
+      session.close({ code: "INVALID_REQUEST", message: messageOf(error) });
       throw error;
     } finally {
       this.#session = null;

@@ -1,5 +1,6 @@
 import { type pb, ProtocolError, readBatchHeader } from "@ottla/protocol";
 import type { Log } from "@ottla/log";
+import { messageOf } from "@ottla/host";
 
 /** The leader's decision on a follower's attach request (the request to start replication): how the follower has to continue. */
 export type AttachAnswer =
@@ -73,7 +74,7 @@ export function refusedPartition(
   { topicId, partition, leaderEpoch }: Pick<pb.RefusedPartition, "topicId" | "partition" | "leaderEpoch">,
   cause: unknown,
 ): pb.RefusedPartition {
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = messageOf(cause);
   const error = cause instanceof ProtocolError ? cause : new ProtocolError("KAFKA_STORAGE_ERROR", message, { cause });
   return { topicId, partition, leaderEpoch, errorCode: error.code, errorMessage: message };
 }

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Session } from "@ottla/host";
+import { type Clock, type Logger, messageOf, type Session } from "@ottla/host";
 import { type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../../partition/leader/leader.ts";
 import type { Partition } from "../../partition/partition.ts";
@@ -68,7 +68,7 @@ export class FollowerSession {
       }
     } catch (error) {
       logger.warn({ broker: nodeId, err: error }, `Closed the session of follower ${nodeId} after an error in handling its frames`);
-      session.close({ code: "INVALID_REQUEST", message: error instanceof Error ? error.message : String(error) });
+      session.close({ code: "INVALID_REQUEST", message: messageOf(error) });
     }
     this.end();
   }

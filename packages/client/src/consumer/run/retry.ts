@@ -1,5 +1,5 @@
 // The rules for attempts, which ordinary consumers and share consumers have in common.
-import { abortable, type Clock, deadline, type Logger, messageOf } from "@ottla/runtime";
+import { abortable, type Clock, deadline, doublingMs, type Logger, messageOf } from "@ottla/runtime";
 import { ClosedError, OptionError } from "../../errors.ts";
 import { describeValue, rejectUnknownOptions, wholeNumberOption } from "../../options.ts";
 import type { RetryOptions } from "../api.ts";
@@ -43,7 +43,7 @@ export function timeoutSetting(timeoutMs: number | undefined): number | null {
  * @param attempt the attempt that has failed, from 1
  */
 export function backoffAfter({ backoffMs, maxBackoffMs }: RetrySettings, attempt: number, error: unknown, logger: Logger): number {
-  const doubled = (firstMs: number): number => Math.min(firstMs * 2 ** Math.min(attempt - 1, 31), maxBackoffMs);
+  const doubled = (firstMs: number): number => doublingMs(attempt, { firstMs, maxMs: maxBackoffMs });
   if (typeof backoffMs === "number") return doubled(backoffMs);
   let problem: string;
   try {

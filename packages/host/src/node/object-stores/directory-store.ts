@@ -7,6 +7,7 @@ import {
   type Clock,
   deadline,
   type Disk,
+  Limiter,
   type ListedObject,
   messageOf,
   type ObjectStore,
@@ -15,7 +16,6 @@ import {
 import { assertObjectKey, isObjectKey } from "../../object-key.ts";
 import { hasCode } from "../disk/errors.ts";
 import { makeDirectories } from "../disk/make-directories.ts";
-import { Slots } from "./slots.ts";
 
 const DEADLINE_MS = 120_000;
 /** The folder of the files that are being written. Its name is not a key. */
@@ -33,7 +33,7 @@ const MAX_READ_BYTES = 1024 * 1024 * 1024;
 const REFUSED_CODES = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST"];
 
 /** Calls to a dead NFS server hold their threads. The logs need the other threads of the process. */
-const threads = new Slots(Number(process.env["UV_THREADPOOL_SIZE"]) >= 16 ? 6 : 2);
+const threads = new Limiter(Number(process.env["UV_THREADPOOL_SIZE"]) >= 16 ? 6 : 2);
 
 /** An object store in a directory, which several machines may share: each object is a file. It needs no locks. */
 export class DirectoryStore implements ObjectStore {
@@ -182,7 +182,7 @@ export class DirectoryStore implements ObjectStore {
   async #request<T>(what: string, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     const limit = deadline(this.#clock, DEADLINE_MS, "the file system", signal);
     try {
-      return await threads.run(limit.signal, run);
+      return await threads.run(run, limit.signal);
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof ObjectStoreError) throw new ObjectStoreError(error.kind, `Cannot ${what} in ${this.url}: ${error.message}`);

@@ -1,10 +1,10 @@
 // To which branch of a union a number, text or bytes are written if nothing names one. Readers ask too, for each value, so the cost must
 // not grow with the number of branches.
 
+import { Misfit } from "../misfit.ts";
 import type { ValueOptions } from "./cursor.ts";
 import { asLong, jsonDouble } from "./defaults.ts";
 import { WholeFloat } from "./exact-json.ts";
-import { Misfit } from "./misfit.ts";
 import { type AvroType, type EnumType, type FixedType, logicalTypeOf, type UnionType } from "./model.ts";
 
 /** @returns undefined if no branch takes the value */

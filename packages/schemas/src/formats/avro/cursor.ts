@@ -4,7 +4,7 @@
 // @ts-expect-error avsc declares no types for this file.
 import avscUtils from "avsc/lib/utils.js";
 import { schemaLimits } from "../limits.ts";
-import { Misfit } from "./misfit.ts";
+import { Misfit } from "../misfit.ts";
 import type { AvroType, RecordType, UnionType } from "./model.ts";
 
 /** Past the end of `buf`, the methods only move `pos`. */

@@ -1,11 +1,12 @@
 import { asBuffer } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
+import { Misfit } from "../misfit.ts";
 import { branchChooser, type ChooseBranch, isScalar } from "./branch-choice.ts";
 import { branchName, copyNotes, holdsLookalikes, lookalikes, MAX_NOTES, noteBranches, ReadBranch, recordMove } from "./branches.ts";
 import { Cursor, generate, itemLimit, type ValueOptions } from "./cursor.ts";
 import { encodeDefault } from "./encoder.ts";
 import { type Json, WholeFloat } from "./exact-json.ts";
-import { Misfit } from "./misfit.ts";
+import { explained } from "./misfit.ts";
 import {
   type AvroType,
   type EnumType,
@@ -35,7 +36,7 @@ export function createDecoder<T>(reader: AvroType, writer: AvroType, options: Va
       if (left > 0) throw new Misfit(`is followed by ${left} more byte${left === 1 ? "" : "s"}; was it written with another schema?`);
       return (value instanceof ReadBranch && !options.json ? value.value : value) as T;
     } catch (error) {
-      throw Misfit.toError(error, "read");
+      throw explained(error, "read");
     }
   };
 }

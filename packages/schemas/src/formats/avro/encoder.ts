@@ -1,10 +1,11 @@
 import { asBuffer } from "@ottla/runtime";
+import { Misfit } from "../misfit.ts";
 import { branchChooser, isBase64, isScalar, longFromText } from "./branch-choice.ts";
 import { branchName, guessCheck, holdsLookalikes, lookalikes, ReadBranch, withNotedBranches } from "./branches.ts";
 import { Cursor, generate, itemLimit, tooManyItems, type ValueOptions } from "./cursor.ts";
 import { asLong, isDefaultOf, jsonDouble } from "./defaults.ts";
 import { ExactNumber, type Json, type JsonObject, WholeFloat } from "./exact-json.ts";
-import { Misfit } from "./misfit.ts";
+import { mustBe, explained } from "./misfit.ts";
 import {
   abbreviate,
   type AvroType,
@@ -34,7 +35,7 @@ export function createEncoder(type: AvroType, options: ValueOptions): (value: un
     try {
       return toBytes(write, value, start);
     } catch (error) {
-      throw Misfit.toError(error, "write");
+      throw explained(error, "write");
     }
   };
 }
@@ -156,7 +157,7 @@ class Compiler {
     const names = new Set(type.fields.map(({ name }) => name));
     const { onUnknownField } = this.#options;
     const check = (value: unknown): void => {
-      if (!isObject(value)) throw Misfit.expected(`an object (${type.name})`, value);
+      if (!isObject(value)) throw mustBe(`an object (${type.name})`, value);
       if (onUnknownField === undefined) return;
       let at = 0;
       // Properties usually come in the order of the fields, which saves looking them up.
@@ -204,7 +205,7 @@ class Compiler {
         return branch.write(cursor, tagged === undefined ? value : (value as { value: unknown }).value);
       }
       const chosen = byType.get(choose(value));
-      if (chosen === undefined) throw Misfit.expected(expected, value);
+      if (chosen === undefined) throw mustBe(expected, value);
       cursor.writeLong(chosen.index);
       chosen.write(cursor, value);
       if (onGuessedBranch !== undefined && isGuess(chosen.type)) onGuessedBranch(union);
@@ -237,7 +238,7 @@ function objectBranch(branches: readonly Branch[], value: Record<string, unknown
   const fitting = branches.filter(({ type }) => type.kind === "record" && hasShape(type, keys));
   if (fitting.length === 1) return fitting[0];
   const names = branches.flatMap(({ type }) => (type.kind === "record" ? [`"${type.name}"`] : []));
-  throw Misfit.within(Misfit.expected(`one of ${abbreviate(names.join(", "))}`, value.$type), ".$type");
+  throw Misfit.within(mustBe(`one of ${abbreviate(names.join(", "))}`, value.$type), ".$type");
 }
 
 function hasShape({ fields }: RecordType, keys: readonly string[]): boolean {
@@ -255,7 +256,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
 function arrayWriter(write: Write, items: AvroType): Write {
   const areNulls = items.kind === "null";
   return (cursor, value) => {
-    if (!Array.isArray(value)) throw Misfit.expected("an array", value);
+    if (!Array.isArray(value)) throw mustBe("an array", value);
     const { length } = value;
     cursor.enter(length, areNulls);
     if (length > 0) cursor.writeLong(length);
@@ -272,7 +273,7 @@ function arrayWriter(write: Write, items: AvroType): Write {
 
 function mapWriter(write: Write): Write {
   return (cursor, value) => {
-    if (!isObject(value)) throw Misfit.expected("a plain object", value);
+    if (!isObject(value)) throw mustBe("a plain object", value);
     const keys = Object.keys(value);
     cursor.enter(keys.length);
     if (keys.length > 0) cursor.writeLong(keys.length);
@@ -294,7 +295,7 @@ function enumWriter({ symbols }: EnumType): Write {
   const expected = `one of ${abbreviate([...symbols].join(", "))}`;
   return (cursor, value) => {
     const index = indexes.get(value);
-    if (index === undefined) throw Misfit.expected(expected, value);
+    if (index === undefined) throw mustBe(expected, value);
     cursor.writeLong(index);
   };
 }
@@ -303,7 +304,7 @@ function primitiveWriter(type: PrimitiveType | FixedType, json: boolean): Write 
   switch (type.kind) {
     case "null":
       return (_, value) => {
-        if (value != null) throw Misfit.expected("null", value);
+        if (value != null) throw mustBe("null", value);
       };
     case "boolean":
       return writeBoolean;
@@ -322,32 +323,32 @@ function primitiveWriter(type: PrimitiveType | FixedType, json: boolean): Write 
     case "fixed":
       return (cursor, value) => {
         const bytes = json ? fromBase64(value) : value;
-        if (!(bytes instanceof Uint8Array)) throw Misfit.expected("a Uint8Array", value);
+        if (!(bytes instanceof Uint8Array)) throw mustBe("a Uint8Array", value);
         if (type.kind !== "fixed") return cursor.writeBytes(asBuffer(bytes));
-        if (bytes.length !== type.size) throw Misfit.expected(`${type.size} bytes`, bytes);
+        if (bytes.length !== type.size) throw mustBe(`${type.size} bytes`, bytes);
         cursor.writeFixed(asBuffer(bytes));
       };
   }
 }
 
 function fromBase64(value: unknown): Buffer {
-  if (!isBase64(value)) throw Misfit.expected("bytes in base64", value);
+  if (!isBase64(value)) throw mustBe("bytes in base64", value);
   return Buffer.from(value, "base64");
 }
 
 function writeBoolean(cursor: Cursor, value: unknown): void {
-  if (typeof value !== "boolean") throw Misfit.expected("true or false", value);
+  if (typeof value !== "boolean") throw mustBe("true or false", value);
   cursor.writeBoolean(value);
 }
 
 function writeInt(cursor: Cursor, value: unknown): void {
-  if (typeof value !== "number" || (value | 0) !== value) throw Misfit.expected("an int (a whole number of 32 bits)", value);
+  if (typeof value !== "number" || (value | 0) !== value) throw mustBe("an int (a whole number of 32 bits)", value);
   cursor.writeLong(value);
 }
 
 function writeLong(cursor: Cursor, value: unknown): void {
   const long = asLong(value);
-  if (long === undefined) throw Misfit.expected("a long (a whole number of 64 bits, as a bigint beyond 2^53)", value);
+  if (long === undefined) throw mustBe("a long (a whole number of 64 bits, as a bigint beyond 2^53)", value);
   const number = Number(long);
   if (Math.abs(number) < 2 ** 52) return cursor.writeLong(number);
   const bytes = Buffer.allocUnsafe(8);
@@ -357,17 +358,17 @@ function writeLong(cursor: Cursor, value: unknown): void {
 
 function writeFloat(cursor: Cursor, value: unknown): void {
   if (typeof value !== "number" || Number.isFinite(value) !== Number.isFinite(Math.fround(value)))
-    throw Misfit.expected("a float (a number up to 3.4e38)", value);
+    throw mustBe("a float (a number up to 3.4e38)", value);
   cursor.writeFloat(value);
 }
 
 function writeDouble(cursor: Cursor, value: unknown): void {
-  if (typeof value !== "number") throw Misfit.expected("a number", value);
+  if (typeof value !== "number") throw mustBe("a number", value);
   cursor.writeDouble(value);
 }
 
 function writeString(cursor: Cursor, value: unknown): void {
-  if (typeof value !== "string") throw Misfit.expected("a string", value);
+  if (typeof value !== "string") throw mustBe("a string", value);
   const { buf, pos } = cursor;
   const { length } = value;
   // Short ASCII needs no call to measure it, and its length takes one byte.

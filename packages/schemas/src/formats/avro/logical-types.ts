@@ -1,5 +1,6 @@
+import { Misfit } from "../misfit.ts";
 import { ExactNumber, type JsonObject } from "./exact-json.ts";
-import { Misfit } from "./misfit.ts";
+import { mustBe } from "./misfit.ts";
 
 /** @see https://avro.apache.org/docs/1.12.0/specification/#logical-types */
 export interface LogicalType {
@@ -48,12 +49,12 @@ function decimal({ precision, scale = 0 }: JsonObject, size: number | null): Log
       const text = value instanceof ExactNumber ? value.text : isPrimitive ? String(value) : "";
       const [, sign, whole, fraction = "", exponent = "0"] =
         /^([+-]?)(\d{1,2000})(?:\.(\d{1,2000}))?(?:e([+-]?\d{1,3}))?$/i.exec(text) ?? [];
-      if (whole === undefined) throw Misfit.expected(`${expected}, such as "12"`, value);
+      if (whole === undefined) throw mustBe(`${expected}, such as "12"`, value);
       const shift = scale + Number(exponent) - fraction.length;
       const digits = BigInt(whole + fraction) * 10n ** BigInt(Math.max(shift, 0));
       const divisor = 10n ** BigInt(Math.max(-shift, 0));
       const magnitude = digits / divisor;
-      if (digits % divisor !== 0n || String(magnitude).length > precision) throw Misfit.expected(expected, value);
+      if (digits % divisor !== 0n || String(magnitude).length > precision) throw mustBe(expected, value);
       const unscaled = sign === "-" ? -magnitude : magnitude;
       const length = size ?? ((unscaled < 0n ? ~unscaled : unscaled).toString(2).length >> 3) + 1;
       const twosComplement = BigInt.asUintN(length * 8, unscaled);
@@ -64,7 +65,7 @@ function decimal({ precision, scale = 0 }: JsonObject, size: number | null): Log
 
 function checkUuid(value: unknown): string {
   if (typeof value === "string" && /^[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}$/i.test(value)) return value;
-  throw Misfit.expected("a UUID", value);
+  throw mustBe("a UUID", value);
 }
 
 const uuidString: LogicalType = {
@@ -110,7 +111,7 @@ function temporal(
     toStored(value) {
       if (typeof value === "number" || typeof value === "bigint" || value instanceof ExactNumber) return value;
       const count = parse(value);
-      if (count === undefined) throw Misfit.expected(expected, value);
+      if (count === undefined) throw mustBe(expected, value);
       return count;
     },
   };

@@ -1,33 +1,18 @@
 import { ValueError } from "../errors.ts";
+import { Misfit } from "../misfit.ts";
 import { ExactNumber } from "./exact-json.ts";
 import { abbreviate } from "./model.ts";
 
-/** Why a value does not fit. It is not an Error, whose stack is costly, because a union throws one for each branch that it tries. */
-export class Misfit {
-  /** Continues a sentence that starts with the field. */
-  readonly #reason: string;
-  #path = "";
+/** Its reason continues a sentence that starts with the field. */
+export function mustBe(what: string, value: unknown): Misfit {
+  return new Misfit(value === undefined ? `is missing; it must be ${what}` : `must be ${what}, but is ${describeValue(value)}`);
+}
 
-  constructor(reason: string) {
-    this.#reason = reason;
-  }
-
-  static expected(what: string, value: unknown): Misfit {
-    return new Misfit(value === undefined ? `is missing; it must be ${what}` : `must be ${what}, but is ${describeValue(value)}`);
-  }
-
-  /** Adds a step, such as `.price` or `[3]`, to the front of the path while the stack unwinds. */
-  static within(error: unknown, step: string): unknown {
-    if (error instanceof Misfit) error.#path = step + error.#path;
-    return error;
-  }
-
-  static toError(error: unknown, action: "read" | "write"): unknown {
-    if (error instanceof RangeError) return new ValueError(`Cannot ${action} Avro: the value is too large or too deep`, { cause: error });
-    if (!(error instanceof Misfit)) return error;
-    const subject = error.#path === "" ? "the value" : `field "${abbreviate(error.#path.replace(/^\./, ""), 200)}"`;
-    return new ValueError(`Cannot ${action} Avro: ${subject} ${error.#reason}`);
-  }
+export function explained(error: unknown, action: "read" | "write"): unknown {
+  if (error instanceof RangeError) return new ValueError(`Cannot ${action} Avro: the value is too large or too deep`, { cause: error });
+  if (!(error instanceof Misfit)) return error;
+  const path = error.path.join("").replace(/^\./, "");
+  return new ValueError(`Cannot ${action} Avro: ${path === "" ? "the value" : `field "${abbreviate(path, 200)}"`} ${error.reason}`);
 }
 
 function describeValue(value: unknown): string {

@@ -3,8 +3,9 @@
 
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { schemaLimits } from "../limits.ts";
+import { Misfit } from "../misfit.ts";
 import { reachable } from "./messages.ts";
-import { beyondLimits, Misfit, within } from "./misfit.ts";
+import { beyondLimits, within } from "./misfit.ts";
 
 export const literal: (text: string) => string = JSON.stringify;
 

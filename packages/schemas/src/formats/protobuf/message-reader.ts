@@ -1,7 +1,8 @@
 import type { DescEnum, DescField, DescMessage } from "@bufbuild/protobuf";
+import { Misfit } from "../misfit.ts";
 import { GeneratedCode, literal, property, tagOf } from "./generated-code.ts";
 import { isOptional, isRequired, typeText, valueWireType } from "./messages.ts";
-import { explained, Misfit, within } from "./misfit.ts";
+import { explained, within } from "./misfit.ts";
 import { camelCase, scalarOf } from "./scalars.ts";
 import { propertiesOf } from "./types.ts";
 import { WireReader } from "./wire-reader.ts";

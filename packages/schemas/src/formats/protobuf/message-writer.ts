@@ -1,7 +1,8 @@
 import type { DescEnum, DescField, DescMessage } from "@bufbuild/protobuf";
+import { Misfit } from "../misfit.ts";
 import { GeneratedCode, literal, property, tagOf } from "./generated-code.ts";
 import { isOptional, isRequired, valueWireType } from "./messages.ts";
-import { expected, explained, Misfit, within } from "./misfit.ts";
+import { expected, explained, within } from "./misfit.ts";
 import { camelCase, scalarOf } from "./scalars.ts";
 import { propertiesOf } from "./types.ts";
 import { WireWriter } from "./wire-writer.ts";

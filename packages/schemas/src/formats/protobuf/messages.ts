@@ -1,5 +1,6 @@
 import type { DescEnum, DescExtension, DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
 import { FeatureSet_FieldPresence as Presence } from "@bufbuild/protobuf/wkt";
+import { messageOf } from "@ottla/runtime";
 import { SchemaError } from "../errors.ts";
 import type { MessageIndexes } from "../schema.ts";
 import { messagesIn } from "./names.ts";
@@ -73,5 +74,5 @@ export function typeText(field: DescField | DescExtension): string {
 }
 
 export function messageOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, 1000);
+  return messageOf(error).slice(0, 1000);
 }

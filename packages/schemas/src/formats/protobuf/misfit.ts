@@ -1,10 +1,6 @@
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
-
-/** Thrown where a value or its bytes do not fit. Each message around that place adds its field to the path. */
-export class Misfit extends Error {
-  readonly path: string[] = [];
-}
+import { Misfit } from "../misfit.ts";
 
 export function expected(what: string, value: unknown): Misfit {
   return new Misfit(`expected ${what}, got ${shown(value)}`);
@@ -21,8 +17,7 @@ function shown(value: unknown): string {
 
 /** @param item the index in a list or the key in a map */
 export function within(error: unknown, field: string | undefined, item: unknown): unknown {
-  if (error instanceof Misfit && field !== undefined) error.path.unshift(item === undefined ? field : `${field}[${shown(item)}]`);
-  return error;
+  return field === undefined ? error : Misfit.within(error, item === undefined ? field : `${field}[${shown(item)}]`);
 }
 
 export function beyondLimits(depth: number): Misfit {
@@ -37,5 +32,5 @@ export function beyondLimits(depth: number): Misfit {
 export function explained(error: unknown, action: string): unknown {
   if (!(error instanceof Misfit)) return error;
   const where = error.path.length === 0 ? "" : ` at ${error.path.slice(0, 20).join(".")}`;
-  return new ValueError(`Cannot ${action}${where}: ${error.message}`);
+  return new ValueError(`Cannot ${action}${where}: ${error.reason}`);
 }

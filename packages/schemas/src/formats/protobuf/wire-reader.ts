@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { schemaLimits } from "../limits.ts";
-import { beyondLimits, Misfit } from "./misfit.ts";
+import { Misfit } from "../misfit.ts";
+import { beyondLimits } from "./misfit.ts";
 
 const scratch = new DataView(new ArrayBuffer(8));
 const { fromCharCode } = String;

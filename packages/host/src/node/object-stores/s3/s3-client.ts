@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import { type ByteRange, type Clock, deadline, delay, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
-import { Slots } from "../slots.ts";
+import { type ByteRange, type Clock, deadline, delay, Limiter, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
 import { type BucketAddress, bucketAddress, type Environment } from "./address.ts";
 import { Connections, TunnelingAgent } from "./connections.ts";
 import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
@@ -57,7 +56,7 @@ export class S3Client {
   readonly #credentials: CredentialSource;
   readonly #connections: Connections;
   /** The agent's own limit would not count tunnels that are still being opened. */
-  readonly #slots = new Slots(MAX_CONNECTIONS);
+  readonly #slots = new Limiter(MAX_CONNECTIONS);
   readonly #credentialsAgent: TunnelingAgent | null;
   readonly #clock: Clock;
   readonly #times: typeof DEFAULT_TIMES;
@@ -131,8 +130,9 @@ export class S3Client {
       .join("&");
     const credentials = await this.#credentials(signal);
     const headers = await this.#sign(method, url, { ...request.headers, "x-amz-content-sha256": await bodyHash(url, body) }, credentials);
-    const response = await this.#slots.run(signal, () =>
-      exchange({ method, url, headers, body, range, maxBytes }, this.#connections, signal),
+    const response = await this.#slots.run(
+      () => exchange({ method, url, headers, body, range, maxBytes }, this.#connections, signal),
+      signal,
     );
     const context = { bucket: this.#bucket, region: this.#address.region, credentials, proxy: this.#connections.forwardingProxy };
     const explain = (failed: HttpResponse): ObjectStoreError => responseFailure(failed, { ...context, wallMs: this.#clock.wallMs() });

@@ -1,5 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { messageOf } from "@ottla/host";
 import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { groupContext, groupErrorName } from "../groups/group-errors.ts";
@@ -176,7 +177,7 @@ export const deleteShareGroupOffsets = defineApi<kafka.DeleteShareGroupOffsetsRe
 /** The error for a group as a whole. A retriable error becomes NOT_COORDINATOR, so that clients look for the coordinator and retry. */
 function groupFailure(errors: ResponseErrors, error: unknown): ErrorFields {
   const name = groupErrorName(error);
-  return errors.fromError(new ProtocolError(name, error instanceof Error ? error.message : String(error)));
+  return errors.fromError(new ProtocolError(name, messageOf(error)));
 }
 
 function unknownPartition(topic: string, partition: number): ProtocolError {

@@ -1,6 +1,7 @@
 import { requiredRights } from "@ottla/metadata";
 import { errors, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { RE2JS } from "re2js";
+import { messageOf } from "@ottla/host";
 import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
@@ -133,7 +134,7 @@ function compile(pattern: string): RE2JS {
   try {
     return RE2JS.compile(pattern);
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new ProtocolError(
       "INVALID_REGULAR_EXPRESSION",
       `Cannot look for transactional ids that match "${pattern.slice(0, 100)}": ${why}`,

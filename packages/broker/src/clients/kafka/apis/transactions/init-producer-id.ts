@@ -1,4 +1,5 @@
 import { kafka, ProtocolError } from "@ottla/protocol";
+import { messageOf } from "@ottla/host";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
@@ -53,7 +54,7 @@ async function initIdempotent(
   } catch (cause) {
     if (cause instanceof ProtocolError && cause.error === "CLUSTER_AUTHORIZATION_FAILED") throw cause;
     // The controllers are unavailable at the moment. Every client retries on COORDINATOR_LOAD_IN_PROGRESS.
-    const text = `Cannot get a producer id at the moment: ${cause instanceof Error ? cause.message : String(cause)}`;
+    const text = `Cannot get a producer id at the moment: ${messageOf(cause)}`;
     throw new ProtocolError("COORDINATOR_LOAD_IN_PROGRESS", text, { cause });
   }
 }

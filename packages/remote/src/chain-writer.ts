@@ -1,18 +1,10 @@
 import type { Clock } from "@ottla/host";
-import type { Log } from "@ottla/log";
 import { assert, batches, pb } from "@ottla/protocol";
-import {
-  type BlobReader,
-  describeExtent,
-  describePage,
-  emptyChain,
-  type NewExtent,
-  readPage,
-  stableOffsetOf,
-  writeExtent,
-} from "@ottla/remote";
-import { continuesLog } from "../tiered/divergence.ts";
-import { readExtent } from "./new-extent.ts";
+import type { BlobReader } from "./blobs.ts";
+import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
+import { emptyChain, readPage } from "./extents.ts";
+import { writeExtent } from "./mend.ts";
+import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
 /** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
@@ -26,7 +18,7 @@ export function smallExtentBytes(objectBytes: number): number {
 }
 
 export interface ChainContext {
-  readonly log: Log;
+  readonly log: SourceLog;
   /** The start offset of the remote log. */
   readonly startOffset: number;
   /** That of the partition's objects. */

@@ -1,10 +1,6 @@
 import { Fifo } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
-import type { BlobReader } from "@ottla/remote";
-
-const MAX_BYTES = 96 << 20;
-/** A request counts as at least this much, which limits their number. */
-const MIN_COST = MAX_BYTES / 128;
+import type { BlobReader } from "./blobs.ts";
 
 export interface DownloadedExtent {
   readonly extent: pb.Extent;
@@ -13,8 +9,15 @@ export interface DownloadedExtent {
 
 /** Downloads extents ahead of the logs that write them. All logs share one limit on the memory. */
 export class Downloads {
-  #freeBytes = MAX_BYTES;
+  #freeBytes: number;
+  /** A request counts as at least this much, which limits their number. */
+  readonly #minCost: number;
   readonly #waiting = new Fifo<() => void>();
+
+  constructor({ maxBytes = 96 << 20, maxRequests = 128 } = {}) {
+    this.#freeBytes = maxBytes;
+    this.#minCost = maxBytes / maxRequests;
+  }
 
   /** Yields the extents in order. The memory of each counts until the caller asks for the next. */
   async *inOrder(read: BlobReader, extents: AsyncIterable<pb.Extent>): AsyncGenerator<DownloadedExtent, void, undefined> {
@@ -24,7 +27,7 @@ export class Downloads {
         // A log waits for memory only while it holds none, so logs cannot block each other.
         while (ahead.length > 0 && this.#freeBytes <= 0) yield* this.#handOver(ahead);
         while (this.#freeBytes <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-        this.#freeBytes -= costOf(extent);
+        this.#freeBytes -= Math.max(this.#minCost, extent.sizeBytes);
         const bytes = read(extent.blob);
         // The error is thrown when it is this extent's turn.
         bytes.catch(() => {});
@@ -47,11 +50,7 @@ export class Downloads {
   }
 
   #release(extent: pb.Extent): void {
-    this.#freeBytes += costOf(extent);
+    this.#freeBytes += Math.max(this.#minCost, extent.sizeBytes);
     for (let wake = this.#waiting.shift(); wake !== undefined; wake = this.#waiting.shift()) wake();
   }
-}
-
-function costOf({ sizeBytes }: pb.Extent): number {
-  return Math.max(MIN_COST, sizeBytes);
 }

@@ -1,6 +1,6 @@
 import type { ObjectStore, Random } from "@ottla/host";
-import { crc32c, type pb } from "@ottla/protocol";
-import { newDataKey, PACKS } from "@ottla/remote";
+import { crc32c, pb } from "@ottla/protocol";
+import { newDataKey, PACKS } from "./keys.ts";
 
 /** With the object size, this bounds the memory of uploads. */
 const PUTS_AT_ONCE = 4;
@@ -61,6 +61,10 @@ export class ObjectWriter {
     const references = blobs.map((bytes) => pack.add(new Uint8Array(bytes)));
     if (pack.sizeBytes >= this.#options.objectBytes) await this.#putPack();
     return references;
+  }
+
+  async writeManifest(manifest: pb.Manifest): Promise<pb.BlobRef | undefined> {
+    return (await this.writeShared([pb.Manifest.encode(manifest)]))[0];
   }
 
   /** Resolves once all blobs are stored.

@@ -1,0 +1,47 @@
+import type { pb } from "@ottla/protocol";
+import { describeExtent, type ExtentRange, type NewExtent } from "./describe-extent.ts";
+
+/** What an upload needs of a leader's `Log`, which describes the members. */
+export interface SourceLog {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly sparseTo: number;
+  readonly tombstonesRemovedTo: number;
+  epochAt(offset: number): number | null;
+  read(range: {
+    from: number;
+    until: number;
+    maxBytes: number;
+  }): Promise<{ parts: readonly Uint8Array[]; bytes: number; nextOffset: number }>;
+}
+
+/**
+ * Whether a log has the same history as uploaded records that end at `endOffset`, as far as it can tell. They differ only after committed
+ * records were lost, as in an unclean election.
+ */
+export function continuesLog(uploaded: Pick<pb.RemoteUpload, "endOffset" | "lastEpoch"> | undefined, log: SourceLog): boolean {
+  if (uploaded === undefined) return true;
+  const { endOffset, lastEpoch } = uploaded;
+  if (endOffset > log.endOffset) return false;
+  return endOffset <= log.startOffset || lastEpoch < 0 || log.epochAt(endOffset - 1) === lastEpoch;
+}
+
+/** Reads about `maxBytes` from the start of a range. Offsets below the log's start are left without batches.
+ * @returns null if no batch ends within the range
+ * @throws the errors of the log */
+export async function readExtent(log: SourceLog, range: ExtentRange, maxBytes: number, nowMs: number): Promise<NewExtent | null> {
+  const parts: Uint8Array[] = [];
+  let at = Math.min(range.until, Math.max(range.from, log.startOffset));
+  // A read ends with its segment. One that is nearly full is not topped up, which would mean copying it.
+  for (let bytes = 0; at < range.until && bytes < maxBytes / 2;) {
+    const read = await log.read({ from: at, until: range.until, maxBytes: maxBytes - bytes });
+    if (read.nextOffset === at) break;
+    parts.push(...read.parts);
+    bytes += read.bytes;
+    at = read.nextOffset;
+  }
+  if (at === range.from) return null;
+  const [only] = parts;
+  const bytes = only !== undefined && parts.length === 1 ? only : Buffer.concat(parts);
+  return describeExtent(bytes, { ...range, until: at }, log.epochAt(at - 1) ?? -1, nowMs);
+}
