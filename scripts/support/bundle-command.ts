@@ -30,7 +30,7 @@ export const withoutPlugins = {
 export const bundled = { ...withoutPlugins, plugins: [embeddedFiles(withoutPlugins)] } satisfies BuildOptions;
 
 /** The file of the thread that reads many records for the HTTP API. It is looked for beside the code that starts it. */
-export const readingWorker = "packages/gateway/src/reading-worker.ts";
+export const readingWorker = "packages/gateway/src/thread/reading-worker.ts";
 /** Likewise, the thread in which the schema registry parses and compares schemas. */
 export const registryWorker = "packages/registry/src/registry-worker.ts";
 

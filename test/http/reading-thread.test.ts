@@ -6,9 +6,9 @@ import { Ottla } from "@ottla/client";
 import { type Address, type DialOptions, type Network, nodeHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import { expect, test } from "vitest";
-import { copyRecords, type ResponseOutput } from "../../packages/gateway/src/copy-records.ts";
-import { planRead } from "../../packages/gateway/src/reading.ts";
-import { ReadingThread } from "../../packages/gateway/src/reading-thread.ts";
+import { copyRecords, type ResponseOutput } from "../../packages/gateway/src/reading/copy-records.ts";
+import { planRead } from "../../packages/gateway/src/reading/reading.ts";
+import { ReadingThread } from "../../packages/gateway/src/thread/reading-thread.ts";
 
 /** A node with 3000 records in the topic `orders`, a client, and a thread that reaches the node as that client does. */
 class Setup implements AsyncDisposable {

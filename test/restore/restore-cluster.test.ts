@@ -205,7 +205,10 @@ describe("an interrupted restore", () => {
     await expect(at.restore({ signal: stop.signal, onProgress })).rejects.toThrow(/^stopped$/);
     await expect(at.start([1])).rejects.toThrow("its restore has not finished");
     await writeBackup(at.stores, [orders], { barrier: 6, timeMs: 6_000 });
-    await expect(at.restore({ untilMs: 6_000 })).rejects.toThrow("it is of another restore point");
+    await expect(at.restore({ untilMs: 6_000 })).rejects.toMatchObject({
+      code: "UNFINISHED_RESTORE",
+      message: expect.stringContaining("it is of another restore point"),
+    });
     await expect(at.restore({ host: at.host(1), nodeId: 2 })).rejects.toThrow("it is for node 1, not for node 2");
     at.stores.bytes.get = 0;
     await at.restore();
@@ -254,13 +257,19 @@ describe("a restore is rejected", () => {
     await writeBackup(at.stores, [orders]);
     const { disk } = at.host(1);
     await at.clock.run(disk.makeDirectory("/data").then(() => writeWhole(disk, "/data/notes", new Uint8Array(1))));
-    await expect(at.restore()).rejects.toThrow("Cannot restore into /data: it is not empty (notes)");
+    await expect(at.restore()).rejects.toMatchObject({
+      code: "UNUSABLE_TARGET",
+      message: expect.stringContaining("Cannot restore into /data: it is not empty (notes)"),
+    });
     expect(await at.clock.run(disk.list("/data"))).toEqual(["notes"]);
   });
 
   test("without a restore point at that time", async () => {
     await using at = new Machines();
-    await expect(at.restore()).rejects.toThrow("There is no backup in memory://source");
+    await expect(at.restore()).rejects.toMatchObject({
+      code: "NO_RESTORE_POINT",
+      message: expect.stringContaining("There is no backup in memory://source"),
+    });
     await writeBackup(at.stores, [orders]);
     await writeBackup(at.stores, [orders], { barrier: 6, timeMs: 6_000 });
     await expect(at.restore({ untilMs: 4_999 })).rejects.toThrow("there are 2, from 1970-01-01T00:00:05.000Z to 1970-01-01T00:00:06.000Z");

@@ -1,6 +1,6 @@
 import { type Clock, type Host, type Network, silentLogger, type Timer } from "@ottla/host";
 import { Ottla, type OttlaOptions, type Producer, type SecurityOptions } from "@ottla/client";
-import { BodyBudget, type BodyMemory } from "./body-budget.ts";
+import { BodyBudget, type BodyMemory } from "./http/body-budget.ts";
 
 /** How a gateway outside of a node reaches its cluster. */
 export type RemoteCluster = SecurityOptions & Pick<OttlaOptions, "bootstrap" | "protocol" | "clientId" | "requestTimeoutMs">;

@@ -2,22 +2,23 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
 import { type Attributes, forwardAbort, type Host, type Session } from "@ottla/host";
 import { callNames, ProtocolError } from "@ottla/protocol";
-import { adminMethods, callAdminMethod } from "./administer.ts";
-import { AnswerCache } from "./answer-cache.ts";
-import { closeIfBodyStalls, readJsonBody } from "./body.ts";
-import { callByName } from "./calls.ts";
+import { adminMethods, callAdminMethod } from "./admin/administer.ts";
+import { AnswerCache } from "./admin/answer-cache.ts";
+import { closeIfBodyStalls, readJsonBody } from "./http/body.ts";
+import { callByName } from "./admin/calls.ts";
 import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
-import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./log-in.ts";
-import { crossOriginHeaders, crossOriginError } from "./origin.ts";
-import { sendPageFile } from "./page.ts";
-import { Parameters } from "./parameters.ts";
-import { readRecords } from "./read-records.ts";
-import { ReadingThread } from "./reading-thread.ts";
-import { isReadingCall, isReadingMethod, READ_ONLY_CONSOLE } from "./read-only.ts";
+import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./http/log-in.ts";
+import { crossOriginHeaders, crossOriginError } from "./http/origin.ts";
+import { sendPageFile } from "./http/page.ts";
+import { Parameters } from "./http/parameters.ts";
+import { readRecords } from "./reading/read-records.ts";
+import { NODE_TARGET, type Target } from "./target.ts";
+import { ReadingThread } from "./thread/reading-thread.ts";
+import { isReadingCall, isReadingMethod } from "./admin/read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
-import { fail, type Failure, failureOf, refuseMethod, reply, replyWithJson, unexpectedFailure } from "./reply.ts";
-import { abortStream, acceptsEvents, askToReconnect } from "./streamed-response.ts";
-import { writeRecords } from "./write-records.ts";
+import { fail, type Failure, failureOf, refuseMethod, reply, replyWithJson, unexpectedFailure } from "./http/reply.ts";
+import { abortStream, acceptsEvents, askToReconnect } from "./http/streamed-response.ts";
+import { writeRecords } from "./writing/write-records.ts";
 
 interface GatewayRequest extends BrowserSession {
   readonly request: IncomingMessage;
@@ -36,16 +37,6 @@ interface Exchange extends Pick<GatewayRequest, "request" | "response" | "url"> 
   readonly signal: AbortSignal;
 }
 
-/** What the page learns about the cluster of `ottla console`. */
-export interface Standalone {
-  readonly kind: "ottla" | "kafka";
-  /** The name of the context, or the address. */
-  readonly name: string;
-  readonly hasRegistry: boolean;
-  /** The options with which another `ottla` command reaches the same cluster and registry, quoted for a shell. They hold no secrets. */
-  readonly flags: { readonly cluster: string; readonly registry: string };
-}
-
 interface GatewayOptions {
   readonly host: Host;
   /** Web pages that may use the API, such as https://dashboard.example. */
@@ -58,8 +49,7 @@ interface GatewayOptions {
   readonly grpcSecurityProtocol: string;
   /** The setting `grpc.max.message.bytes`. */
   readonly maxMessageBytes: number;
-  /** Missing in a node. */
-  readonly standalone?: Standalone;
+  readonly target?: Target;
   /** Called with each unexpected error, for the node's log. */
   failed(error: unknown): void;
 }
@@ -88,22 +78,20 @@ export class Gateway {
   readonly #clients: ClientPool;
   /** The worker thread that handles large reads and all work with schemas, off the event loop. */
   readonly #thread: ReadingThread;
-  /** Null in a node, whose callers have different permissions. */
   readonly #answers: AnswerCache | null;
-  /** What messages call this process, at the start of a sentence. */
-  readonly #self: string;
+  readonly #target: Target;
   readonly #closed = new AbortController();
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
   readonly #running = new Set<Promise<void>>();
   #requests = 0;
   #following = 0;
 
-  constructor(options: GatewayOptions) {
+  constructor({ target = NODE_TARGET, ...options }: GatewayOptions) {
     this.#options = options;
     this.#clients = new ClientPool(options.host, options.maxMessageBytes);
     this.#thread = new ReadingThread(options.host.clock, options.failed);
-    this.#answers = options.standalone === undefined ? null : new AnswerCache(options.host.clock);
-    this.#self = options.standalone === undefined ? "This node" : "ottla console";
+    this.#target = target;
+    this.#answers = target.hasOneCaller ? new AnswerCache(options.host.clock) : null;
   }
 
   async handle(received: GatewayRequest): Promise<void> {
@@ -124,14 +112,13 @@ export class Gateway {
       return refuse(received, {
         status: 503,
         error: "BROKER_NOT_AVAILABLE",
-        message: `${this.#self} handles at most ${MAX_REQUESTS} requests at a time; try again`,
+        message: `${this.#target.texts.self} handles at most ${MAX_REQUESTS} requests at a time; try again`,
       });
     const answered = this.#answer(received).catch((error: unknown) => {
       if (response.destroyed) return;
       const failure = failureOf(error);
       if (failure === null) failed(error);
-      const inTerminal = { message: "The request failed unexpectedly; the terminal of ottla console says more" };
-      refuse(received, failure ?? { ...unexpectedFailure, ...(this.#options.standalone && inTerminal) });
+      refuse(received, failure ?? { ...unexpectedFailure, message: this.#target.texts.unexpected });
     });
     this.#requests++;
     await this.#track(answered).finally(() => this.#requests--);
@@ -147,10 +134,8 @@ export class Gateway {
 
   /** Ends all requests. */
   async close(): Promise<void> {
-    const message = this.#options.standalone === undefined ? "This node is stopping; ask another one" : "ottla console is stopping";
-    this.#closed.abort(new ProtocolError("BROKER_NOT_AVAILABLE", message));
-    // Otherwise admin calls and writes would wait for a remote cluster that is down until their timeouts.
-    if (this.#options.standalone !== undefined) await this.#clients.close({ timeoutMs: 1000 });
+    this.#closed.abort(new ProtocolError("BROKER_NOT_AVAILABLE", this.#target.texts.stopping));
+    if (this.#target.isRemote) await this.#clients.close({ timeoutMs: 1000 });
     await Promise.all(this.#running);
     this.#answers?.clear();
     await Promise.all([this.#clients.close(), this.#thread.close()]);
@@ -187,7 +172,7 @@ export class Gateway {
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
     if (name === "") return this.#answerOverview(exchange);
-    if (this.#options.standalone !== undefined)
+    if (!this.#target.servesCalls)
       throw new ProtocolError(
         "UNSUPPORTED_VERSION",
         `There is nothing at ${url.pathname}: ottla console offers api/admin/METHOD and api/topics/TOPIC/records`,
@@ -203,17 +188,17 @@ export class Gateway {
   }
 
   #answerOverview({ response, caller }: Exchange): void {
-    const { isReadOnly, hasRights, grpcSecurityProtocol, standalone } = this.#options;
+    const { isReadOnly, hasRights, grpcSecurityProtocol } = this.#options;
     reply(response, 200, {
       records: "/api/topics/TOPIC/records",
-      calls: standalone === undefined ? callNames : [],
+      calls: this.#target.servesCalls ? callNames : [],
       readOnly: isReadOnly,
       user: caller.user,
       // How the user has authenticated: by password, token or certificate.
       proof: caller.proof,
       hasRights,
       grpcSecurityProtocol,
-      target: { kind: "ottla", name: "", hasRegistry: true, ...standalone, isNode: standalone === undefined },
+      target: this.#target.description,
     });
   }
 
@@ -247,17 +232,14 @@ export class Gateway {
 
   /** @throws ProtocolError POLICY_VIOLATION */
   #requireWritable(action: string): void {
-    const { isReadOnly, standalone } = this.#options;
-    if (!isReadOnly) return;
-    const reason = standalone === undefined ? "the HTTP API of this node is read-only (http.api.read.only)" : READ_ONLY_CONSOLE;
-    throw new ProtocolError("POLICY_VIOLATION", `${action} is refused: ${reason}`);
+    if (this.#options.isReadOnly) throw new ProtocolError("POLICY_VIOLATION", `${action} is refused: ${this.#target.texts.readOnly}`);
   }
 
   async #follow(read: () => Promise<void>): Promise<void> {
     if (this.#following >= MAX_FOLLOWING_REQUESTS)
       throw new ProtocolError(
         "BROKER_NOT_AVAILABLE",
-        `${this.#self} lets at most ${MAX_FOLLOWING_REQUESTS} requests follow topics at a time; ${this.#options.standalone === undefined ? "ask another node" : "close some tabs"}, or try again`,
+        `${this.#target.texts.self} lets at most ${MAX_FOLLOWING_REQUESTS} requests follow topics at a time; ${this.#target.texts.fewerFollowers}, or try again`,
       );
     this.#following++;
     try {

@@ -2,6 +2,6 @@
 
 export type { Caller } from "./callers.ts";
 export { Gateway } from "./gateway.ts";
-export type { LoggedIn } from "./log-in.ts";
-export { RegistryRequests } from "./registry-requests.ts";
+export type { LoggedIn } from "./http/log-in.ts";
+export { RegistryRequests } from "./registry/registry-requests.ts";
 export { StandaloneConsole } from "./standalone-console.ts";

@@ -2,8 +2,8 @@ import { forwardAbort, NetworkError, type Session } from "@ottla/host";
 import { type OutgoingRecord, SendAllError } from "@ottla/client";
 import { limits, pb, ProtocolError, type RecordView, services } from "@ottla/protocol";
 import type { ConnectedClient } from "./callers.ts";
-import { failureOf, unexpectedFailure } from "./reply.ts";
-import { readBatches, planRead } from "./reading.ts";
+import { failureOf, unexpectedFailure } from "./http/reply.ts";
+import { readBatches, planRead } from "./reading/reading.ts";
 
 /** Stays well below 4 MiB, the default message limit of gRPC clients. */
 const MAX_MESSAGE_BYTES = 1 << 20;

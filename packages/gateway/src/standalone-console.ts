@@ -6,10 +6,11 @@ import type { SchemaRegistryOptions } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import type { Caller, RemoteCluster } from "./callers.ts";
-import { Gateway, type Standalone } from "./gateway.ts";
-import { crossOriginError } from "./origin.ts";
-import { registryProxy } from "./registry-proxy.ts";
-import { RegistryRequests } from "./registry-requests.ts";
+import { Gateway } from "./gateway.ts";
+import { crossOriginError } from "./http/origin.ts";
+import { registryProxy } from "./registry/registry-proxy.ts";
+import { RegistryRequests } from "./registry/registry-requests.ts";
+import { consoleTarget, type Standalone } from "./target.ts";
 
 interface StandaloneOptions extends Omit<Standalone, "hasRegistry"> {
   readonly cluster: RemoteCluster;
@@ -48,7 +49,7 @@ export class StandaloneConsole implements AsyncDisposable {
     const host = nodeHost();
     this.#gateway = new Gateway({
       host,
-      standalone: { kind, name, flags, hasRegistry: options.registry !== null },
+      target: consoleTarget({ kind, name, flags, hasRegistry: options.registry !== null }),
       isReadOnly,
       permittedOrigins: [],
       hasRights: false,

@@ -3,7 +3,7 @@
 export type { Health } from "./http/http-listener.ts";
 export { readMetaProperties } from "./meta-properties.ts";
 export { Node, type NodeOptions, type Settings } from "./node.ts";
-export type { MissingOffsets } from "@ottla/remote";
+export { BackupError, type BackupErrorCode, type MissingOffsets } from "@ottla/remote";
 export { restoreCluster, type RestoredCluster, type RestoreOptions, type RestoreProgress } from "./restore/restore-cluster.ts";
 export type { NodeInspector } from "./components.ts";
 export { version } from "@ottla/protocol";

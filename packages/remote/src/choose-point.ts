@@ -1,5 +1,6 @@
 import type { ObjectStore } from "@ottla/host";
 import { listOwnership } from "./claims.ts";
+import { BackupError } from "./errors.ts";
 import type { PointName } from "./keys.ts";
 import { type ListedPoint, listPoints } from "./points.ts";
 
@@ -14,12 +15,13 @@ export interface PointChoice {
   readonly number?: number | undefined;
 }
 
-/** @throws Error that says which restore points there are; ObjectStoreError */
+/** @throws BackupError that says which restore points there are; ObjectStoreError */
 export async function choosePoint(store: ObjectStore, { untilMs, number }: PointChoice, signal: AbortSignal): Promise<PointName> {
   const [{ claims }, points] = await Promise.all([listOwnership(store, signal), listPoints(store, signal)]);
   const [oldest, newest] = [points[0], points.at(-1)];
   if (oldest === undefined || newest === undefined)
-    throw new Error(
+    throw new BackupError(
+      "NO_RESTORE_POINT",
       claims[0] === undefined
         ? `There is no backup in ${store.url}; give the remote.storage.url of the cluster that was backed up`
         : `There is no restore point in ${store.url}: cluster ${claims[0].clusterId} has begun a backup there, but has not completed one`,
@@ -27,14 +29,18 @@ export async function choosePoint(store: ObjectStore, { untilMs, number }: Point
   const chosen = number !== undefined ? points.findLast(({ barrier }) => barrier === number) : lastUntil(points, untilMs ?? Infinity);
   if (chosen !== undefined) return { barrier: chosen.barrier, timeMs: chosen.timeMs };
   if (untilMs === undefined)
-    throw new Error(
+    throw new BackupError(
+      "NO_RESTORE_POINT",
       `There is no restore point ${number} in ${store.url}: the numbers are between ${oldest.barrier} and ${newest.barrier}; see ottla backup list`,
     );
   const existing =
     points.length === 1
       ? `the only one is from ${isoTime(oldest.timeMs)}`
       : `there are ${points.length}, from ${isoTime(oldest.timeMs)} to ${isoTime(newest.timeMs)}`;
-  throw new Error(`There is no restore point at or before ${isoTime(untilMs)} in ${store.url}: ${existing}; choose a later time`);
+  throw new BackupError(
+    "NO_RESTORE_POINT",
+    `There is no restore point at or before ${isoTime(untilMs)} in ${store.url}: ${existing}; choose a later time`,
+  );
 }
 
 /** The last point that is certainly not after a time (B17). A point's own time is from a controller's clock, which may have been wrong. */
@@ -52,7 +58,8 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
     const storedMs = hasOriginalTimes && !agrees ? modifiedMs : timeMs;
     // Its own time fits the order, so it may as well have been copied later as have had a clock that was behind.
     if (firstLater === undefined && latest !== undefined && latest.ms < timeMs && timeMs <= untilMs && storedMs > untilMs)
-      throw new Error(
+      throw new BackupError(
+        "AMBIGUOUS_TIME",
         `Cannot tell whether restore point ${point.barrier} is from before ${isoTime(untilMs)}: it has the time ${isoTime(timeMs)}, but was stored at ${isoTime(storedMs)}, because it was copied or a clock was wrong; see ottla backup list, and choose one with --point`,
       );
     // Its clock was ahead if it was stored before its own time, and then it says nothing about the later points.
@@ -71,7 +78,8 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
 }
 
 function ambiguous(untilMs: number, earlier: PointName, later: PointName): Error {
-  return new Error(
+  return new BackupError(
+    "AMBIGUOUS_TIME",
     `Cannot tell which restore point is the last at or before ${isoTime(untilMs)}, because a clock was wrong: point ${earlier.barrier} has the time ${isoTime(earlier.timeMs)}, and the later point ${later.barrier} has ${isoTime(later.timeMs)}; see ottla backup list, and choose one with --point`,
   );
 }

@@ -2,6 +2,7 @@
 
 import type { ObjectStore } from "@ottla/host";
 import { crc32c } from "@ottla/protocol";
+import { BackupError } from "./errors.ts";
 import { CLAIMS, padded } from "./keys.ts";
 
 /** The version of the store's layout. */
@@ -55,18 +56,22 @@ export async function writeRival(store: ObjectStore, { number, id }: Rival, sign
   await store.put(`${CLAIMS}rival-${padded(number)}-${id}`, [], signal);
 }
 
-/** @throws Error if the store has a newer format, or too many of these objects; ObjectStoreError */
+/** @throws BackupError if the store has a newer format, or too many of these objects; ObjectStoreError */
 export async function listOwnership(store: ObjectStore, signal: AbortSignal): Promise<Ownership> {
   const found: Ownership = { claims: [], owners: [], rivals: [] };
   let count = 0;
   for await (const { key, modifiedMs } of store.list(CLAIMS, "", signal)) {
     if (++count > MAX_OBJECTS)
-      throw new Error(
+      throw new BackupError(
+        "UNUSABLE_STORE",
         `Cannot use ${store.url}: it has more than ${MAX_OBJECTS} objects below ${CLAIMS}; move away those that are not Ottla's`,
       );
     const [, format, storeId, clusterId] = /^claims\/v(\d+)-(?:([0-9a-f]{32})-([\w-]+)$)?/.exec(key) ?? [];
     if (Number(format) > FORMAT)
-      throw new Error(`Cannot use ${store.url}: its format is version ${format}, this Ottla reads up to ${FORMAT}; use a newer Ottla`);
+      throw new BackupError(
+        "UNUSABLE_STORE",
+        `Cannot use ${store.url}: its format is version ${format}, this Ottla reads up to ${FORMAT}; use a newer Ottla`,
+      );
     if (storeId !== undefined && clusterId !== undefined) found.claims.push({ key, modifiedMs, clusterId, storeId });
     const [, kind, number, id, place = 0, takenOverAt = 0] =
       /^claims\/(owner|rival)-(\d{12})-([0-9a-f]{32})(?:-(\d{1,10})-(\d{1,12}))?$/.exec(key) ?? [];

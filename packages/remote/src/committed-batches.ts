@@ -2,6 +2,7 @@ import { type BatchHeader, batches, type pb } from "@ottla/protocol";
 import { BoundedMap } from "@ottla/host";
 import type { BlobReader } from "./blobs.ts";
 import { Downloads } from "./downloads.ts";
+import { BackupError } from "./errors.ts";
 import { abortedWithin, extentsFrom, readManifest } from "./extents.ts";
 import type { IsCommitted } from "./outcomes.ts";
 import { cutOf } from "./points.ts";
@@ -42,7 +43,7 @@ export async function* committedBatches(
 }
 
 function missingOffsets(from: number, until: number): Error {
-  return new Error(`the backup lacks the offsets ${from} to ${until - 1}`);
+  return new BackupError("DAMAGED_BACKUP", `the backup lacks the offsets ${from} to ${until - 1}`);
 }
 
 /** @param aborted in order of their ends */

@@ -10,7 +10,7 @@ export { committedBatches, type StoredBatch } from "./committed-batches.ts";
 export { describeExtent, describePage, type ExtentRange, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
 export { type DownloadedExtent, Downloads } from "./downloads.ts";
 export { EarlierManifests } from "./earlier-manifests.ts";
-export { DamagedObjectError } from "./errors.ts";
+export { BackupError, type BackupErrorCode, DamagedObjectError } from "./errors.ts";
 export { abortedWithin, blobsOfUpload, emptyChain, extentsFrom, type Manifest, readManifest, readPage, sizeFrom } from "./extents.ts";
 export { findTopic } from "./find-topic.ts";
 export { logPrefix, LOGS, newDataKey, PACKS, type PointName } from "./keys.ts";

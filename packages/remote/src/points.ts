@@ -1,6 +1,6 @@
 import type { Codecs, ObjectStore } from "@ottla/host";
 import { crc32c, limits, pb } from "@ottla/protocol";
-import { DamagedObjectError } from "./errors.ts";
+import { BackupError, DamagedObjectError } from "./errors.ts";
 import { parsePointKey, type PointName, pointKey, POINTS } from "./keys.ts";
 
 const MAGIC = new TextEncoder().encode("OTTLAPNT");
@@ -26,7 +26,8 @@ export async function writePoint(
   }
   const sizeBytes = parts.reduce((sum, { length }) => sum + length, 0);
   if (sizeBytes > MAX_POINT_BYTES)
-    throw new Error(
+    throw new BackupError(
+      "POINT_TOO_LARGE",
       `Cannot write a restore point of ${sizeBytes} bytes: at most ${MAX_POINT_BYTES} can be restored; delete unused groups or schemas`,
     );
   const body = await codecs.compress("gzip", Buffer.concat(parts));
@@ -90,8 +91,8 @@ export async function listPoints(store: ObjectStore, signal: AbortSignal, afterB
   return points.sort((one, other) => one.barrier - other.barrier);
 }
 
-/** @throws Error if the point is malformed */
+/** @throws BackupError if the point is malformed */
 export function cutOf({ cut }: pb.PointPartition): pb.PartitionCut {
-  if (cut === undefined) throw new Error("Cannot use the restore point: one of its partitions has no cut");
+  if (cut === undefined) throw new BackupError("DAMAGED_BACKUP", "Cannot use the restore point: one of its partitions has no cut");
   return cut;
 }

@@ -1,6 +1,6 @@
 import { type ConsumerRecord, OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
-import { ottlaCommand } from "@ottla/protocol";
+import { ottlaCommand, streamTopic } from "@ottla/protocol";
 
 // The errors of a running stream-processing program. A program is what Kafka Streams calls an application, and a step is one of its
 // operators.
@@ -38,7 +38,7 @@ export class LostTopicError extends Error {
     super(
       evidence === "shortened"
         ? `The topic "${topic}" of program "${id}" has lost records: it was deleted and created again, or truncated by an unclean election or a restore. After a restore of the whole cluster, restart the program. Otherwise run it under a new id to recompute its results; a restart continues without the lost data`
-        : `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${id}-program" and restart the program`,
+        : `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${streamTopic(id, "program")}" and restart the program`,
     );
     this.topic = topic;
   }

@@ -1,7 +1,7 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { assert, encodeEndMarker, type pb } from "@ottla/protocol";
-import { type BlobReader, type Downloads, extentsFrom, type IsCommitted } from "@ottla/remote";
+import { BackupError, type BlobReader, type Downloads, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
@@ -57,7 +57,7 @@ export class LogRestore {
     if (log.endOffset > cut.endOffset) await this.#appender.truncateTo(cut.endOffset);
   }
 
-  /** @throws Error if the extents do not form a log that reaches the cut; DamagedObjectError, ObjectStoreError, LogFailedError */
+  /** @throws BackupError if the extents do not form a log that reaches the cut; DamagedObjectError, ObjectStoreError, LogFailedError */
   async run(): Promise<void> {
     const log = this.#log;
     const { name, cut, chain, startOffset, leaderEpoch } = this.#wanted;
@@ -73,7 +73,10 @@ export class LogRestore {
       this.#source.onWritten(downloaded.bytes.length);
     }
     if (log.endOffset !== cut.endOffset)
-      throw new Error(`its manifest has records up to offset ${log.endOffset}, but the restore point needs them up to ${cut.endOffset}`);
+      throw new BackupError(
+        "DAMAGED_BACKUP",
+        `its manifest has records up to offset ${log.endOffset}, but the restore point needs them up to ${cut.endOffset}`,
+      );
     // The first batch may begin below the start.
     if (log.startOffset < startOffset) await log.deleteRecordsTo(startOffset);
     // The snapshot is taken before the markers, so that it outlives their truncation by an attempt that continues this one.

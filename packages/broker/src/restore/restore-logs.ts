@@ -1,7 +1,7 @@
 import { forEachConcurrently, type Host, Limiter, type Logger, messageOf, onAbort } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { type BlobReader, Downloads, type IsCommitted, sizeFrom } from "@ottla/remote";
+import { BackupError, type BlobReader, Downloads, type IsCommitted, sizeFrom } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { openLogDirectory } from "../open-log-directory.ts";
 import { logName } from "../partition/environment.ts";
@@ -34,7 +34,7 @@ export interface LogsRestoreOptions {
 }
 
 /** Writes the log directory of a broker from a restore point, as if that broker had shut down cleanly.
- * @throws Error that names the partition, or the signal's reason */
+ * @throws BackupError that names the partition, or the signal's reason */
 export async function restoreLogs(options: LogsRestoreOptions): Promise<{ directoryId: Uuid; incarnation: Uuid }> {
   const { host, brokerEpoch } = options;
   options.signal.throwIfAborted();
@@ -77,7 +77,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
       try {
         if (!signal.aborted) results[at] = await job(item);
       } catch (error) {
-        stop.abort(new Error(`Cannot restore partition ${item.name}: ${messageOf(error)}`, { cause: error }));
+        stop.abort(new BackupError("PARTITION_FAILED", `Cannot restore partition ${item.name}: ${messageOf(error)}`, { cause: error }));
       }
     });
     signal.throwIfAborted();

@@ -5,6 +5,7 @@ import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient, withClusterOptions } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems, showJson } from "../output/show.ts";
+import { counted } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { bytesPerSecond } from "../records/rate.ts";
 
@@ -88,7 +89,9 @@ function drainCommand(context: CommandContext): Command {
         else await context.terminal.write(describeProgress(nodeId, options.cancel, progress));
         // The wait ends early if none of the remaining replicas can be moved.
         if (!options.cancel && options.wait && progress.replicasLeft > 0)
-          throw new Error(`Broker ${nodeId} keeps ${progress.replicasLeft} replicas that no other broker can take: start or add a broker`);
+          throw new Error(
+            `Broker ${nodeId} keeps ${counted(progress.replicasLeft, "replica")} that no other broker can take: start or add a broker`,
+          );
       });
     });
 }
@@ -127,7 +130,7 @@ async function waitUntilDrained(
     const stuckText = stuck ? `; ${progress.stuck.length} cannot move: ${stuck.message}` : "";
     const hinderedText = hindered ? `; ${progress.hindered.length} held up: ${hindered.item}, ${hindered.message}` : "";
     if (progress.replicasLeft > 0)
-      line.show(`Draining broker ${nodeId}: ${progress.replicasLeft} replicas left${stuckText}${hinderedText}`);
+      line.show(`Draining broker ${nodeId}: ${counted(progress.replicasLeft, "replica")} left${stuckText}${hinderedText}`);
   }
   return last;
 }
@@ -140,7 +143,7 @@ function describeProgress(nodeId: number, cancelled: boolean, { replicasLeft, st
     failures.length === 0
       ? ""
       : [`${failures.length} of them ${what}:\n`, ...failures.map(({ item, message }) => `  ${item}: ${message}\n`)].join("");
-  const summary = `Broker ${nodeId} is being drained: ${replicasLeft} replicas left (run this again, or follow it with --wait)\n`;
+  const summary = `Broker ${nodeId} is being drained: ${counted(replicasLeft, "replica")} left (run this again, or follow it with --wait)\n`;
   return `${summary}${listed("cannot move", stuck)}${listed("are held up", hindered)}`;
 }
 

@@ -1,7 +1,7 @@
 import { shellQuote } from "@ottla/protocol";
 import { checkTopicName } from "@ottla/settings";
-import { missingLines } from "../backup/missing.ts";
-import type { RestoredTopic } from "../backup/restore-topic.ts";
+import { missingLines } from "../restore/missing.ts";
+import type { RestoredTopic } from "../restore/restore-topic.ts";
 import { openSource, type SourceFlags } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -29,7 +29,7 @@ export async function runRestoreTopic(flags: RestoreTopicFlags, context: Command
   const cluster = clusterOptions(flags, context);
   using source = openSource(flags, context);
   // It loads the client, which other commands do without.
-  const { restoreTopic } = await import("../backup/restore-topic.ts");
+  const { restoreTopic } = await import("../restore/restore-topic.ts");
   const restored = await withClient(cluster, (ottla) =>
     restoreTopic({ ottla, source, topic, as, hasUntil: (flags.until ?? flags.point) !== undefined, acceptLoss: flags.acceptLoss, context }),
   );

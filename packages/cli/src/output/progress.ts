@@ -1,26 +1,24 @@
 import { formatBytes, formatCount } from "./size.ts";
 import type { Terminal } from "../terminal.ts";
+import { WaitingLine } from "./waiting-line.ts";
 
 const showAfterMs = 1_000;
-const redrawMs = 200;
 
 /** A progress line on standard error. It is shown only on a terminal, and only for work that takes longer than a second. */
 export class ProgressLine implements Disposable {
-  readonly #terminal: Terminal;
+  readonly #line: WaitingLine;
   readonly #label: string;
   readonly #startedMs = performance.now();
-  readonly #timer: NodeJS.Timeout | undefined;
   #records = 0;
   #bytes = 0;
   /** The number of records in all. If it is known, the line has a bar. */
   readonly #total: number | undefined;
-  #drawn = false;
 
   constructor(terminal: Terminal, label: string, totalRecords?: number) {
-    this.#terminal = terminal;
+    this.#line = new WaitingLine(terminal);
     this.#label = label;
     this.#total = totalRecords;
-    if (terminal.interactive) this.#timer = setInterval(() => this.#draw(), redrawMs).unref();
+    if (terminal.interactive) this.#line.follow(() => this.#text());
   }
 
   add(records: number, bytes: number): void {
@@ -34,22 +32,18 @@ export class ProgressLine implements Disposable {
 
   /** Clears the line, so that later output begins on an empty one. */
   end(): void {
-    clearInterval(this.#timer);
-    if (this.#drawn) this.#terminal.erase?.(0);
-    this.#drawn = false;
+    this.#line[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {
     this.end();
   }
 
-  #draw(): void {
-    if (this.elapsedMs < showAfterMs) return;
+  #text(): string | null {
+    if (this.elapsedMs < showAfterMs) return null;
     const seconds = this.elapsedMs / 1000;
     const rate = `${formatCount(this.#records / seconds)}/s, ${formatBytes(this.#bytes / seconds)}/s`;
-    this.#terminal.erase?.(0);
-    this.#terminal.error(`${this.#label} ${this.#bar()}${formatCount(this.#records)} records (${rate})`);
-    this.#drawn = true;
+    return `${this.#label} ${this.#bar()}${formatCount(this.#records)} records (${rate})`;
   }
 
   #bar(): string {

@@ -1,22 +1,19 @@
 import type { RestoreProgress } from "@ottla/node";
 import { formatAge, formatBytes, formatCount } from "../output/size.ts";
+import { WaitingLine } from "../output/waiting-line.ts";
 import type { Terminal } from "../terminal.ts";
-
-const REDRAW_MS = 200;
-/** Without a terminal every report is a line of its own. */
-const LINE_EVERY_MS = 10_000;
 
 /** Shows the progress of a restore on standard error. */
 export class RestoreProgressLine implements Disposable {
   readonly #terminal: Terminal;
-  readonly #timer: NodeJS.Timeout;
+  readonly #line: WaitingLine;
   #progress: RestoreProgress | null = null;
   #startedMs = 0;
-  #isDrawn = false;
 
   constructor(terminal: Terminal) {
     this.#terminal = terminal;
-    this.#timer = setInterval(() => this.#draw(), terminal.interactive ? REDRAW_MS : LINE_EVERY_MS).unref();
+    this.#line = new WaitingLine(terminal);
+    this.#line.follow(() => this.#text());
   }
 
   /** Whether the restore has begun to write, and so can be continued. */
@@ -36,22 +33,16 @@ export class RestoreProgressLine implements Disposable {
 
   /** Writes a line above the progress. */
   note(text: string): void {
-    this.#erase();
+    this.#line.clear();
     this.#terminal.error(`${text}\n`);
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer);
-    this.#erase();
+    this.#line[Symbol.dispose]();
   }
 
-  #erase(): void {
-    if (this.#isDrawn) this.#terminal.erase?.(0);
-    this.#isDrawn = false;
-  }
-
-  #draw(): void {
-    if (this.#progress === null) return;
+  #text(): string | null {
+    if (this.#progress === null) return null;
     const { doneBytes, totalBytes, donePartitions, totalPartitions } = this.#progress;
     const bytesPerMs = doneBytes / (performance.now() - this.#startedMs);
     const parts = [
@@ -60,8 +51,6 @@ export class RestoreProgressLine implements Disposable {
     ];
     if (doneBytes > 0 && doneBytes < totalBytes)
       parts.push(`${formatBytes(Math.round(bytesPerMs * 1000))}/s`, `${formatAge((totalBytes - doneBytes) / bytesPerMs)} left`);
-    this.#erase();
-    this.#terminal.error(`${parts.join(", ")}${this.#terminal.interactive ? "" : "\n"}`);
-    this.#isDrawn = this.#terminal.interactive;
+    return parts.join(", ");
   }
 }

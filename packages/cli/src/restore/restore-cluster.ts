@@ -4,7 +4,7 @@ import type { RestoredCluster } from "@ottla/node";
 import { shellQuote } from "@ottla/protocol";
 import type { PointChoice } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
-import { missingLines } from "../backup/missing.ts";
+import { missingLines } from "./missing.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { nodeConfig } from "../node-config.ts";

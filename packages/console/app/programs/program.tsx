@@ -1,6 +1,7 @@
 import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { streamTopic } from "@ottla/protocol";
 import { callAdmin } from "../api.ts";
 import { bytes, count, durationText, plural } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage, Table } from "../components.tsx";
@@ -21,8 +22,8 @@ interface PageData {
 export function ProgramView({ id }: { id: string }): JSX.Element {
   // The program's processes write JSON records about themselves (notes) to two internal topics: their steps, and their statistics.
   // `StatusRecords` follows one topic, and keeps the latest record of each key that has the given prefix.
-  const [processNotes] = useState(() => new StatusRecords<ProcessDescription>(`${id}-program`, "@process/"));
-  const [workNotes] = useState(() => new StatusRecords<ProcessStats>(`${id}-task-times`, "@work/"));
+  const [processNotes] = useState(() => new StatusRecords<ProcessDescription>(streamTopic(id, "program"), "@process/"));
+  const [workNotes] = useState(() => new StatusRecords<ProcessStats>(streamTopic(id, "times"), "@work/"));
   const load = async (): Promise<PageData> => {
     const [[group], lags] = await Promise.all([
       callAdmin("describeGroups", [id]),

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
+import { ownerOfStreamTopic } from "@ottla/protocol";
 import { callAdmin } from "../api.ts";
 import { count, timeText } from "../format.ts";
 import { CommandLine, ConnectionContext, Loading, ErrorMessage, Table } from "../components.tsx";
@@ -7,8 +8,6 @@ import { EmptyList } from "../empty-list.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
 
-/** The suffix of the internal topic in which a program describes itself. */
-const PROGRAM_TOPIC_SUFFIX = "-program";
 const POLL_MS = 3000;
 /** Listing topics costs Kafka the metadata of all partitions. */
 const REMOTE_POLL_MS = 30_000;
@@ -23,9 +22,7 @@ interface Row {
 /** Finds the `@ottla/streams` programs: a consumer group belongs to a program if a topic named `GROUP-program` exists. */
 async function load(): Promise<Row[]> {
   const [groups, topics] = await Promise.all([callAdmin("listGroups"), callAdmin("listTopics")]);
-  const programIds = new Set(
-    topics.flatMap((topic) => (topic.endsWith(PROGRAM_TOPIC_SUFFIX) ? [topic.slice(0, -PROGRAM_TOPIC_SUFFIX.length)] : [])),
-  );
+  const programIds = new Set(topics.flatMap((topic) => ownerOfStreamTopic(topic, "program") ?? []));
   const programs = groups.filter(({ group }) => programIds.has(group));
   const lags =
     programs.length === 0

@@ -21,13 +21,3 @@ export function restoredOffsets(block: pb.GroupOffsetsRecord, endOf: EndOf, nowM
   for (const at of block.partitions.keys()) appendOffset(restored, restoredOffset(offsetAt(block, at), endOf, nowMs));
   return restored;
 }
-
-const TIME_NOTES_SUFFIX = "-task-times";
-
-/**
- * The group of the stream application that publishes its tasks' times in a topic of this name; null for other names. The times are written
- * outside of transactions, so they may be ahead of a restore point, and would then close windows too early.
- */
-export function groupOfTimeNotes(topic: string): string | null {
-  return topic.endsWith(TIME_NOTES_SUFFIX) ? topic.slice(0, -TIME_NOTES_SUFFIX.length) : null;
-}

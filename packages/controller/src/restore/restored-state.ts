@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { Address, Host } from "@ottla/host";
 import { type Fact, metadataVersions, replicationFactor, type Topic } from "@ottla/metadata";
-import { assert, pb, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
-import { cutOf } from "@ottla/remote";
+import { assert, ownerOfStreamTopic, pb, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
+import { BackupError, cutOf } from "@ottla/remote";
 import { mergeTopicSettings } from "@ottla/settings";
 import { lastLostSchemaId, leaderEpochAfterRestore, producerIdAfterRestore } from "../cluster/clock-counters.ts";
 import { formatNodeIds, writeEvent } from "../cluster/events.ts";
@@ -12,7 +12,7 @@ import { directoryIdOf } from "../controller-directory.ts";
 import { installState } from "../install-state.ts";
 import { PendingEntry } from "../state/pending-entry.ts";
 import { State } from "../state/state.ts";
-import { type EndOf, groupOfTimeNotes, restoredGroup, restoredOffset, restoredOffsets } from "./groups.ts";
+import { type EndOf, restoredGroup, restoredOffset, restoredOffsets } from "./groups.ts";
 import { ReplicaMapping } from "./replicas.ts";
 
 /** The restored state stands for the entry that founds a cluster. Its index is also the epoch of its brokers. */
@@ -103,7 +103,7 @@ export class RestoredState {
   /** The time by which counters skip ahead. */
   readonly #clockMs: number;
 
-  /** @throws Error if the point is from a newer version, or lacks a partition */
+  /** @throws BackupError if the point is from a newer version, or lacks a partition */
   constructor(host: Host, point: pb.RestorePoint, nodes: RestoredNodes) {
     for (const fact of point.facts) checkMetadataVersionOfRecord(fact, metadataVersions);
     this.#host = host;
@@ -117,7 +117,8 @@ export class RestoredState {
     const byName = new Map(point.partitions.map((each) => [keyOf(cutOf(each)), each]));
     const partitionAt = (place: Parameters<EndOf>[0]): pb.PointPartition => {
       const found = byName.get(keyOf(place));
-      if (found === undefined) throw new Error(`Cannot use restore point ${point.barrier}: it lacks partition ${keyOf(place)}`);
+      if (found === undefined)
+        throw new BackupError("DAMAGED_BACKUP", `Cannot use restore point ${point.barrier}: it lacks partition ${keyOf(place)}`);
       return found;
     };
     this.#copyFacts((place) => cutOf(partitionAt(place)).endOffset);
@@ -200,7 +201,8 @@ export class RestoredState {
   #partitionOf(topic: Topic, { leaderEpoch }: pb.PartitionRecord, source: pb.PointPartition): RestoredPartition {
     const { groups, offsets, brokerDefaults } = this.#entry.state;
     const configs = mergeTopicSettings(brokerDefaults, topic.configs);
-    const group = groupOfTimeNotes(topic.name);
+    // A stream application writes its tasks' times outside of transactions, so they may be ahead of the point, and close windows too early.
+    const group = ownerOfStreamTopic(topic.name, "times");
     const hasTimeNotes =
       group !== null &&
       topic.partitions.length === 1 &&

@@ -1,9 +1,9 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
-import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../copy-records.ts";
-import { compileFilter } from "../filter.ts";
-import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading.ts";
+import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../reading/copy-records.ts";
+import { compileFilter } from "../filter/filter.ts";
+import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading/reading.ts";
 import { withTopic, writeCursor } from "./cursor.ts";
 import { type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
 import type { PagePlan } from "./page-plan.ts";

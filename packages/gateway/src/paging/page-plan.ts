@@ -1,8 +1,8 @@
 import type { Ottla } from "@ottla/client";
 import { assert } from "@ottla/protocol";
 import { findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
-import { compileFilter, type Filter } from "../filter.ts";
-import { ISOLATION, partitionsOf, type RecordSelection } from "../reading.ts";
+import { compileFilter, type Filter } from "../filter/filter.ts";
+import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
 import { checkTopic, type CursorBase, parseCursor, timestampIn, withTopic, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
 

@@ -2,17 +2,20 @@
 
 import { forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
-import { blobReader, blobsOfUpload, DamagedObjectError, listOwnership } from "@ottla/remote";
+import { BackupError, blobReader, blobsOfUpload, DamagedObjectError, listOwnership } from "@ottla/remote";
 import { overlapOf } from "./overlap.ts";
 
 const PARTITIONS_AT_ONCE = 32;
 const OBJECTS_AT_ONCE = 12;
 
 /** @param clusterId of an earlier attempt, which may have claimed the store; null if there was none
- * @throws Error unless the new cluster may have the store for itself */
+ * @throws BackupError unless the new cluster may have the store for itself */
 export async function checkNewStore(store: ObjectStore, source: ObjectStore, clusterId: string | null, signal: AbortSignal): Promise<void> {
   const reject = (why: string): never => {
-    throw new Error(`Cannot use ${store.url} as the store of the restored cluster: ${why}; give a new, empty prefix`);
+    throw new BackupError(
+      "UNUSABLE_STORE",
+      `Cannot use ${store.url} as the store of the restored cluster: ${why}; give a new, empty prefix`,
+    );
   };
   const overlap = overlapOf(store.url, source.url);
   if (overlap === "same") reject("it is the backup that is being restored");

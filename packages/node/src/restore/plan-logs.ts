@@ -2,7 +2,7 @@ import type { LogToRestore } from "@ottla/broker";
 import type { RestoredPartition } from "@ottla/controller";
 import { forEachConcurrently, messageOf } from "@ottla/host";
 import { assert } from "@ottla/protocol";
-import { type BlobReader, emptyChain, extentsFrom, readManifest, sizeFrom } from "@ottla/remote";
+import { BackupError, type BlobReader, emptyChain, extentsFrom, readManifest, sizeFrom } from "@ottla/remote";
 import { type NodeConfig, topicSettings } from "@ottla/settings";
 
 const MANIFESTS_AT_ONCE = 64;
@@ -14,7 +14,7 @@ export interface PlannedLog extends LogToRestore {
 
 /** Reads the manifests, and decides what each log has on disk.
  * @param staysTiered whether the new cluster reads the partition's older records from its own store
- * @throws Error that names the partition and the object, or the signal's reason */
+ * @throws BackupError that names the partition and the object, or the signal's reason */
 export async function planLogs(
   partitions: readonly RestoredPartition[],
   staysTiered: (partition: RestoredPartition) => boolean,
@@ -41,7 +41,7 @@ export async function planLogs(
       return { ...common, chain, startOffset, sizeBytes: await sizeFrom(read, chain.extents, startOffset) };
     } catch (error) {
       signal.throwIfAborted();
-      throw new Error(`Cannot restore partition ${name}: ${messageOf(error)}`, { cause: error });
+      throw new BackupError("PARTITION_FAILED", `Cannot restore partition ${name}: ${messageOf(error)}`, { cause: error });
     }
   };
   const logs: PlannedLog[] = [];

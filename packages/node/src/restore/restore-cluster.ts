@@ -4,6 +4,7 @@ import { newClusterId, type RestoredPartition, RestoredState } from "@ottla/cont
 import { type Address, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
 import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
 import {
+  BackupError,
   blobReader,
   choosePoint,
   type MissingOffsets,
@@ -85,14 +86,16 @@ export interface RestoredCluster {
 /**
  * Creates the data directory of a new cluster's first node from a backup. After an error or a crash, a call with the same options continues
  * the work.
- * @throws Error that names the problem and its fix, or the signal's reason
+ * @throws BackupError that names the problem and its fix, or the signal's reason
  */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
   const { nodeId, voters, brokers = voters, remoteStorageUrl = "", host = nodeHost(), logger = silentLogger } = options;
   const { signal = new AbortController().signal, config = loadNodeConfig({}).config } = options;
   for (const [role, ids] of Object.entries({ voters, brokers }))
-    if (!ids.includes(nodeId)) throw new Error(`Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);
-  if (options.untilMs !== undefined && options.point !== undefined) throw new Error("Cannot restore: give untilMs or point, not both");
+    if (!ids.includes(nodeId))
+      throw new BackupError("INVALID_OPTIONS", `Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);
+  if (options.untilMs !== undefined && options.point !== undefined)
+    throw new BackupError("INVALID_OPTIONS", "Cannot restore: give untilMs or point, not both");
   const stores: ObjectStore[] = [];
   const open = (url: string): ObjectStore | null => {
     const store = openObjectStore(host, url);
@@ -101,7 +104,8 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
   };
   try {
     const source = open(options.from);
-    if (source === null) throw new Error("Cannot restore: the URL of the backup is empty; give one such as s3://backups/shop");
+    if (source === null)
+      throw new BackupError("INVALID_OPTIONS", "Cannot restore: the URL of the backup is empty; give one such as s3://backups/shop");
     const store = open(remoteStorageUrl);
     const dataDir = resolve(options.dataDir);
     return await new Restore({ ...options, host, logger, signal, config, dataDir, brokers: [...new Set(brokers)] }, source, store).run();
@@ -129,7 +133,10 @@ class Restore {
   async run(): Promise<RestoredCluster> {
     const { host, dataDir, config, signal } = this.#options;
     if (overlapOf(dataDir, this.#source.url) === "inside")
-      throw new Error(`Cannot restore into ${dataDir}: it is inside the backup ${this.#source.url}; give a directory outside of it`);
+      throw new BackupError(
+        "UNUSABLE_TARGET",
+        `Cannot restore into ${dataDir}: it is inside the backup ${this.#source.url}; give a directory outside of it`,
+      );
     const earlier = await readUnfinishedRestore(host.disk, dataDir);
     if (earlier !== null) this.#checkSameOptions(earlier);
     const stored = await this.#readPoint(earlier);
@@ -143,7 +150,7 @@ class Restore {
     const lock = await lockDirectory(host.disk, dataDir);
     try {
       if ((await readUnfinishedRestore(host.disk, dataDir))?.clusterId !== earlier?.clusterId)
-        throw new Error(`Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
+        throw new BackupError("UNUSABLE_TARGET", `Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
       const { clusterId, storeId } = earlier ?? (await this.#begin(point));
       const { tieredBytes, expiring } = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
       return {
@@ -182,7 +189,7 @@ class Restore {
   }
 
   #cannotContinue(why: string, fix = "repeat its command, or remove the directory to start again"): Error {
-    return new Error(`Cannot continue the unfinished restore in ${this.#options.dataDir}: ${why}; ${fix}`);
+    return new BackupError("UNFINISHED_RESTORE", `Cannot continue the unfinished restore in ${this.#options.dataDir}: ${why}; ${fix}`);
   }
 
   /** An attempt that continues another keeps its point, even if the source has made newer ones. */
@@ -209,7 +216,8 @@ class Restore {
     const spareBytes = resolveMinFreeBytes(config.logMinFreeBytes, totalBytes);
     if (bytes + spareBytes <= freeBytes) return;
     const mayStayTiered = this.#store === null && partitions.some(({ tiered }) => tiered);
-    throw new Error(
+    throw new BackupError(
+      "NOT_ENOUGH_SPACE",
       `Cannot restore into ${dataDir}: it needs ${mebibytes(bytes)} for records and ${mebibytes(spareBytes)} to spare (log.min.free.bytes), but ${mebibytes(freeBytes)} are free; use a larger disk${mayStayTiered ? ", or keep tiered records off the disk with --remote-storage-url and a new prefix" : ""}`,
     );
   }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { type Disk, isMissing, readWhole, replaceFile } from "@ottla/host";
+import { BackupError } from "@ottla/remote";
 
 const FILE = "restore.json";
 /** What a directory may contain and still count as empty: its lock, a file system's own directory, and an unfinished first write. */
@@ -19,17 +20,22 @@ export interface UnfinishedRestore {
 }
 
 /** @returns null if the directory is empty or missing
- * @throws Error if it has anything but an unfinished restore */
+ * @throws BackupError if it has anything but an unfinished restore */
 export async function readUnfinishedRestore(disk: Disk, directory: string): Promise<UnfinishedRestore | null> {
   const names = await disk.list(directory).catch((error: unknown): string[] => {
     if (isMissing(error)) return [];
-    throw new Error(`Cannot restore into ${directory}: it is not a directory that this user can read; give another one`, { cause: error });
+    throw new BackupError(
+      "UNUSABLE_TARGET",
+      `Cannot restore into ${directory}: it is not a directory that this user can read; give another one`,
+      { cause: error },
+    );
   });
   const bytes = names.includes(FILE) ? await readWhole(disk, join(directory, FILE)) : null;
   if (bytes !== null) return parse(bytes, directory);
   const found = names.filter((name) => !IGNORED.has(name));
   if (found.length === 0) return null;
-  throw new Error(
+  throw new BackupError(
+    "UNUSABLE_TARGET",
     `Cannot restore into ${directory}: it is not empty (${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}); give a new directory`,
   );
 }
@@ -44,7 +50,10 @@ function parse(bytes: Uint8Array, directory: string): UnfinishedRestore {
   const texts = [value?.from, value?.clusterId, value?.remoteStorageUrl, value?.storeId];
   if (texts.every((each) => typeof each === "string") && [value?.barrier, value?.timeMs, value?.nodeId].every(Number.isSafeInteger))
     return value as UnfinishedRestore;
-  throw new Error(`Cannot continue the restore into ${directory}: ${FILE} is damaged; remove the directory and restore again`);
+  throw new BackupError(
+    "UNFINISHED_RESTORE",
+    `Cannot continue the restore into ${directory}: ${FILE} is damaged; remove the directory and restore again`,
+  );
 }
 
 export function writeUnfinishedRestore(disk: Disk, directory: string, restore: UnfinishedRestore): Promise<void> {
@@ -56,10 +65,11 @@ export async function markRestoreFinished(disk: Disk, directory: string): Promis
   await disk.syncDirectory(directory);
 }
 
-/** @throws Error if the directory is being restored */
+/** @throws BackupError if the directory is being restored */
 export async function rejectUnfinishedRestore(disk: Disk, directory: string): Promise<void> {
   if (!(await disk.exists(join(directory, FILE)))) return;
-  throw new Error(
+  throw new BackupError(
+    "UNFINISHED_RESTORE",
     `Cannot use data directory ${directory}: its restore has not finished (${FILE}); run the same ottla restore command again to continue it`,
   );
 }

@@ -1,6 +1,6 @@
 import { type Admin, OptionError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { ottlaCommand } from "@ottla/protocol";
+import { ottlaCommand, streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { dateText } from "../program/dates.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
@@ -32,7 +32,7 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
   if (changedMs === null || (await hasOffsets())) return;
   if (layout.savesOffsets && (await hasSavedOffsets(options))) return;
   const cause = layout.savesOffsets
-    ? `The group "${id}" has none, and neither has the topic "${id}-task-offsets"`
+    ? `The group "${id}" has none, and neither has the topic "${streamTopic(id, "offsets")}"`
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
   const inputs = [...layout.inputs.keys()];
   const [timestamp, date] = changedMs === "unknown" ? ["TIME", "TIME"] : [changedMs, dateText(changedMs)];

@@ -9,8 +9,9 @@ import {
   type TopicPartitionOffset,
 } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
+import { streamTopic } from "@ottla/protocol";
 import { partitionName } from "../task/input.ts";
-import { savedOffsetsTopic, type TopicLayout } from "../topics/layout.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import { warnUser } from "./warnings.ts";
 import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
 import { checkSettingsInForce } from "../topics/settings-in-force.ts";
@@ -52,7 +53,7 @@ export class SavedOffsets {
 
   constructor(options: SavedOffsetsOptions) {
     this.#options = options;
-    this.topic = savedOffsetsTopic(options.id);
+    this.topic = streamTopic(options.id, "offsets");
   }
 
   /** Creates the topic if it does not exist. */

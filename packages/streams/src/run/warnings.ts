@@ -1,9 +1,10 @@
 import type { Ottla, TopicPartition } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
+import { streamTopic } from "@ottla/protocol";
 import type { Plan } from "../program/plan.ts";
 import { programNamesOf } from "../program/versions.ts";
 import { partitionName } from "../task/input.ts";
-import { savedOffsetsTopic, type TopicLayout } from "../topics/layout.ts";
+import type { TopicLayout } from "../topics/layout.ts";
 import type { RunSettings } from "../run-options.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
@@ -55,7 +56,7 @@ export function warnOfTombstones({ changelogs }: TopicLayout, id: string, logger
 /** Warns that partitions continue at the copy of their offsets. Kafka's tools reset only the group, and leave no trace once that is gone. */
 export function warnOfSavedOffsets(partitions: readonly TopicPartition[], id: string, logger: Logger): void {
   const what = `the group's offsets of ${partitions.map(partitionName).join(", ")} have expired or were deleted`;
-  const text = `${what}, so the program continues where it had stopped, according to "${savedOffsetsTopic(id)}". If you have reset them since then, or created the topic again, stop the program and reset them again`;
+  const text = `${what}, so the program continues where it had stopped, according to "${streamTopic(id, "offsets")}". If you have reset them since then, or created the topic again, stop the program and reset them again`;
   warnUser(logger, id, {}, text);
 }
 

@@ -1,4 +1,5 @@
 import { type Consumer, type GroupMember, json, type Ottla, type Producer, type ReceivedRecord, type Topic, topic } from "@ottla/client";
+import { streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
 import type { Progress, TaskNote } from "./task-notes.ts";
@@ -34,7 +35,7 @@ interface WrittenNote extends WrittenProgress {
 /** The compacted topic in which the processes of a program publish notes: records with the progress of each task (see {@link TaskNote}).
  * @param id the id of the program */
 export function noteTopic<V>(id: string): Topic<V, string> {
-  return topic(`${id}-task-times`, json<V>());
+  return topic(streamTopic(id, "times"), json<V>());
 }
 
 /** Creates the topic of the notes if it does not exist. */

@@ -1,5 +1,6 @@
 import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import { streamTopic } from "@ottla/protocol";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { MissingTopicError } from "../errors.ts";
@@ -54,11 +55,6 @@ export interface Changelog {
 export function committedPosition(changelog: Changelog, partition: number, offset: number, writtenMs: number): ChangelogPosition {
   const leaderEpoch = changelog.leaderEpochOf(partition);
   return { changelog: changelog.id, offset, writtenMs, ...(leaderEpoch >= 0 && { history: { leaderEpoch, endOffset: offset + 1 } }) };
-}
-
-/** @param id the id of the program */
-export function savedOffsetsTopic(id: string): string {
-  return `${id}-task-offsets`;
 }
 
 /** How long compaction is asked to keep the tombstones of a changelog. */
@@ -123,13 +119,14 @@ export async function prepareTopics(
       inputs.set(prefixed(name), { stage, name, partitions, isInternal: true });
       needed.push({ name: prefixed(name), partitions, configs: internalTopicConfigs });
     }
-    for (const { name } of stage.stores) needed.push({ name: `${prefixed(name)}-changelog`, partitions, configs: changelogConfigs });
+    for (const { name } of stage.stores)
+      needed.push({ name: streamTopic(prefixed(name), "changelog"), partitions, configs: changelogConfigs });
     const existing = await createOwnTopics(ottla, needed);
     checkPartitionCounts(existing, needed);
     for (const topic of existing) ownTopics.set(topic.name, topic.id);
     const inForce = isOnKafka ? await checkSettingsInForce(admin, clock, needed) : null;
     for (const store of stage.stores) {
-      const name = `${prefixed(store.name)}-changelog`;
+      const name = streamTopic(prefixed(store.name), "changelog");
       const leaderEpochOf = (partition: number): number => admin.knownLeaderEpoch({ topic: name, partition });
       const retention = inForce === null ? TOMBSTONE_RETENTION_MS : inForce.get(name)?.["delete.retention.ms"];
       // Redpanda reports -1 if it keeps tombstones forever.
@@ -141,7 +138,7 @@ export async function prepareTopics(
   }
   return {
     isOnKafka,
-    savesOffsets: isOnKafka || listed.has(savedOffsetsTopic(id)),
+    savesOffsets: isOnKafka || listed.has(streamTopic(id, "offsets")),
     inputs,
     ownTopicIds: ownTopics,
     externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),

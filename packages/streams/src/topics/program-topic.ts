@@ -1,4 +1,5 @@
 import { json, type Ottla, type Topic, topic } from "@ottla/client";
+import { streamTopic } from "@ottla/protocol";
 import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
 
 /**
@@ -7,7 +8,7 @@ import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
  * @param id the id of the program
  */
 export function programTopic<V>(id: string): Topic<V, string> {
-  return topic(`${id}-program`, json<V>());
+  return topic(streamTopic(id, "program"), json<V>());
 }
 
 /** Creates the topic if it does not exist. */

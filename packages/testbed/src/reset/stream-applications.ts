@@ -1,11 +1,8 @@
 import type { GroupListing, Ottla, TopicDescription } from "@ottla/client";
+import { streamTopic, ownerOfStreamTopic } from "@ottla/protocol";
 
 /** An application of `@ottla/streams` that has state lists its own topics in `ID-program`, each under a key with this prefix. */
-const PROGRAM_SUFFIX = "-program";
 const OWN_TOPIC_PREFIX = "@topic/";
-const TIMES_SUFFIX = "-task-times";
-/** Only on the Kafka transport. An application without state has this topic too, which a reset then empties like any other. */
-const OFFSETS_SUFFIX = "-task-offsets";
 
 /**
  * Deletes the internal topics of stream applications that have stopped. Emptying them is not enough: an application trusts its local state
@@ -18,7 +15,7 @@ export async function deleteStoppedApplications(
   groups: readonly GroupListing[],
 ): Promise<TopicDescription[]> {
   const others = new Map(topics.map((topic) => [topic.name, topic]));
-  const ids = topics.flatMap(({ name }) => (name.endsWith(PROGRAM_SUFFIX) ? name.slice(0, -PROGRAM_SUFFIX.length) : []));
+  const ids = topics.flatMap(({ name }) => ownerOfStreamTopic(name, "program") ?? []);
   for (const id of ids) {
     const existing = (await ownTopics(ottla, id)).filter((name) => others.delete(name));
     const isRunning = groups.some(({ group, members }) => group === id && members > 0);
@@ -29,11 +26,11 @@ export async function deleteStoppedApplications(
 
 /** Empty for an application without state, and for a topic of the user whose name just has the same ending. */
 async function ownTopics(ottla: Ottla, id: string): Promise<string[]> {
-  await using consumer = ottla.consumer({ assign: [id + PROGRAM_SUFFIX], until: "end" });
+  await using consumer = ottla.consumer({ assign: [streamTopic(id, "program")], until: "end" });
   const listed: string[] = [];
   for await (const { key } of consumer) {
     const text = String(key);
     if (text.startsWith(OWN_TOPIC_PREFIX)) listed.push(text.slice(OWN_TOPIC_PREFIX.length));
   }
-  return listed.length === 0 ? [] : [...listed, id + TIMES_SUFFIX, id + OFFSETS_SUFFIX, id + PROGRAM_SUFFIX];
+  return listed.length === 0 ? [] : [...listed, streamTopic(id, "times"), streamTopic(id, "offsets"), streamTopic(id, "program")];
 }

@@ -2,7 +2,7 @@ import type { DescEnum, DescExtension, DescField, DescMessage, Registry } from "
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
-import { checkReach, isOptional, messageOf, searchCost, typeText, valueWireType } from "./messages.ts";
+import { checkReach, isOptional, shortMessageOf, searchCost, typeText, valueWireType } from "./messages.ts";
 import { scalarOf } from "./scalars.ts";
 
 const numbered = new WeakMap<DescMessage, Map<number, DescField>>();
@@ -100,6 +100,6 @@ export function checkBytes(type: DescMessage, bytes: Uint8Array, registry: Regis
     message(type, new BinaryReader(bytes), null);
   } catch (cause) {
     const where = path.length === 0 ? "" : ` at ${path.slice(0, 20).join(".")}`;
-    throw new ValueError(`Cannot read ${type.typeName}${where}: ${messageOf(cause)}`, { cause });
+    throw new ValueError(`Cannot read ${type.typeName}${where}: ${shortMessageOf(cause)}`, { cause });
   }
 }

@@ -15,7 +15,7 @@ import {
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
 import { checkBytes } from "./check-bytes.ts";
-import { checkReach, messageOf, searchCost } from "./messages.ts";
+import { checkReach, shortMessageOf, searchCost } from "./messages.ts";
 import { scalarOf } from "./scalars.ts";
 
 const recursionLimit = schemaLimits.valueNesting;
@@ -26,7 +26,7 @@ export function bytesToJson(type: DescMessage, bytes: Uint8Array, registry: Regi
     // With zeros and empty lists, so that a search for them finds the record.
     return toJsonString(type, fromBinary(type, bytes, { recursionLimit }), { registry, alwaysEmitImplicit: true });
   } catch (cause) {
-    throw new ValueError(`Cannot read ${type.typeName}: ${messageOf(cause)}`, { cause });
+    throw new ValueError(`Cannot read ${type.typeName}: ${shortMessageOf(cause)}`, { cause });
   }
 }
 
@@ -37,7 +37,7 @@ export function jsonToBytes(type: DescMessage, json: string, registry: Registry)
     const exact = withDigits(type, value, quoted === json ? value : JSON.parse(quoted), registry);
     return toBinary(type, fromJson(type, exact as JsonValue, { registry, recursionLimit }));
   } catch (cause) {
-    throw new ValueError(`Cannot write ${type.typeName}: ${messageOf(cause)}`, { cause });
+    throw new ValueError(`Cannot write ${type.typeName}: ${shortMessageOf(cause)}`, { cause });
   }
 }
 
@@ -103,7 +103,7 @@ function checkString(field: DescField | DescExtension, text: string): void {
   } catch (cause) {
     const names = field.enum?.values.slice(0, 20).map(({ name }) => name);
     const reason =
-      names === undefined ? messageOf(cause) : `${JSON.stringify(text.slice(0, 40))} is not one of its values (${names.join(", ")})`;
+      names === undefined ? shortMessageOf(cause) : `${JSON.stringify(text.slice(0, 40))} is not one of its values (${names.join(", ")})`;
     throw new Error(`${field.toString()}: ${reason}`, { cause });
   }
 }

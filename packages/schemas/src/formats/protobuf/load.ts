@@ -6,7 +6,7 @@ import { schemaLimits } from "../limits.ts";
 import type { SchemaSource } from "../schema.ts";
 import { commonFiles, wellKnownFiles } from "./built-in.ts";
 import { checkBytes } from "./check-bytes.ts";
-import { messageOf } from "./messages.ts";
+import { shortMessageOf } from "./messages.ts";
 import { declareNames, messagesIn, Name, resolveNames } from "./names.ts";
 import { forOptions, setCustomOptions, setStandardOptions, type UndeclaredOptions } from "./options.ts";
 import { type ParsedText, parseText } from "./parse-text.ts";
@@ -39,7 +39,7 @@ export function load({ text, references }: Pick<SchemaSource, "text" | "referenc
       throw new SchemaError("no .proto text has the messages of this descriptor in the same order; send the text");
     return { ...second, text: printFile(second, false) };
   } catch (cause) {
-    throw new SchemaError(`Invalid Protobuf schema: ${messageOf(cause)}`, { cause });
+    throw new SchemaError(`Invalid Protobuf schema: ${shortMessageOf(cause)}`, { cause });
   }
 }
 
@@ -134,7 +134,7 @@ class Loader {
     try {
       return this.load(name, text).file;
     } catch (cause) {
-      throw new SchemaError(`in ${name}: ${messageOf(cause)}`, { cause });
+      throw new SchemaError(`in ${name}: ${shortMessageOf(cause)}`, { cause });
     }
   }
 

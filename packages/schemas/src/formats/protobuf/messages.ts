@@ -73,6 +73,6 @@ export function typeText(field: DescField | DescExtension): string {
   return `${field.fieldKind === "list" ? "repeated " : ""}${valueWireType(field) === 3 ? "group " : ""}${value}`;
 }
 
-export function messageOf(error: unknown): string {
+export function shortMessageOf(error: unknown): string {
   return messageOf(error).slice(0, 1000);
 }

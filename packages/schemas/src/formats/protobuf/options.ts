@@ -2,7 +2,7 @@ import { create, type DescExtension, type DescMessage, fromBinary, type Message,
 import { fromText, toText } from "@bufbuild/protobuf/txtpb";
 import { SchemaError } from "../errors.ts";
 import { checkBytes } from "./check-bytes.ts";
-import { checkReach, messageOf, reachable } from "./messages.ts";
+import { checkReach, shortMessageOf, reachable } from "./messages.ts";
 import type { Name } from "./names.ts";
 import type { Declaration, ParsedText, WrittenOption } from "./parse-text.ts";
 
@@ -75,7 +75,7 @@ function merge(owner: Declaration, schema: DescMessage, options: readonly Writte
     try {
       return toBinary(schema, fromText(schema, `${name.join(" { ")}: ${value}${" }".repeat(name.length - 1)}`, { registry }));
     } catch (cause) {
-      throw new SchemaError(`the option ${name.join(".").slice(0, 200)} is invalid: ${messageOf(cause)}`, { cause });
+      throw new SchemaError(`the option ${name.join(".").slice(0, 200)} is invalid: ${shortMessageOf(cause)}`, { cause });
     }
   });
   owner.options = fromBinary(schema, Buffer.concat([toBinary(schema, owner.options ?? create(schema)), ...parts]));

@@ -9,7 +9,7 @@ import {
   unescape,
   UsageError,
 } from "@ottla/records";
-import { Parameters } from "./parameters.ts";
+import { Parameters } from "../http/parameters.ts";
 
 const parameterNames = [
   "format",

@@ -12,7 +12,7 @@ import {
   UsageError,
 } from "@ottla/records";
 import { type ResumePosition, topicTagOf } from "./event-position.ts";
-import { type Filter, compileFilter } from "./filter.ts";
+import { type Filter, compileFilter } from "../filter/filter.ts";
 import { holdBatches } from "./read-budget.ts";
 
 export const ISOLATION = "read_committed";

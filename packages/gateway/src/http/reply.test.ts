@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { inputRecords } from "@ottla/records";
 import { expect, test } from "vitest";
 import { failureOf, urlWording } from "./reply.ts";
-import { formatOf } from "./write-format.ts";
+import { formatOf } from "../writing/write-format.ts";
 
 /** The hints about a body, followed by the error. */
 async function messagesAbout(query: string, body: string): Promise<(string | undefined)[]> {

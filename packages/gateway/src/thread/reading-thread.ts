@@ -1,8 +1,8 @@
 import type { Worker } from "node:worker_threads";
 import { acceptAtPort, type Clock, delay, type Network, NetworkError, onAbort, type Session, ThreadFile, type Timer } from "@ottla/host";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
-import type { ConnectedClient } from "./callers.ts";
-import { encodeThrough, type ThreadEncoder } from "./encoding-session.ts";
+import type { ConnectedClient } from "../callers.ts";
+import { encodeThrough, type ThreadEncoder } from "../writing/encoding-session.ts";
 import {
   OUTPUT_SERVICE,
   type ReadingTask,
@@ -12,7 +12,7 @@ import {
   REGISTRY_SERVICE,
   type TaskMessage,
 } from "./reading-task.ts";
-import { answerRegistryRequest } from "./registry-relay.ts";
+import { answerRegistryRequest } from "../registry/registry-relay.ts";
 
 /** How long the thread is kept alive after its last task. */
 const IDLE_MS = 30_000;

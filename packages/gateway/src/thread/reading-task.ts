@@ -1,8 +1,8 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Encoding } from "@ottla/records";
-import type { RemoteCluster } from "./callers.ts";
-import type { PagePlan } from "./paging/page-plan.ts";
-import type { ReadPlan } from "./reading.ts";
+import type { RemoteCluster } from "../callers.ts";
+import type { PagePlan } from "../paging/page-plan.ts";
+import type { ReadPlan } from "../reading/reading.ts";
 
 /** A read request that the main thread hands to the worker of ReadingThread. */
 export interface ReadingTask {

@@ -4,12 +4,12 @@ import { Ottla } from "@ottla/client";
 import { NetworkError, nodeHost, PortNetwork, type Session, silentLogger } from "@ottla/host";
 import { RecordDecoder, RecordEncoder } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
-import { copyRecords, type ResponseOutput } from "./copy-records.ts";
-import { serveEncoding } from "./encoding-session.ts";
-import { copyPage } from "./paging/copy-page.ts";
+import { copyRecords, type ResponseOutput } from "../reading/copy-records.ts";
+import { serveEncoding } from "../writing/encoding-session.ts";
+import { copyPage } from "../paging/copy-page.ts";
 import { OUTPUT_SERVICE, UNEXPECTED_ERROR_CODE, CPU_TIME_SERVICE, type TaskMessage, REGISTRY_SERVICE } from "./reading-task.ts";
-import { registryThrough } from "./registry-relay.ts";
-import { failureOf } from "./reply.ts";
+import { registryThrough } from "../registry/registry-relay.ts";
+import { failureOf } from "../http/reply.ts";
 
 const host = nodeHost();
 /** A placeholder: every session goes through the message port to the main thread, whatever its address. */

@@ -2,6 +2,7 @@ import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } fr
 import { forEachConcurrently, messageOf, nodeHost } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import {
+  BackupError,
   blobReader,
   committedBatches,
   cutOf,
@@ -20,7 +21,7 @@ import { counted, isoTime } from "../output/size.ts";
 import { type Checkpoint, Checkpoints, type Origin } from "./checkpoints.ts";
 import { copyPartition, ForeignRecordsError } from "./copy-partition.ts";
 import { type Chunk, recordChunks } from "./record-chunks.ts";
-import type { BackupSource } from "./source.ts";
+import type { BackupSource } from "../backup/source.ts";
 import { type ChangedConfig, isOn, topicConfigs } from "./topic-configs.ts";
 
 /** Each may hold a decompressed batch of 64 MiB. */
@@ -63,7 +64,10 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
   const exists = (await admin.listTopics({ signal })).includes(as);
   const unfinished = exists ? await checkpoints.load(signal) : null;
   const refuse = (why: string): Error =>
-    new Error(`Cannot restore "${restore.topic}" as "${as}": ${why}; choose another name with --as, or first run ottla topic delete ${as}`);
+    new BackupError(
+      "UNUSABLE_TARGET",
+      `Cannot restore "${restore.topic}" as "${as}": ${why}; choose another name with --as, or first run ottla topic delete ${as}`,
+    );
   if (exists && unfinished === null) throw refuse("that topic exists");
 
   const { name, earlierTopicMs } = await choose(restore, unfinished?.origin, refuse);
@@ -137,7 +141,8 @@ async function choose(
   const onLongSearch = (): void => terminal.error(`Searching ${counted(points.length, "restore point")} for the topic\n`);
   const found = await findTopic({ store, codecs, points, name: topic, onLongSearch }, signal);
   if (found === undefined)
-    throw new Error(
+    throw new BackupError(
+      "NO_RESTORE_POINT",
       `No restore point up to ${isoTime(newest.timeMs)} in ${store.url} has a topic "${topic}"; see ottla backup list --topics`,
     );
   if (unfinished !== undefined && !isSamePoint(found.point, unfinished.point)) throw refuseUnfinished(unfinished);
@@ -176,7 +181,8 @@ async function copyTopic(
   const ends = new Map((await ottla.admin().listOffsets(queries, { signal })).map(({ partition, offset }) => [partition, offset]));
   const saved = new Map(checkpoints.map((checkpoint) => [checkpoint.partition, checkpoint]));
   const partitions = topic.partitions.map(({ partition, stored }) => {
-    if (stored === undefined) throw new Error(`Cannot restore ${topic.name}-${partition}: the restore point has no cut for it`);
+    if (stored === undefined)
+      throw new BackupError("DAMAGED_BACKUP", `Cannot restore ${topic.name}-${partition}: the restore point has no cut for it`);
     const checkpoint = saved.get(partition) ?? { partition, records: 0, sourceOffset: 0 };
     return { partition, stored, checkpoint, from: Math.max(cutOf(stored).startOffset, checkpoint.sourceOffset) };
   });
@@ -207,7 +213,9 @@ async function copyTopic(
         stop.abort(
           error instanceof ForeignRecordsError
             ? new ForeignRecordsError(`${as}-${partition}: ${error.message}`)
-            : new Error(`Cannot restore ${topic.name}-${partition} from offset ${next} on: ${messageOf(error)}`, { cause: error }),
+            : new BackupError("PARTITION_FAILED", `Cannot restore ${topic.name}-${partition} from offset ${next} on: ${messageOf(error)}`, {
+                cause: error,
+              }),
         );
         throw signal.reason;
       }

@@ -1,7 +1,7 @@
 import type { SchemaRegistryOptions } from "@ottla/client";
 import type { RegistryRequest } from "@ottla/schemas";
-import type { Caller } from "./callers.ts";
-import { READ_ONLY_CONSOLE } from "./read-only.ts";
+import type { Caller } from "../callers.ts";
+import { READ_ONLY_CONSOLE } from "../admin/read-only.ts";
 
 type RegistryResponse = Awaited<ReturnType<Caller["registry"]>>;
 

@@ -12,11 +12,11 @@ import {
   type SourceBytes,
   UnsentLines,
 } from "@ottla/records";
-import { bodyOf } from "./body.ts";
-import type { BodyMemory } from "./body-budget.ts";
-import type { ConnectedClient } from "./callers.ts";
-import type { ReadingThread } from "./reading-thread.ts";
-import { type Failure, failureOf, urlWording } from "./reply.ts";
+import { bodyOf } from "../http/body.ts";
+import type { BodyMemory } from "../http/body-budget.ts";
+import type { ConnectedClient } from "../callers.ts";
+import type { ReadingThread } from "../thread/reading-thread.ts";
+import { type Failure, failureOf, urlWording } from "../http/reply.ts";
 import { formatOf, writeOptionsOf } from "./write-format.ts";
 
 /** The largest CSV table that is buffered whole to detect its numeric columns. */

@@ -2,16 +2,16 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, delay } from "@ottla/host";
 import { type RecordPart, UsageError } from "@ottla/records";
-import type { ConnectedClient } from "./callers.ts";
+import type { ConnectedClient } from "../callers.ts";
 import { copyRecords, type ResponseOutput } from "./copy-records.ts";
 import { endEvent, EventPosition, parseResumePosition } from "./event-position.ts";
-import { copyPage } from "./paging/copy-page.ts";
-import { planPage } from "./paging/page-plan.ts";
-import { Parameters } from "./parameters.ts";
+import { copyPage } from "../paging/copy-page.ts";
+import { planPage } from "../paging/page-plan.ts";
+import { Parameters } from "../http/parameters.ts";
 import { planRead } from "./reading.ts";
-import type { ReadingTask } from "./reading-task.ts";
-import { ReadingThread } from "./reading-thread.ts";
-import { acceptsEvents, prepareStream } from "./streamed-response.ts";
+import type { ReadingTask } from "../thread/reading-task.ts";
+import { ReadingThread } from "../thread/reading-thread.ts";
+import { acceptsEvents, prepareStream } from "../http/streamed-response.ts";
 
 /** The most records that a request searches in the main thread, which takes some milliseconds. The rest is read in a worker thread. */
 const MAX_RECORDS_IN_MAIN_THREAD = 2000;

@@ -3,11 +3,11 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type Clock, deadline } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
-import { BodyBudget } from "./body-budget.ts";
-import { readJsonBody } from "./body.ts";
-import type { Caller } from "./callers.ts";
-import { crossOriginError, crossOriginHeaders } from "./origin.ts";
-import { failureOf } from "./reply.ts";
+import { BodyBudget } from "../http/body-budget.ts";
+import { readJsonBody } from "../http/body.ts";
+import type { Caller } from "../callers.ts";
+import { crossOriginError, crossOriginHeaders } from "../http/origin.ts";
+import { failureOf } from "../http/reply.ts";
 
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
 /** Room for the largest schema, escaped or in base64. */

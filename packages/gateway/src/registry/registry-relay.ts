@@ -2,8 +2,8 @@
 // each way.
 import { messageOf, NetworkError, type Session } from "@ottla/host";
 import type { RegistryRequest, RegistryTransport } from "@ottla/schemas";
-import type { Caller } from "./callers.ts";
-import { failureOf } from "./reply.ts";
+import type { Caller } from "../callers.ts";
+import { failureOf } from "../http/reply.ts";
 
 const UNAVAILABLE = 503;
 
