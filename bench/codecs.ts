@@ -2,7 +2,7 @@
 // bytes, in each format. Schemas are cached, so no request is timed. All three validate JSON. On Node.js 24, a process for each figure.
 // --rounds N  --seconds S: for each figure (0.5)
 import { join } from "node:path";
-import { parseSchema } from "@ottla/schemas";
+import { parseSchema } from "@ottla/schemas/internal";
 import { ClusterProcesses } from "../test/rigs/cluster-processes.ts";
 import { installNpmRegistryClients } from "../test/compat/rig/install.ts";
 import { runTool } from "../test/compat/rig/run-tool.ts";

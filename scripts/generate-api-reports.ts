@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { basename, join } from "node:path";
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from "@microsoft/api-extractor";
 import { publicPackages } from "./support/public-packages.ts";
+import { publishTypes } from "./support/publish-types.ts";
 import { writeGenerated } from "./support/write-generated.ts";
 
 const REPORTED = ["@ottla/client", "@ottla/streams", "@ottla/schemas", "@ottla/node", "@ottla/test", "@ottla/host", "@ottla/runtime"];
@@ -15,7 +16,8 @@ const directories = packages.filter(({ manifest }) => REPORTED.includes(manifest
 const internal = packages.map(({ manifest }) => manifest.name).filter((name) => !REPORTED.includes(name));
 
 // API Extractor reads declarations, which must be those of the current sources.
-execFileSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b", ...directories], { stdio: "inherit" });
+execFileSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b"], { cwd: root, stdio: "inherit" });
+await publishTypes();
 
 // Inside the repository, where the names of the packages resolve.
 mkdirSync(join(root, "node_modules/.cache"), { recursive: true });

@@ -148,11 +148,11 @@ function forbidden(file: string, name: string, pack: PackageFiles, allowed: read
   if (closed !== undefined && !(isTest && (testTools.has(name) || name.startsWith("node:"))))
     return `${closed} imports nothing outside its folder`;
   if (!permitted.has(packageOf(name))) return null;
-  if (name !== packageOf(name)) return "a package is imported by its name, without a path";
-  if (name === pack.name) return "a package imports its own files by relative path";
+  if (name.replace(/\/internal$/, "") !== packageOf(name)) return "a package is imported by its name, without a path";
+  if (packageOf(name) === pack.name) return "a package imports its own files by relative path";
   // Any test may run on a simulated machine.
   if (isTest && name === "@ottla/host") return null;
-  return allowed.includes(name) ? null : `${pack.name} may import ${allowed.join(", ") || "no other package"}`;
+  return allowed.includes(packageOf(name)) ? null : `${pack.name} may import ${allowed.join(", ") || "no other package"}`;
 }
 
 /** The compiler builds what package.json names, no more and no less. */

@@ -1,20 +1,17 @@
-import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { existsSync } from "node:fs";
 import { build, type Plugin } from "esbuild";
 import { bundled, readingWorker, registryWorker, withoutPlugins } from "./bundle-command.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOf } from "./licences.ts";
+import { replace } from "./replace.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Dependencies that exist only as ES modules. Jest cannot load those, so the package that uses them contains them. */
 const contained = new Set(["jose"]);
-
-/**
- * The compiler has one set of types, those of the ES module. It would refuse them in a CommonJS module, which matters only to what runs.
- */
-const commonJsTypes = '// @ts-ignore\nexport * from "./index.js";\n';
 
 /**
  * The test kit loads no other package into a test runner's sandbox, where globals may be missing or mocked. It contains the one function
@@ -25,6 +22,17 @@ const durationParserInTestKit: Plugin = {
   setup: (bundle) =>
     bundle.onResolve({ filter: /^@ottla\/runtime$/ }, ({ importer }) =>
       importer === join(root, "packages/test/src/cluster.ts") ? { path: join(root, "packages/runtime/src/duration.ts") } : null,
+    ),
+};
+
+/** The entry point `/internal` has types of its own but the same module, so that no class exists twice. */
+const withInternalExports: Plugin = {
+  name: "with-internal-exports",
+  setup: (bundle) =>
+    bundle.onLoad({ filter: /packages[\\/]\w+[\\/]src[\\/]index\.ts$/ }, async ({ path }) =>
+      existsSync(join(dirname(path), "internal.ts"))
+        ? { contents: `${await readFile(path, "utf8")}\nexport * from "./internal.ts";`, loader: "ts" }
+        : null,
     ),
 };
 
@@ -48,7 +56,7 @@ export async function bundlePackages(): Promise<void> {
     alias: {},
     inject: ["scripts/support/both-contexts.ts"],
     banner: { js: `"use strict";\n${bundled.banner.js}` },
-    plugins: [embeddedFiles(withoutPlugins, replace), durationParserInTestKit],
+    plugins: [embeddedFiles(withoutPlugins, replace), durationParserInTestKit, withInternalExports],
     metafile: true,
     write: false,
   });
@@ -58,7 +66,6 @@ export async function bundlePackages(): Promise<void> {
     await replace(path, text + licences);
     if (!path.endsWith("index.cjs")) continue;
     await replace(path.replace(/\.cjs$/, ".js"), esModule(text));
-    await replace(path.replace(/\.cjs$/, ".d.cts"), commonJsTypes);
   }
 }
 
@@ -71,12 +78,4 @@ function esModule(commonJs: string): string {
   const others = entries.flatMap((entry) => /^\.\.\.require\((.*)\)$/.exec(entry)?.[1] ?? []);
   const own = entries.filter((entry) => !entry.startsWith("..."));
   return [`export { ${own.join(", ")} } from "./index.cjs";`, ...others.map((other) => `export * from ${other};`), ""].join("\n");
-}
-
-/** Programs that load a module meanwhile find the old file or the new one, each whole. */
-async function replace(path: string, text: string): Promise<void> {
-  const unfinished = `${path}-${process.pid}`;
-  await mkdir(dirname(path), { recursive: true });
-  await writeFile(unfinished, text);
-  await rename(unfinished, path);
 }

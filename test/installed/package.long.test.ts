@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
-import { basename, dirname, join, posix } from "node:path";
+import { dirname, join, posix } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Installation, installPackedFile, root, startNode } from "./installation.ts";
@@ -34,13 +34,9 @@ test.each([
   expect(await runFile(join(installation.folder, `${name}.mjs`))).toMatch(output);
 });
 
-/** The types of the sources that the package's code was made of, and all types that the compiler may read with them. */
-async function declarations(directory: string): Promise<Set<string>> {
-  const code = await readFile(join(directory, "dist/index.cjs"), "utf8");
-  // esbuild notes above each part which source it comes from.
-  const ownSource = new RegExp(`^// packages/${basename(directory)}/src/(.+)\\.ts$`, "gm");
-  const sources = [...code.matchAll(ownSource)].map(([, source]) => `dist/${source}.d.ts`);
-  const found = new Set(["dist/index.d.ts", ...sources]);
+/** The types that the compiler may read from a package's entry points. */
+async function declarations(directory: string, entries: readonly string[]): Promise<Set<string>> {
+  const found = new Set(entries.flatMap((entry) => [`dist/${entry}.d.ts`, `dist/${entry}.d.cts`]));
   for (const file of found) {
     const text = await readFile(join(directory, file), "utf8");
     for (const [, name = ""] of text.matchAll(/(?:\bfrom|\bimport)\s*\(?\s*"(\.[^"]+)"/g))
@@ -53,8 +49,8 @@ test("each package holds its code as one module, the types, a licence, a README,
   const licence = await readFile(join(root, "LICENSE"), "utf8");
   for (const [name, files] of installation.contents) {
     const directory = join(root, "packages", name);
-    const wanted = await declarations(directory);
-    for (const file of ["index.js", "index.cjs", "index.d.cts"]) wanted.add(`dist/${file}`);
+    const wanted = await declarations(directory, ["client", "schemas"].includes(name) ? ["index", "internal"] : ["index"]);
+    for (const file of ["index.js", "index.cjs"]) wanted.add(`dist/${file}`);
     for (const file of ["package.json", "LICENSE", "README.md"]) wanted.add(file);
     if (name === "client") for (const file of ["proto/ottla/v1/client.proto", "dist/embedded-lock-worker.cjs"]) wanted.add(file);
     if (name === "runtime") for (const file of ["snappy-lz4", "zstd"]) wanted.add(`dist/embedded-${file}.cjs`);

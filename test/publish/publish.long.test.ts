@@ -152,6 +152,8 @@ describe.concurrent("from the registry", () => {
       'import { Ottla, type OttlaOptions } from "@ottla/client";',
       "// @ts-expect-error This would compile if the types were lost.",
       "export const options: OttlaOptions = { bootstrap: 9093 };",
+      "// @ts-expect-error Internal members are not published.",
+      'export type Hidden = Ottla["protocol"];',
       "console.log(Ottla.name);",
     ];
     await writeFile(join(project.cwd, "main.ts"), source.join("\n"));

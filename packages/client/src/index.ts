@@ -13,7 +13,6 @@ export type {
   User,
   UserPassword,
 } from "./admin/access/api.ts";
-export { missingRight } from "./admin/access/missing-right.ts";
 export type { CallOptions } from "./admin/call-options.ts";
 export type {
   BackupDescription,
@@ -36,9 +35,6 @@ export type {
   QuorumMember,
   Reassignment,
 } from "./admin/cluster/api.ts";
-export { summarizeCluster } from "./admin/cluster/health-summary.ts";
-export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
-export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./admin/configs/api.ts";
 export type {
   GroupConfigEntry,
@@ -83,8 +79,6 @@ export type {
   SeekTarget,
 } from "./consumer/api.ts";
 export type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
-export type { UnreadBatch } from "./consumer/unread-batch.ts";
-export { UnreadRecord } from "./consumer/unread-record.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export {
   AdminError,
@@ -113,7 +107,6 @@ export type {
 } from "./records.ts";
 export type { SecurityOptions, TlsOptions } from "./transport/security.ts";
 export type { Protocol } from "./transport/transport.ts";
-export { isSameTopicId } from "./kafka/topic-ids.ts";
 export { Ottla } from "./ottla.ts";
 export type {
   OffsetSource,
@@ -126,18 +119,62 @@ export type {
   Transaction,
   TransactionOptions,
 } from "./producer/api.ts";
-export { rejectUnknownOptions } from "./options.ts";
 export type { Delivery, ShareConsumerOptions, ShareRunOptions } from "./share/options.ts";
 export { ShareConsumer } from "./share/share-consumer.ts";
 export { Producer } from "./producer/producer.ts";
 export type { OpenTelemetryApi } from "./telemetry/api.ts";
-export type { Operation } from "./telemetry/operation.ts";
-export { Telemetry } from "./telemetry/telemetry.ts";
-export { standardSchemaValues, type StoredValues } from "./topic/stored-values.ts";
-export { bytes, encoded, json, string, writesText, type Codec, type SchemaCodec } from "./topic/codec.ts";
+export { bytes, json, string, type Codec, type SchemaCodec } from "./topic/codec.ts";
 export type { HeadersInput } from "./topic/headers.ts";
-export { RecordConverter } from "./record-converter.ts";
-export { parseSchemaRegistry } from "./topic/registry-options.ts";
-export { isStandardSchema, schemaValidator, type StandardSchema } from "./topic/standard-schema.ts";
-export { tombstoneError, topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";
+export type { StandardSchema } from "./topic/standard-schema.ts";
+export { topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";
 export type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic/topic-codec.ts";
+
+// Released before internal.ts existed. They keep working, and no others are added.
+export {
+  /** @deprecated Internal. */
+  type ClusterView,
+  /** @deprecated Internal. */
+  countTroubles,
+  /** @deprecated Internal. */
+  encoded,
+  /** @deprecated Internal. */
+  fetchClusterView,
+  /** @deprecated Internal. */
+  isSameTopicId,
+  /** @deprecated Internal. */
+  isStandardSchema,
+  /** @deprecated Internal. */
+  missingRight,
+  /** @deprecated Internal. */
+  needsPreferredElection,
+  /** @deprecated Internal. */
+  type Operation,
+  /** @deprecated Internal. */
+  parseSchemaRegistry,
+  /** @deprecated Internal. */
+  RecordConverter,
+  /** @deprecated Internal. */
+  rejectUnknownOptions,
+  /** @deprecated Internal. */
+  schemaValidator,
+  /** @deprecated Internal. */
+  standardSchemaValues,
+  /** @deprecated Internal. */
+  type StoredValues,
+  /** @deprecated Internal. */
+  summarizeCluster,
+  /** @deprecated Internal. */
+  Telemetry,
+  /** @deprecated Internal. */
+  tombstoneError,
+  /** @deprecated Internal. */
+  troubleOf,
+  /** @deprecated Internal. */
+  troubleTexts,
+  /** @deprecated Internal. */
+  type UnreadBatch,
+  /** @deprecated Internal. */
+  UnreadRecord,
+  /** @deprecated Internal. */
+  writesText,
+} from "./internal.ts";

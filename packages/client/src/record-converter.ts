@@ -13,7 +13,6 @@ type AnyTopic = Topic<unknown, unknown>;
 
 /**
  * Encodes and decodes the records of typed topics as producers and consumers do, without a connection to brokers. For @ottla/test.
- * @internal
  */
 export class RecordConverter {
   readonly #host: Pick<Runtime, "clock" | "random">;

@@ -2,7 +2,8 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin, messageOf } from "./api.ts";
 import { count } from "./format.ts";
-import { CommandLine, Loading, ErrorMessage, Table } from "./components.tsx";
+import { CommandLine, Loading, ErrorMessage } from "./components.tsx";
+import { Table } from "./table.tsx";
 import { useTarget } from "./target.ts";
 import { usePolled } from "./use-polled.ts";
 

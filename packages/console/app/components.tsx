@@ -55,41 +55,6 @@ export function Filter({ title, text, change }: { title: string; text: string; c
   return <input type="search" placeholder={title} aria-label={title} value={text} onInput={(event) => change(event.currentTarget.value)} />;
 }
 
-interface Column {
-  readonly title: string;
-  readonly isNumber?: boolean;
-}
-
-export function Table({
-  label,
-  columns,
-  stacks = false,
-  children,
-}: {
-  label: string;
-  /** Whether a phone shows the cells of a row below each other, for rows with much text. */
-  stacks?: boolean;
-  columns: readonly Column[];
-  children: ComponentChildren;
-}): JSX.Element {
-  return (
-    <div class={stacks ? "scrolls stacks" : "scrolls"} tabIndex={0} role="region" aria-label={label}>
-      <table>
-        <thead>
-          <tr>
-            {columns.map(({ title, isNumber }) => (
-              <th key={title} scope="col" class={isNumber ? "number" : ""}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>{children}</tbody>
-      </table>
-    </div>
-  );
-}
-
 /** Shows the shell command that is equivalent to a dialog or a view, with a button to copy it. */
 export function CommandLine({ text }: { text: string }): JSX.Element {
   const command = withConnectionFlags(text, useContext(ConnectionContext));

@@ -2,14 +2,10 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { count } from "./format.ts";
 import { type Order, sortRows, type SortValue } from "./sort-rows.ts";
+import { classOf, type Heading, Table } from "./table.tsx";
 
-export interface Column<Row> {
-  readonly title: string;
-  /** Numbers are aligned to the right, and the first click sorts the largest to the top. */
-  readonly isNumber?: boolean;
-  /** A phone has room for the first column and about two more. */
-  readonly hidesOnPhone?: boolean;
-  /** Without it, the table cannot be sorted by this column. */
+export interface Column<Row> extends Heading {
+  /** Without it, the table cannot be sorted by this column. The first click on numbers sorts the largest to the top. */
   sortBy?(row: Row): SortValue;
   cell(row: Row): ComponentChildren;
 }
@@ -66,43 +62,33 @@ export function SortedTable<Row>(props: Props<Row>): JSX.Element {
   const direction = order?.descending === true ? "descending" : "ascending";
   return (
     <>
-      <div ref={region} class="scrolls sorted" tabIndex={0} role="region" aria-label={label}>
-        <table>
-          <thead>
-            <tr>
-              {columns.map((column) => (
-                <th key={column.title} scope="col" class={classOf(column)} aria-sort={column === sortedColumn ? direction : undefined}>
-                  {column.sortBy === undefined ? (
-                    column.title
-                  ) : (
-                    <button type="button" onClick={() => sortBy(column)}>
-                      {column.title}
-                    </button>
-                  )}
+      <Table
+        kind="sorted"
+        label={label}
+        regionRef={region}
+        columns={columns.map((column) => ({
+          ...column,
+          sort: column === sortedColumn ? direction : undefined,
+          onClick: column.sortBy && (() => sortBy(column)),
+        }))}
+        footer={rows.length === 0 ? <p class="quiet">{empty}</p> : null}
+      >
+        {shown.map((row) => (
+          <tr key={keyOf(row)}>
+            {columns.map((column, at) =>
+              at === 0 ? (
+                <th key={column.title} scope="row" class={classOf(column)}>
+                  {column.cell(row)}
                 </th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map((row) => (
-              <tr key={keyOf(row)}>
-                {columns.map((column, at) =>
-                  at === 0 ? (
-                    <th key={column.title} scope="row" class={classOf(column)}>
-                      {column.cell(row)}
-                    </th>
-                  ) : (
-                    <td key={column.title} class={classOf(column)}>
-                      {column.cell(row)}
-                    </td>
-                  ),
-                )}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-        {rows.length === 0 ? <p class="quiet">{empty}</p> : null}
-      </div>
+              ) : (
+                <td key={column.title} class={classOf(column)}>
+                  {column.cell(row)}
+                </td>
+              ),
+            )}
+          </tr>
+        ))}
+      </Table>
       {lastPage === 0 ? null : (
         <div class="pages" role="group" aria-label={`Pages of ${label}`}>
           <span class="quiet">
@@ -118,8 +104,4 @@ export function SortedTable<Row>(props: Props<Row>): JSX.Element {
       )}
     </>
   );
-}
-
-function classOf<Row>({ isNumber, hidesOnPhone }: Column<Row>): string {
-  return `${isNumber === true ? "number" : ""} ${hidesOnPhone === true ? "hides-on-phone" : ""}`.trim();
 }

@@ -1,7 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import type { OutgoingRecord } from "@ottla/client";
 import { asBuffer, BoundedMap } from "@ottla/host";
-import type { ChosenEncoder, SchemaId, SchemaRecords, SchemaRegistry } from "@ottla/schemas";
+import type { SchemaId, SchemaRecords, SchemaRegistry } from "@ottla/schemas";
+import type { ChosenEncoder } from "@ottla/schemas/internal";
 import { advice, option } from "./advice.ts";
 import { type RecordPart, schemaIdHeaders } from "./decoded-record.ts";
 import type { Encoding, SchemaChoice } from "./encoding.ts";

@@ -1,4 +1,5 @@
-import { type ParsedSchema, parseSchema, SchemaError, type SchemaSource } from "@ottla/schemas";
+import { SchemaError, type SchemaSource } from "@ottla/schemas";
+import { type ParsedSchema, parseSchema } from "@ottla/schemas/internal";
 import { shortened } from "./errors.ts";
 import type { Job, JobOutcome, Jobs } from "./schema-jobs.ts";
 

@@ -1,4 +1,5 @@
-import type { CompatibilityPolicy, SchemaSource } from "@ottla/schemas";
+import type { SchemaSource } from "@ottla/schemas";
+import type { CompatibilityPolicy } from "@ottla/schemas/internal";
 
 /** The texts that a registry may store for a schema. */
 interface SchemaTexts {

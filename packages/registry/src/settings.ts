@@ -1,5 +1,5 @@
 import type { SchemaCatalog } from "@ottla/metadata";
-import type { CompatibilityPolicy } from "@ottla/schemas";
+import type { CompatibilityPolicy } from "@ottla/schemas/internal";
 import type { Call } from "./call.ts";
 import { RegistryError, shown } from "./errors.ts";
 import { objectOf, rejectUnsupported } from "./input.ts";

@@ -1,12 +1,7 @@
-import {
-  type OutgoingRecord,
-  RecordConverter,
-  type ReceivedRecord as ClientRecord,
-  type SchemaRegistryOptions,
-  type Topic,
-} from "@ottla/client";
+import type { OutgoingRecord, ReceivedRecord as ClientRecord, SchemaRegistryOptions, Topic } from "@ottla/client";
 import { nodeRuntime, type Runtime } from "@ottla/runtime";
 import type { PlainRecord } from "@ottla/testbed";
+import { RecordConverter } from "@ottla/client/internal";
 import { type ReceivedRecord, toReceivedRecord } from "./records.ts";
 
 type TypedTopic = Topic<unknown, unknown>;

@@ -1,4 +1,5 @@
-import { type Admin, missingRight } from "@ottla/client";
+import type { Admin } from "@ottla/client";
+import { missingRight } from "@ottla/client/internal";
 import type { CommandContext } from "../invocation.ts";
 
 /** A command cannot answer, because the cluster hides resources from the user. */

@@ -1,6 +1,7 @@
-import { type BackupDescription, type ClusterView, summarizeCluster } from "@ottla/client";
+import type { BackupDescription } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
+import { type ClusterView, summarizeCluster } from "@ottla/client/internal";
 import { backupStatusText } from "./backup-status.ts";
 import { statusText } from "./cluster-status-text.ts";
 import { command } from "./command.test.kit.ts";

@@ -1,5 +1,6 @@
-import { type ClusterView, summarizeCluster, type TransactionListing } from "@ottla/client";
+import type { TransactionListing } from "@ottla/client";
 import { expect, test } from "vitest";
+import { type ClusterView, summarizeCluster } from "@ottla/client/internal";
 import { statusText } from "./cluster-status-text.ts";
 
 const quorum = { leaderId: 1, term: 1, commitIndex: 9, firstIndex: 1, members: [] };

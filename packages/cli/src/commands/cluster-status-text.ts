@@ -1,4 +1,5 @@
-import { type ClusterSummary, type ClusterView, troubleOf } from "@ottla/client";
+import type { ClusterSummary } from "@ottla/client";
+import { type ClusterView, troubleOf } from "@ottla/client/internal";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";

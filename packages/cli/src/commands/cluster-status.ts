@@ -1,5 +1,5 @@
-import { type ClusterView, fetchClusterView, summarizeCluster } from "@ottla/client";
 import { Command } from "commander";
+import { type ClusterView, fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { MissingRightError } from "../acls/missing-right.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";

@@ -1,6 +1,7 @@
-import { type Admin, type LogDirDescription, needsPreferredElection, troubleOf, withUnreadyLeader } from "@ottla/client";
+import type { Admin, LogDirDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
+import { needsPreferredElection, troubleOf, withUnreadyLeader } from "@ottla/client/internal";
 import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts";
 import { describedTopics } from "../described-topics.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";

@@ -1,7 +1,8 @@
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Admin, type ClusterNode, fetchClusterView, summarizeCluster } from "@ottla/client";
+import type { Admin, ClusterNode } from "@ottla/client";
 import { Command } from "commander";
+import { fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { healthUnknownError } from "./cluster-status.ts";

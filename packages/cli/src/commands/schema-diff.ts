@@ -1,6 +1,6 @@
 import { escapeControlCharacters } from "@ottla/protocol";
-import type { CompatibilityPolicy, ParsedSchema } from "@ottla/schemas";
 import { Command } from "commander";
+import type { CompatibilityPolicy, ParsedSchema } from "@ottla/schemas/internal";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { showJson } from "../output/show.ts";

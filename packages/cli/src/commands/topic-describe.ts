@@ -1,5 +1,6 @@
-import { type Admin, type LogDirDescription, type LogDirPartition, type Ottla, type PartitionDescription, troubleOf } from "@ottla/client";
+import type { Admin, LogDirDescription, LogDirPartition, Ottla, PartitionDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
+import { troubleOf } from "@ottla/client/internal";
 import type { CommandContext } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";

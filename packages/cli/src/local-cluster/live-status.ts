@@ -1,11 +1,5 @@
-import {
-  type ClusterDescription,
-  countTroubles,
-  type Ottla,
-  type PartitionDescription,
-  type SecurityOptions,
-  troubleTexts,
-} from "@ottla/client";
+import type { ClusterDescription, Ottla, PartitionDescription, SecurityOptions } from "@ottla/client";
+import { countTroubles, troubleTexts } from "@ottla/client/internal";
 import { authorizationOf, type HttpPage, fetchHttpPage } from "../http-page.ts";
 import { tlsOptions } from "../open-socket.ts";
 import type { NodePlan } from "./plan.ts";

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { parseSchema, type RegistrySchema, type SchemaRegistry, type SubjectVersion } from "@ottla/schemas";
+import type { RegistrySchema, SchemaRegistry, SubjectVersion } from "@ottla/schemas";
+import { parseSchema } from "@ottla/schemas/internal";
 import { mapInChunks, unlessMissing } from "./subject.ts";
 
 export interface CopyResult {

@@ -1,5 +1,6 @@
-import { type GeneratedTypes, generateTypes, type SchemaSource } from "@ottla/schemas";
+import type { SchemaSource } from "@ottla/schemas";
 import { format } from "jsonc-parser";
+import { type GeneratedTypes, generateTypes } from "@ottla/schemas/internal";
 import { UsageError } from "../exit-codes.ts";
 
 export interface PulledSchema {

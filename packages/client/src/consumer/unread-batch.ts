@@ -25,6 +25,7 @@ export class UnreadBatch {
   /** The fields that all records of the batch share. */
   readonly #origin: SharedBatchFields;
 
+  /** @internal */
   constructor(partition: Partition, header: BatchHeader, recordCursor: RecordCursor) {
     const { bytes } = recordCursor;
     this.offset = header.lastOffset;

@@ -28,6 +28,7 @@ export class UnreadRecord implements ReceivedRecord {
   readonly #valueFrom: number;
   readonly #valueUntil: number;
 
+  /** @internal */
   constructor(origin: SharedBatchFields, cursor: RecordCursor) {
     this.offset = cursor.offset;
     this.timestamp = cursor.timestamp;

@@ -29,8 +29,7 @@ function madeUpIds(name: string): Uuid[] {
   return Array.from({ length: MADE_UP_IDS }, (_, recreations) => madeUpId(name, recreations));
 }
 
-/** Whether an id that was stored earlier is that of the same topic. One from before the cluster had topic ids fits any topic of its name.
- * @internal */
+/** Whether an id that was stored earlier is that of the same topic. One from before the cluster had topic ids fits any topic of its name. */
 export function isSameTopicId(name: string, stored: string | undefined, current: string | undefined): boolean {
   return stored === current || madeUpIds(name).some((id) => stored === uuidToText(id));
 }

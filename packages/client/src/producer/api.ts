@@ -88,6 +88,7 @@ export interface ProducerOptions {
 
 /** The part of a consumer that {@link Transaction.commitOffsets} needs. */
 export interface OffsetSource {
+  commit(offsets?: readonly TopicPartitionOffset[]): Promise<void>;
   /** @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
   commitWithin(transaction: OffsetTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;

@@ -15,8 +15,7 @@ export interface OperationOptions {
   readonly onEnded: (durationS: number, error: Attributes) => void;
 }
 
-/** A span in progress, which also measures its duration for the metrics.
- * @internal */
+/** A span in progress, which also measures its duration for the metrics. */
 export class Operation {
   readonly #options: OperationOptions;
   readonly #context: object;
@@ -24,6 +23,7 @@ export class Operation {
   #headers: readonly Header[] | null = null;
   #hasEnded = false;
 
+  /** @internal */
   constructor(options: OperationOptions) {
     this.#options = options;
     this.#context = options.api.trace.setSpan(options.parent, options.span);

@@ -36,8 +36,7 @@ export interface ProcessOptions {
   readonly isJob?: boolean;
 }
 
-/** Creates the spans and metrics of one client or stream application.
- * @internal */
+/** Creates the spans and metrics of one client or stream application. */
 export class Telemetry {
   readonly lag: PartitionGauge;
   readonly stalled: PartitionGauge;

@@ -3,8 +3,9 @@ import { useContext, useState } from "preact/hooks";
 import { ownerOfStreamTopic } from "@ottla/protocol";
 import { callAdmin } from "../api.ts";
 import { count, timeText } from "../format.ts";
-import { CommandLine, ConnectionContext, Loading, ErrorMessage, Table } from "../components.tsx";
+import { CommandLine, ConnectionContext, Loading, ErrorMessage } from "../components.tsx";
 import { EmptyList } from "../empty-list.tsx";
+import { Table } from "../table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
 

@@ -1,9 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { Dialog, ErrorMessage, Filter, Loading, Table } from "../components.tsx";
+import { Dialog, ErrorMessage, Filter, Loading } from "../components.tsx";
 import { readableSetting } from "../format.ts";
 import { npxCommand } from "../shell.ts";
+import { Table } from "../table.tsx";
 import { useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
 import type { Setting } from "./cleanup.ts";
@@ -37,7 +38,11 @@ export function Settings({ topic, changed }: { topic: string; changed(): void })
       <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value === undefined ? null : (
-        <Table stacks label="Settings" columns={[{ title: "Setting" }, { title: "Value" }, { title: "Set by" }, { title: "Action" }]}>
+        <Table
+          kind="stacks"
+          label="Settings"
+          columns={[{ title: "Setting" }, { title: "Value" }, { title: "Set by" }, { title: "Action" }]}
+        >
           {value
             .filter(({ name, withoutEffect }) => !withoutEffect && name.includes(filter.trim().toLowerCase()))
             .toSorted((a, b) => Number(b.source === "topic") - Number(a.source === "topic") || a.name.localeCompare(b.name))

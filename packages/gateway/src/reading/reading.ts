@@ -1,5 +1,5 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
-import type { Consumer, Ottla, TopicDescription, TopicPartition, UnreadBatch } from "@ottla/client";
+import type { Consumer, Ottla, TopicDescription, TopicPartition } from "@ottla/client";
 import { assert, partitionOfKey, type RecordView } from "@ottla/protocol";
 import {
   type DecodedRecord,
@@ -11,6 +11,7 @@ import {
   type RecordPart,
   UsageError,
 } from "@ottla/records";
+import type { UnreadBatch } from "@ottla/client/internal";
 import { type ResumePosition, topicTagOf } from "./event-position.ts";
 import { type Filter, compileFilter } from "../filter/filter.ts";
 import { holdBatches } from "./read-budget.ts";

@@ -1,5 +1,6 @@
-import { type SchemaCodec, OptionError, rejectUnknownOptions } from "@ottla/client";
+import { type SchemaCodec, OptionError } from "@ottla/client";
 import { asBuffer, errorLogger } from "@ottla/runtime";
+import { rejectUnknownOptions } from "@ottla/client/internal";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";

@@ -1,13 +1,6 @@
-import {
-  isStandardSchema,
-  OptionError,
-  rejectUnknownOptions,
-  type SchemaCodec,
-  schemaValidator,
-  type StandardSchema,
-  standardSchemaValues,
-} from "@ottla/client";
+import { OptionError, type SchemaCodec, type StandardSchema } from "@ottla/client";
 
+import { isStandardSchema, rejectUnknownOptions, schemaValidator, standardSchemaValues } from "@ottla/client/internal";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import { fromStandardSchema } from "../formats/json-schema/from-standard-schema.ts";
 import { isObject, parseLargeIntegers, stringify } from "../formats/json-schema/json-text.ts";

@@ -1,5 +1,6 @@
 import type { DescFile, DescMessage } from "@bufbuild/protobuf";
-import { type SchemaCodec, OptionError, rejectUnknownOptions } from "@ottla/client";
+import { type SchemaCodec, OptionError } from "@ottla/client";
+import { rejectUnknownOptions } from "@ottla/client/internal";
 import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
 import { load } from "../formats/protobuf/load.ts";

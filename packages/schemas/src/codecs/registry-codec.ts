@@ -4,11 +4,11 @@ import {
   type CodecStep,
   OptionError,
   type SchemaRegistryOptions,
-  type StoredValues,
   type TopicCodec,
 } from "@ottla/client";
 import { crc32c, type Header } from "@ottla/protocol";
 import { errorLogger } from "@ottla/runtime";
+import type { StoredValues } from "@ottla/client/internal";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { SchemaCache } from "../registry/schema-cache.ts";

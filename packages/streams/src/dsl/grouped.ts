@@ -21,9 +21,11 @@ import { externalCodec } from "../program/value-codecs.ts";
 
 /** The methods of all grouped streams. `R` is the key type of the results: `K`, or `Windowed<K>` for windowed groups. */
 abstract class Countable<V, K, R> {
-  /** The internals of the grouped stream: its name, its codecs, and a way to repartition it by key. */
+  /** The internals of the grouped stream: its name, its codecs, and a way to repartition it by key.
+   * @internal */
   protected readonly internals: GroupInternals<V, K>;
 
+  /** @internal */
   constructor(internals: GroupInternals<V, K>) {
     this.internals = internals;
   }
@@ -44,7 +46,8 @@ abstract class Countable<V, K, R> {
     );
   }
 
-  /** Builds the table that holds the results. The definition names the input and the store, and says how results are computed. */
+  /** Builds the table that holds the results. The definition names the input and the store, and says how results are computed.
+   * @internal */
   protected abstract tableOf<A>(definition: AggregationDefinition<A, V, K> & SessionMerger<A>): Table<A, R>;
 }
 
@@ -57,6 +60,7 @@ abstract class Computable<V, K, R> extends Countable<V, K, R> {
     return this.tableOf(defineAggregation("aggregate", this.internals, options, adding(begin, add)));
   }
 
+  /** @internal */
   protected abstract override tableOf<A>(definition: AggregationDefinition<A, V, K>): Table<A, R>;
 }
 
@@ -69,6 +73,7 @@ export class Grouped<V, K> extends Computable<V, K, K> {
     return windows.kind === "session" ? new GroupedSessions(this.internals, windows) : new GroupedWindows(this.internals, windows);
   }
 
+  /** @internal */
   protected override tableOf<A>(definition: AggregationDefinition<A, V, K>): Table<A, K> {
     return new Table(resultTable(definition));
   }
@@ -84,6 +89,7 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
     this.#windows = windows;
   }
 
+  /** @internal */
   protected override tableOf<A>(aggregation: AggregationDefinition<A, V, K>): Table<A, Windowed<K>> {
     const windows = this.#windows;
     const definition = { ...aggregation, ...lateRecords(this.internals, windows) };
@@ -119,6 +125,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     );
   }
 
+  /** @internal */
   protected override tableOf<A>(definition: AggregationDefinition<A, V, K> & SessionMerger<A>): Table<A, Windowed<K>> {
     const options = {
       ...definition,

@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import { type Codec, json, string, writesText } from "@ottla/client";
+import { type Codec, json, string } from "@ottla/client";
 import { asBuffer } from "@ottla/host";
+import { writesText } from "@ottla/client/internal";
 import { fromLatin1, encodedText, toLatin1, latin1Encoder } from "../state/latin1.ts";
 import type { Change, Windowed } from "../record.ts";
 import { dateText, readDate } from "./dates.ts";

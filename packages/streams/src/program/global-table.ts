@@ -6,7 +6,6 @@ import { internalKeyCodec } from "./key-codecs.ts";
  * key.
  */
 export class GlobalTable<V, K = string> {
-  /** @internal */
   readonly topic: Topic<V, K>;
   /** @internal */
   readonly keys: Codec<K>;

@@ -1,4 +1,5 @@
-import { type ConsumerRecord, tombstoneError } from "@ottla/client";
+import type { ConsumerRecord } from "@ottla/client";
+import { tombstoneError } from "@ottla/client/internal";
 import type { GlobalTable } from "./global-table.ts";
 import { sourceKeyCodec } from "./key-codecs.ts";
 import type { BoundCodecs } from "./topic-codecs.ts";

@@ -1,4 +1,5 @@
-import { type Codec, type StoredValues, string, writesText } from "@ottla/client";
+import { type Codec, string } from "@ottla/client";
+import { type StoredValues, writesText } from "@ottla/client/internal";
 import { parseExactly, stringifyExactly } from "../exact-json.ts";
 import { type InternalCodec, upgraded } from "./value-codecs.ts";
 

@@ -15,6 +15,7 @@ export type Program = ProgramPart | readonly ProgramPart[];
 
 /** A stream or a table. */
 export interface ProgramPart {
+  to(topic: string): unknown;
   /** @internal */
   readonly internals: { readonly step: Step };
 }

@@ -1,5 +1,6 @@
-import { type Codec, type ConsumerRecord, tombstoneError } from "@ottla/client";
+import type { Codec, ConsumerRecord } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import { tombstoneError } from "@ottla/client/internal";
 import type { Store, StoreDefinition } from "../state/store.ts";
 import type { StepTime } from "../state/step-time.ts";
 import type { GlobalValues } from "./global-values.ts";

@@ -1,4 +1,5 @@
-import { type Codec, json, type StoredValues, string, writesText } from "@ottla/client";
+import { type Codec, json, string } from "@ottla/client";
+import { type StoredValues, writesText } from "@ottla/client/internal";
 import { parseExactly, stringifyExactly } from "../exact-json.ts";
 import { checkInstanceOnce } from "./instances.ts";
 

@@ -1,5 +1,6 @@
-import { type Ottla, ProtocolError, type Telemetry } from "@ottla/client";
+import { type Ottla, ProtocolError } from "@ottla/client";
 import { type Clock, delay, doublingMs, type Host, type Logger, messageOf } from "@ottla/host";
+import type { Telemetry } from "@ottla/client/internal";
 import type { Plan } from "../program/plan.ts";
 import type { Windowed } from "../record.ts";
 import type { DropReason, Stores } from "../program/step.ts";

@@ -1,5 +1,6 @@
-import { isSameTopicId, OptionError, type Ottla } from "@ottla/client";
+import { OptionError, type Ottla } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
+import { isSameTopicId } from "@ottla/client/internal";
 import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "../errors.ts";

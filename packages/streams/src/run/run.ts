@@ -1,5 +1,6 @@
-import { Ottla, Telemetry } from "@ottla/client";
+import { Ottla } from "@ottla/client";
 import { errorLogger, type Host, nodeHost, silentLogger } from "@ottla/host";
+import { Telemetry } from "@ottla/client/internal";
 import { planOf, type Program } from "../program/plan.ts";
 import { warnOfUnknownOptions } from "../program/unknown-options.ts";
 import { clientIdOf } from "../query-address.ts";

@@ -1,15 +1,7 @@
-import {
-  isSameTopicId,
-  json,
-  OptionError,
-  type Ottla,
-  type OutgoingRecord,
-  topic,
-  type TopicPartition,
-  type TopicPartitionOffset,
-} from "@ottla/client";
+import { json, OptionError, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay, type Logger } from "@ottla/host";
 import { streamTopic } from "@ottla/protocol";
+import { isSameTopicId } from "@ottla/client/internal";
 import { partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import { warnUser } from "./warnings.ts";

@@ -1,7 +1,8 @@
 import { setMaxListeners } from "node:events";
-import type { Consumer, Ottla, TopicPartitionOffset, UnreadBatch, Telemetry } from "@ottla/client";
+import type { Consumer, Ottla, TopicPartitionOffset } from "@ottla/client";
 import type { Clock, Logger } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
+import type { UnreadBatch, Telemetry } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { GlobalValues } from "../program/global-values.ts";
 import type { LocalState } from "../state/state.ts";

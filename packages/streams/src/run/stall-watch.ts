@@ -1,5 +1,6 @@
-import type { Telemetry, TopicPartition } from "@ottla/client";
+import type { TopicPartition } from "@ottla/client";
 import type { Clock, Timer } from "@ottla/host";
+import type { Telemetry } from "@ottla/client/internal";
 import { partitionName } from "../task/input.ts";
 import type { PendingInput } from "./pending-inputs.ts";
 

@@ -1,5 +1,6 @@
-import type { ConsumerRecord, Ottla, Telemetry } from "@ottla/client";
+import type { ConsumerRecord, Ottla } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import type { Telemetry } from "@ottla/client/internal";
 import type { Plan } from "../program/plan.ts";
 import type { GlobalValues } from "../program/global-values.ts";
 import type { LocalState } from "../state/state.ts";

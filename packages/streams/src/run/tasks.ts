@@ -1,5 +1,6 @@
-import type { Consumer, ConsumerBatch, TopicPartition, UnreadBatch } from "@ottla/client";
+import type { Consumer, ConsumerBatch, TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import type { UnreadBatch } from "@ottla/client/internal";
 import { Input, partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import type { TaskId } from "../topics/placement.ts";

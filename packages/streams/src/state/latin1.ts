@@ -1,5 +1,6 @@
 import { asBuffer } from "@ottla/host";
-import { type Codec, encoded } from "@ottla/client";
+import type { Codec } from "@ottla/client";
+import { encoded } from "@ottla/client/internal";
 
 /** Up to this length, a loop detects non-ASCII characters faster than a regular expression. */
 const SHORT_TEXT = 128;

@@ -1,4 +1,5 @@
-import { type CodecStep, encoded } from "@ottla/client";
+import type { CodecStep } from "@ottla/client";
+import { encoded } from "@ottla/client/internal";
 import type { StreamRecord } from "../record.ts";
 import type { TopicUse } from "../program/step.ts";
 import type { Output } from "./outbox.ts";

@@ -1,4 +1,5 @@
-import type { ConsumerRecord, TopicPartition, UnreadBatch } from "@ottla/client";
+import type { ConsumerRecord, TopicPartition } from "@ottla/client";
+import type { UnreadBatch } from "@ottla/client/internal";
 
 /**
  * Fetching a partition pauses when this many of its records or bytes are buffered, and resumes at half of that. While a program catches up,

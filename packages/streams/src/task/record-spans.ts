@@ -1,4 +1,5 @@
-import type { ConsumerRecord, Operation, RecordHeader, Telemetry } from "@ottla/client";
+import type { ConsumerRecord, RecordHeader } from "@ottla/client";
+import type { Operation, Telemetry } from "@ottla/client/internal";
 
 interface OpenSpan {
   readonly operation: Operation;

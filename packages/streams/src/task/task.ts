@@ -1,5 +1,6 @@
-import { type Codec, type ConsumerRecord, encoded, OptionError, tombstoneError, UnreadRecord } from "@ottla/client";
+import { type Codec, type ConsumerRecord, OptionError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import { encoded, tombstoneError, UnreadRecord } from "@ottla/client/internal";
 import { sourceKeyCodec } from "../program/key-codecs.ts";
 import { withEndlessLoopCheck } from "../program/loops.ts";
 import type { Plan, Stage } from "../program/plan.ts";

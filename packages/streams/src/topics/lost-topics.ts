@@ -1,5 +1,6 @@
-import { type Admin, isSameTopicId, type TopicDescription } from "@ottla/client";
+import type { Admin, TopicDescription } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
+import { isSameTopicId } from "@ottla/client/internal";
 import { LostTopicError } from "../errors.ts";
 
 const CHECK_MS = 10_000;

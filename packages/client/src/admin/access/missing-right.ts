@@ -12,8 +12,7 @@ interface MissingRight {
 }
 
 /** Checks whether the user lacks the right (ACL permission) to see some resources. Responses silently leave such resources out.
- * @returns null if no right is missing
- * @internal */
+ * @returns null if no right is missing */
 export async function missingRight(
   admin: Admin,
   { operation = "describe", ...what }: WantedResource,

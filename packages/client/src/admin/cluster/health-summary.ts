@@ -13,8 +13,7 @@ const LONG_OPEN_MS = 60_000;
  */
 const LONG_ENDING_MS = 10_000;
 
-/** Judges the health of a cluster, for `ottla cluster status`, `ottla cluster rolling-restart` and the console.
- * @internal */
+/** Judges the health of a cluster, for `ottla cluster status`, `ottla cluster rolling-restart` and the console. */
 export function summarizeCluster(
   { cluster, topics, quorum, directories, transactions, backup, missingRights, mayDescribeNodes, isKafka, ...view }: ClusterView,
   nowMs: number,

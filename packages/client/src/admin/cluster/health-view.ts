@@ -11,8 +11,7 @@ interface BrokerDisk extends LogDirDescription {
   readonly leastFreeBytes: number;
 }
 
-/** The responses of a cluster from which its status is computed, all fetched at the same time.
- * @internal */
+/** The responses of a cluster from which its status is computed, all fetched at the same time. */
 export interface ClusterView {
   readonly cluster: ClusterDescription;
   readonly topics: readonly TopicDescription[];
@@ -45,8 +44,7 @@ const KAFKA_PART_TIMEOUT_MS = 10_000;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
 
-/** Describes nodes, topics, controllers, transactions, disks and the backup.
- * @internal */
+/** Describes nodes, topics, controllers, transactions, disks and the backup. */
 export async function fetchClusterView(admin: Admin, options: CallOptions): Promise<ClusterView> {
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
   const isKafka = cluster.metadataIndex < 0;

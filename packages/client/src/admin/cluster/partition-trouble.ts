@@ -3,8 +3,7 @@ import type { LogDirDescription } from "./api.ts";
 
 type Trouble = "offline" | "below-min-isr" | "under-replicated";
 
-/** The worst problem of a partition, or null. A replica that is still being added does not count as missing.
- * @internal */
+/** The worst problem of a partition, or null. A replica that is still being added does not count as missing. */
 export function troubleOf({ leader, replicas, inSyncReplicas, adding, minInSync }: PartitionDescription): Trouble | null {
   if (leader < 0) return "offline";
   if (inSyncReplicas.length < minInSync) return "below-min-isr";
@@ -12,8 +11,7 @@ export function troubleOf({ leader, replicas, inSyncReplicas, adding, minInSync 
   return expected.some((nodeId) => !inSyncReplicas.includes(nodeId)) ? "under-replicated" : null;
 }
 
-/** Counts the partitions with each trouble; a partition with several counts for the worst.
- * @internal */
+/** Counts the partitions with each trouble; a partition with several counts for the worst. */
 export function countTroubles(partitions: readonly PartitionDescription[]): Record<Trouble, number> {
   const counts = { offline: 0, "below-min-isr": 0, "under-replicated": 0 };
   for (const partition of partitions) {
@@ -23,8 +21,7 @@ export function countTroubles(partitions: readonly PartitionDescription[]): Reco
   return counts;
 }
 
-/** Describes how many partitions have each trouble, the worst first.
- * @internal */
+/** Describes how many partitions have each trouble, the worst first. */
 export function troubleTexts(counts: Readonly<Record<Trouble, number>>): string[] {
   return [
     ...partitionCountTexts(counts.offline, "has no leader", "have no leader"),
@@ -38,15 +35,13 @@ export function partitionCountTexts(count: number, one: string, several: string)
   return count === 0 ? [] : [count === 1 ? `1 partition ${one}` : `${count} partitions ${several}`];
 }
 
-/** Whether another replica leads although the preferred one, the first, is in sync.
- * @internal */
+/** Whether another replica leads although the preferred one, the first, is in sync. */
 export function needsPreferredElection({ leader, replicas, inSyncReplicas }: PartitionDescription): boolean {
   const [preferred] = replicas;
   return leader >= 0 && preferred !== undefined && leader !== preferred && inSyncReplicas.includes(preferred);
 }
 
-/** Only its broker knows that an elected leader cannot lead yet, as while it copies lost records back from the object store.
- * @internal */
+/** Only its broker knows that an elected leader cannot lead yet, as while it copies lost records back from the object store. */
 export function withUnreadyLeader(
   topics: readonly TopicDescription[],
   directories: readonly LogDirDescription[],

@@ -1,5 +1,5 @@
 import { backoffMs, delay, isThenable, messageOf, onAbort } from "@ottla/runtime";
-import { ProtocolError, type ErrorName } from "@ottla/protocol";
+import { assert, type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { ClientContext } from "../../client-context.ts";
 import { ConsumeError, TransactionError } from "../../errors.ts";
 import type { Transaction } from "../../producer/api.ts";
@@ -119,6 +119,7 @@ export class ExactlyOnceRun {
   }
 
   async #fillTransaction(tx: Transaction, batch: ConsumerBatch<unknown> | null, partition: Partition, generation: number): Promise<void> {
+    assert(tx instanceof OpenTransaction, "a transaction is not from this client");
     const { client, settings, delivery, commits } = this.#options;
     const { clock } = client.cluster.host;
     if (batch !== null && settings.each === "batch") await settings.callback(batch, tx);
@@ -131,7 +132,7 @@ export class ExactlyOnceRun {
         const pending = settings.callback(record, tx);
         // Await the callback, unless it just returns the promise of its last `tx` call (`tx.lastOperation`). The commit waits for all `tx`
         // calls anyway.
-        if (isThenable(pending) && !(tx instanceof OpenTransaction && tx.lastOperation === pending)) await pending;
+        if (isThenable(pending) && tx.lastOperation !== pending) await pending;
         count++;
         if (partition.stopped || clock.monotonicMs() >= untilMs) break;
       }

@@ -64,7 +64,7 @@ export class OpenTransaction implements Transaction {
     });
   }
 
-  commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
+  commitOffsets(consumer: Pick<OffsetSource, "commitWithin">, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
     const committed = this.#runOperation("commit offsets", async () => {
       this.#operations++;
       const afterCommit = await consumer.commitWithin(this.#options.offsets, offsets);

@@ -1,0 +1,17 @@
+// @ottla/client/internal: what Ottla's other packages need beyond the public API. It may change in any version.
+export { missingRight } from "./admin/access/missing-right.ts";
+export { summarizeCluster } from "./admin/cluster/health-summary.ts";
+export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
+export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
+export type { UnreadBatch } from "./consumer/unread-batch.ts";
+export { UnreadRecord } from "./consumer/unread-record.ts";
+export { isSameTopicId } from "./kafka/topic-ids.ts";
+export { rejectUnknownOptions } from "./options.ts";
+export type { Operation } from "./telemetry/operation.ts";
+export { Telemetry } from "./telemetry/telemetry.ts";
+export { standardSchemaValues, type StoredValues } from "./topic/stored-values.ts";
+export { encoded, writesText } from "./topic/codec.ts";
+export { RecordConverter } from "./record-converter.ts";
+export { parseSchemaRegistry } from "./topic/registry-options.ts";
+export { isStandardSchema, schemaValidator } from "./topic/standard-schema.ts";
+export { tombstoneError } from "./topic/topic.ts";
