@@ -77,8 +77,8 @@ describe("the logs", () => {
   test("of a stream application's time notes are empty", async () => {
     await using at = new Machines();
     const compacted = { ...orders, configs: { "cleanup.policy": "compact" } };
-    const topics = [orders, { ...compacted, name: "app-task-times" }, { ...compacted, name: "other-task-times" }];
-    await writeBackup(at.stores, topics, { facts: [offset("app", 1)] });
+    const topics = [orders, ...["app-program", "app-task-times", "other-task-times"].map((name) => ({ ...compacted, name }))];
+    await writeBackup(at.stores, topics, { facts: [offset("app", 1), offset("other", 1)] });
     await at.restore();
     await at.start([1]);
     expect([await at.read("app-task-times"), await at.read("other-task-times")]).toEqual([[], ORDERS]);

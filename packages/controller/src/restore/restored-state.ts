@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Address, Host } from "@ottla/host";
 import { type Fact, metadataVersions, replicationFactor, type Topic } from "@ottla/metadata";
-import { assert, ownerOfStreamTopic, pb, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
+import { assert, ownerOfStreamTopic, pb, streamTopic, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
 import { BackupError, cutOf } from "@ottla/remote";
 import { mergeTopicSettings } from "@ottla/settings";
 import { lastLostSchemaId, leaderEpochAfterRestore, producerIdAfterRestore } from "../cluster/clock-counters.ts";
@@ -199,12 +199,13 @@ export class RestoredState {
   }
 
   #partitionOf(topic: Topic, { leaderEpoch }: pb.PartitionRecord, source: pb.PointPartition): RestoredPartition {
-    const { groups, offsets, brokerDefaults } = this.#entry.state;
+    const { topics, groups, offsets, brokerDefaults } = this.#entry.state;
     const configs = mergeTopicSettings(brokerDefaults, topic.configs);
     // A stream application writes its tasks' times outside of transactions, so they may be ahead of the point, and close windows too early.
     const group = ownerOfStreamTopic(topic.name, "times");
     const hasTimeNotes =
       group !== null &&
+      topics.byName(streamTopic(group, "program")) !== undefined &&
       topic.partitions.length === 1 &&
       configs.get("cleanup.policy")?.includes("compact") === true &&
       (groups.get(group) !== undefined || offsets.ofGroup(group) !== undefined);
