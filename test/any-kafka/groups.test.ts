@@ -208,6 +208,17 @@ test.each(kinds)("members with %o and until: end stop after a transaction's mark
   expect(read.sort((a, b) => a - b)).toEqual([0, 1, 2]);
 });
 
+test.each(kinds)("a member with %o and until: end stops although its pattern matches Kafka's own topics", async (options) => {
+  const [topic, group] = [await createTopic("groups", 1), uniqueName("groups")];
+  await using ottla = new Ottla({ bootstrap, protocol: "kafka" });
+  await ottla.producer().send(topic, { value: "v" });
+  await ottla.consumer({ group: `${group}-before`, topics: [topic], until: "end", ...options }).run({ eachRecord: () => {} });
+  const read = new Set<string>();
+  const topics = new RegExp(`^(${topic}|__consumer_offsets)$`);
+  for await (const record of ottla.consumer({ group, topics, until: "end", ...options })) read.add(record.topic);
+  expect([...read]).toEqual([topic]);
+});
+
 test("a service moves from kafkajs one pod at a time with the default options, and loses no record", async () => {
   const service = await Service.start();
   const [oldFirst, oldSecond] = await Promise.all([service.kafkajsPod(), service.kafkajsPod()]);

@@ -127,7 +127,7 @@ export class GroupEndDetector {
     if (expression === null) return names;
     const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
     const { topics } = await cluster.call("metadata", { case: "metadata", value }, { signal });
-    const found = topics.map(({ name }) => name).filter((name) => expression.test(name));
+    const found = topics.map(({ name }) => name).filter((name) => expression.test(name) && !cluster.traits.internalTopics.has(name));
     if (found.length > 0) return found;
     const why = `Cannot consume ${String(expression)} until the end: no topic name matches`;
     throw new ConsumeError("UNKNOWN_TOPIC_OR_PARTITION", String(expression), null, why);

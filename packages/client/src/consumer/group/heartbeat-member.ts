@@ -142,6 +142,9 @@ export class HeartbeatMember implements Member {
     let secondFullAtMs = Number.POSITIVE_INFINITY;
     let failures = 0;
     let refusedSinceMs: number | null = null;
+    // The cluster would assign its own topics too.
+    if ([...this.#traits.internalTopics].some((name) => this.#options.settings.expression?.test(name)))
+      await abortable(this.#matchTopics(signal), signal).catch(() => {});
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();
       if (startedMs >= secondFullAtMs) [isFull, secondFullAtMs] = [true, Number.POSITIVE_INFINITY];
