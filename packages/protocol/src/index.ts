@@ -61,8 +61,17 @@ export {
   type QuotaKind,
 } from "./access/names.ts";
 export { aclAsCommandArguments, formatOperation, formatPrincipal, resourceTypeWord, formatResource } from "./access/words.ts";
-export { binaryText, type BinaryType, binaryTypes, escapeControlCharacters, guessBinaryType, ottlaCommand, shellQuote } from "./browser.ts";
-export { ownerOfStreamTopic, streamTopic } from "./stream-topics.ts";
+export {
+  binaryText,
+  type BinaryType,
+  binaryTypes,
+  escapeControlCharacters,
+  guessBinaryType,
+  ottlaCommand,
+  ownerOfStreamTopic,
+  shellQuote,
+  streamTopic,
+} from "./browser.ts";
 export { checkUserName, reservedUserNames, userNameProblem } from "./user-name.ts";
 export { credentialChanges, SCRAM_ITERATIONS, SCRAM_SALT_BYTES, scramKeys, type ScramMechanism, scramMechanisms } from "./scram.ts";
 

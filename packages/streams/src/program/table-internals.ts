@@ -1,7 +1,7 @@
 import { type Codec } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
 import type { FormerValues } from "../steps/former-values.ts";
-import { Step, type Stores } from "./step.ts";
+import type { Step, Stores } from "./step.ts";
 
 /** Reads the present value of a key in one task. */
 export interface Lookup<V, K> {
