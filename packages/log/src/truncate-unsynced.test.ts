@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { delay } from "@ottla/host";
 import { batchOf, contentOf, Rig } from "./rig.test.kit.ts";
 
 const size = 70;
@@ -29,5 +30,19 @@ test.each([
       expect(found.endOffset).toBeGreaterThanOrEqual(promised);
       expect((await contentOf(rig, found)).slice(0, promised)).toEqual(content.slice(0, promised));
     }
+  }
+});
+
+test("a sync that is requested during a truncation does not make the removed offsets durable", async () => {
+  for (let afterMs = 0; afterMs < 12; afterMs += 0.5) {
+    const rig = new Rig();
+    const log = await rig.openLog(await rig.open(), "t-0", os);
+    for (const label of ["a", "b", "c"]) log.append(batchOf(label), 0);
+    await rig.host.clock.advance(100);
+    rig.disk.latencyMs = 1;
+    const flushed = delay(rig.host.clock, afterMs).then(() => log.flush());
+    await rig.run(Promise.all([log.truncateTo(2), flushed]));
+    await rig.host.clock.advance(100);
+    expect(log.durableOffset, `after ${afterMs} ms`).toBe(2);
   }
 });

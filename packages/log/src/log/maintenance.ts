@@ -199,8 +199,9 @@ export class LogMaintenance {
       try {
         await writer.idle();
         // The job saves the state with a new id before it changes a file, so that replay cannot undo the change (S5). Until then the
-        // batches that stay must no longer depend on the journal.
-        await writer.syncer.syncJournaled();
+        // batches that stay must no longer depend on the journal. And with nothing left to sync, no sync can begin during the job, and
+        // then raise the mark over removed batches.
+        await writer.syncer.syncTo(core.writtenOffset);
         await writer.idle();
         if (core.failure !== null) throw core.failure;
         assertJournal(

@@ -54,7 +54,7 @@ export class Syncer {
     this.#requestedOffset = this.#begunOffset = core.syncedMark.offset;
     this.#journaled = new JournaledWrites(core, {
       name: core.name,
-      syncJournaled: () => this.syncJournaled(),
+      syncJournaled: () => this.#syncJournaled(),
       onDurable: () => this.#onDurable(),
       onNotJournaled: (offset) => this.requestSync(offset),
     });
@@ -128,7 +128,7 @@ export class Syncer {
   }
 
   /** Resolves once the log needs none of the entries that it has given to the journal so far. */
-  syncJournaled(): Promise<void> {
+  #syncJournaled(): Promise<void> {
     const { endOffset } = this.#journaled;
     return endOffset === 0 ? Promise.resolve() : this.syncTo(endOffset);
   }

@@ -21,7 +21,7 @@ interface Cut {
 }
 
 /**
- * Durably removes the batch that contains `offset`, and all later ones. No write may be pending, and nothing may be appended meanwhile. The
+ * Durably removes the batch that contains `offset`, and all later ones. All writes must be synced, and nothing appended meanwhile. The
  * synced mark is the stored position up to which the log is synced. Recovery treats batches that are missing below the mark as damage, so
  * a mark above the cut is lowered before anything is removed.
  * @returns the new synced mark
@@ -67,31 +67,8 @@ export async function truncate(core: LogCore, offset: number): Promise<Mark> {
       files.release(open);
     }
   }
-  if (end.offset > core.syncedMark.offset) await syncEarlierSegments(core, segment);
   await marks.set(core.name, end);
   return end;
-}
-
-/**
- * Syncs the segments from the one with the synced mark up to, but excluding, `last`. A truncation sets the mark to the new end of the log,
- * which may be above the old mark. The batches in between may still be only in the page cache, and must be synced before the mark covers
- * them.
- */
-async function syncEarlierSegments(core: LogCore, last: Segment): Promise<void> {
-  const { disk, files, syncRootDirectory } = core.resources;
-  for (const segment of core.segments) {
-    if (segment === last || !segment.onDisk || segment.base < core.syncedMark.segmentBase) continue;
-    const open = await files.acquire(core.filePath(segment), "write");
-    try {
-      await files.sync(open);
-    } finally {
-      files.release(open);
-    }
-  }
-  if (!core.needsDirectorySync) return;
-  await disk.syncDirectory(core.path);
-  await syncRootDirectory(); // Syncs the parent directory, which has the name of this log's directory.
-  core.needsDirectorySync = false;
 }
 
 /**
