@@ -67,6 +67,14 @@ test("a repair also finds the damaged records behind a lost manifest", async () 
   expect((await at.after(at.admin().repairBackup())).problems).toContainEqual(expect.objectContaining({ offsets: { from, until } }));
 });
 
+test("a repair ends only when the newest restore point has what it has checked", async () => {
+  await using at = await Operated.with({ orders: {} });
+  await at.restart({ "remote.backup.interval.ms": 600_000 });
+  const { newestPointMs } = await at.status();
+  await at.send("orders", 5);
+  expect((await at.after(at.admin().repairBackup())).newestPointMs).toBeGreaterThan(newestPointMs!);
+});
+
 test("the status is not up to date until a restore point has the repair", async () => {
   await using at = await Operated.with({ orders: {} });
   at.bucket().delete((await at.objectsOf("orders")).extents[1]!.key);

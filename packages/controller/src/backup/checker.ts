@@ -22,6 +22,8 @@ export interface CheckerOptions {
   readonly replica: Replica;
   /** Called when only a new restore point is missing for an intact backup. */
   onPointNeeded(): void;
+  /** Called when a check that an operator has requested ends. */
+  onVerified(): void;
 }
 
 /**
@@ -45,8 +47,8 @@ export class Checker {
   #unconfirmed: AuditFinding[] = [];
   /** The samples that a check could not take because a manifest was lost, by partition. The next check takes them. */
   #owedBytes = new Map<string, number>();
-  /** Whether a leader has repaired something since the last check began. The same object may have had more. */
-  #isOutdated = false;
+  /** Leaders' repairs: how many were made, and how many of them before the last complete check began. */
+  readonly #repairs = { made: 0, checked: 0 };
   /** The newest restore point, if it cannot be read; else 0. */
   #lostPoint = 0;
 
@@ -71,7 +73,7 @@ export class Checker {
   }
 
   onRepaired(): void {
-    this.#isOutdated = true;
+    this.#repairs.made++;
   }
 
   isDue(nowMs: number): boolean {
@@ -105,8 +107,10 @@ export class Checker {
     else this.#recheckMs = clock.monotonicMs() + this.#nextPauseMs() - config.remoteBackupIntervalMs;
     this.#requests.done = made;
     this.times.checkedMs = clock.wallMs();
-    if (made > done) this.times.verifiedMs = this.times.checkedMs;
     this.#failure = null;
+    if (made === done) return;
+    this.times.verifiedMs = this.times.checkedMs;
+    this.#options.onVerified();
   }
 
   onFailed(error: unknown): void {
@@ -125,7 +129,7 @@ export class Checker {
   }
 
   get #needsRecheck(): boolean {
-    return this.#isOutdated || this.#unconfirmed.length > 0;
+    return this.#repairs.made > this.#repairs.checked || this.#unconfirmed.length > 0;
   }
 
   get #isRequested(): boolean {
@@ -143,7 +147,7 @@ export class Checker {
     const { state, proposer } = replica;
     await this.#checkPoint(signal);
     const logs = [...state.remoteLogs.all()];
-    this.#isOutdated = false;
+    const repairsBefore = this.#repairs.made;
     const findings = await this.#audit(logs, depth, signal);
     const found = new Map(findings.map((finding) => [finding.log, finding]));
     const suspects = logs.flatMap((log) => {
@@ -154,6 +158,8 @@ export class Checker {
       await commit(proposer, signal, (entry) => {
         for (const { log, ranges } of suspects.slice(at, at + PARTITIONS_PER_ENTRY)) writeSuspect(entry, log, ranges, false);
       });
+    // A lost object may have had more than a leader has replaced, so a repair counts only now.
+    this.#repairs.checked = repairsBefore;
     const hadFindings = this.#unconfirmed.length > 0;
     this.#unconfirmed = findings.filter(isNews);
     const news = this.#unconfirmed.flatMap(({ log, ranges }) =>

@@ -29,10 +29,12 @@ export class Upkeep {
   #watchFailure: string | null = null;
   /** Restore points up to this barrier lack a repair; null once there is a later one. */
   #repairedAt: number | null = null;
+  /** A check reads the newest uploads, so restore points up to this barrier may need objects that it has not read. */
+  #verifiedAt: number | null = null;
 
   constructor(options: UpkeepOptions) {
     this.#options = options;
-    this.#checker = new Checker({ ...options, onPointNeeded: () => this.#onRepaired() });
+    this.#checker = new Checker({ ...options, onPointNeeded: () => this.#onRepaired(), onVerified: () => this.#onVerified() });
     this.#collector = new Collector({ ...options, retentionMs: options.config.remoteBackupRetentionMs });
   }
 
@@ -41,7 +43,7 @@ export class Upkeep {
   }
 
   get isWorking(): boolean {
-    return this.#checker.isWorking || this.#repairedAt !== null;
+    return this.#checker.isWorking || this.#repairedAt !== null || this.#verifiedAt !== null;
   }
 
   /** Why the newest restore point cannot be restored whole. */
@@ -75,6 +77,7 @@ export class Upkeep {
 
   onBarrierCompleted(backup: pb.BackupRecord): void {
     if (backup.barrier > (this.#repairedAt ?? 0)) this.#repairedAt = null;
+    if (backup.barrier > (this.#verifiedAt ?? 0)) this.#verifiedAt = null;
     if (this.#check.isRunning || !this.#collector.isDue(backup)) return;
     this.#collection.start(
       (signal) => this.#collector.run(backup, signal),
@@ -113,6 +116,11 @@ export class Upkeep {
   #onWatchFailed(error: unknown): void {
     if (error instanceof StoreConflictError) return this.#options.onClaimLost();
     this.#watchFailure = `Cannot look at the object store, and will retry: ${messageOf(error)}`;
+  }
+
+  #onVerified(): void {
+    this.#verifiedAt = backupOf(this.#options.replica.state).barrier;
+    this.#options.onPointNeeded();
   }
 
   #onRepaired(): void {
