@@ -1,5 +1,5 @@
 import { abortable, type Address, backoffMs, createChildSignal, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
-import { assert, formatAddress, ProtocolError } from "@ottla/protocol";
+import { assert, formatAddress, kafka, ProtocolError } from "@ottla/protocol";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
 import type { TopicIds } from "../kafka/topic-ids.ts";
 import { type Traits, traitsOf } from "../transport/traits.ts";
@@ -67,7 +67,7 @@ export class Cluster {
   readonly metadata: Metadata;
   /** Used only if the protocol is `kafka`. */
   readonly kafka: KafkaCluster;
-  /** Rises whenever a connection breaks or falls silent, so also at each restart of the cluster. */
+  /** Rises whenever a connection breaks, so also at each restart of the cluster. */
   connectionFailureCount = 0;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
@@ -97,7 +97,7 @@ export class Cluster {
     this.#failureDetector = new FailureDetector(
       options.host.clock,
       () => this.#connections.knownBrokers,
-      () => this.#onConnectionFailure(),
+      () => this.metadata.requestRefresh(),
     );
     this.#connections = new BrokerConnections({
       ...options,
@@ -169,6 +169,11 @@ export class Cluster {
   /** Final once a broker has responded. */
   get traits(): Traits {
     return traitsOf(this.#protocol);
+  }
+
+  /** Whether the brokers are known to be Ottla's. Over Kafka's protocol, older ones do not tell. */
+  get isOttla(): boolean {
+    return this.traits.isAlwaysOttla || this.kafka.featureLevel(kafka.OTTLA_FEATURE) > 0;
   }
 
   /** The final traits.

@@ -6,8 +6,7 @@ import { deliveryError } from "./produce-response.ts";
 /** The first record of a batch, as the log has it. */
 export interface BatchStart {
   readonly offset: number;
-  /** The record's own and the broker's. Kafka reports an append time for a repeated batch also where it keeps the record's own. */
-  readonly timestamps: readonly number[];
+  readonly timestamp: number;
 }
 
 type OnAcknowledged = (queue: PartitionQueue, batch: BatchStart) => void;
@@ -47,7 +46,7 @@ export class PendingRecords {
       if (ownTimestamp === undefined || indexInCall === undefined) break;
       const offset = baseOffset < 0 ? -1 : baseOffset + index;
       const timestamp = appendTimeMs < 0 ? ownTimestamp : appendTimeMs;
-      if (index === 0 && offset >= 0) this.#onAcknowledged?.(queue, { offset, timestamps: [ownTimestamp, timestamp] });
+      if (index === 0 && offset >= 0) this.#onAcknowledged?.(queue, { offset, timestamp });
       batch.deliveries[index]?.delivered(indexInCall, topic, partition, offset, timestamp);
     }
     this.#settle(batch);

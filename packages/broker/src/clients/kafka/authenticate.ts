@@ -99,7 +99,7 @@ class SaslExchange {
     switch (apiKey) {
       case apiVersions.key:
         this.softwareName = kafka.decodeRequest(apiVersions, version, frame, bodyAt).clientSoftwareName;
-        return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker));
+        return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker, this.softwareName));
       case saslHandshake.key: {
         const { mechanism } = kafka.decodeRequest(saslHandshake, version, frame, bodyAt);
         const answer = this.#session.handshake(mechanism);

@@ -105,14 +105,14 @@ export class AcknowledgedParts implements RestoreCheck {
 
   async #findLostBatch(limits: CallLimits): Promise<string | null> {
     const places = [...this.#ends.values()];
-    // A new leader of Kafka tells its end only once it serves all committed records. That needs no permission to read, either.
+    // Unlike a record, the end of a log needs no permission to read.
     for (const [place, end] of await this.#list(places, LATEST_TIMESTAMP, limits))
       if (end.offset <= place.last.offset) return recordAt(place, place.last);
     const batches = places.flatMap((place) =>
       Array.from(new Set([place.first, place.last]), (batch) => ({ ...place, atOffset: batch.offset, batch })),
     );
     for (const [{ topic, partition, batch }, found] of await this.#list(batches, LATEST_TIMESTAMP, limits)) {
-      if (found.offset === batch.offset && batch.timestamps.includes(found.timestamp)) continue;
+      if (found.offset === batch.offset && found.timestamp === batch.timestamp) continue;
       // An older broker ignores `atOffset`, and responds with the end of the log.
       if (found.offset > batch.offset && found.timestamp === -1) continue;
       // The oldest records of a topic may be deleted during a transaction.

@@ -103,7 +103,9 @@ export class TransactionalId {
       await this.#abort(timeoutMs, signal);
     if (this.#identity === null) await this.#initialize({ timeoutMs, signal });
     this.#coordinator.onBegin?.(this.#producer);
-    this.#parts = this.#coordinator.hasEpochPerTransaction ? new AcknowledgedParts(cluster, this.#producer, this.#coordinator) : null;
+    // Apache Kafka has no restore, and there the check could only fail transactions that are whole.
+    const isChecked = cluster.isOttla && this.#coordinator.hasEpochPerTransaction;
+    this.#parts = isChecked ? new AcknowledgedParts(cluster, this.#producer, this.#coordinator) : null;
   }
 
   async #initialize(limits: CallLimits): Promise<void> {

@@ -20,3 +20,6 @@ const response = struct({
 export const apiVersions = defineApi({ key: 18, name: "ApiVersions", versions: [0, 4], flexibleFrom: 3, request, response });
 export type ApiVersionsRequest = Infer<typeof request>;
 export type ApiVersionsResponse = Input<typeof response>;
+
+/** The finalized feature by which Ottla's client recognizes Ottla's brokers. */
+export const OTTLA_FEATURE = "ottla.version";

@@ -12,7 +12,7 @@ export const apiVersions = defineApi({
   versions: [0, 4],
   handle(broker, { pending, body }) {
     pending.connection.softwareName ||= body.clientSoftwareName;
-    return supportedVersions(broker);
+    return supportedVersions(broker, body.clientSoftwareName);
   },
 });
 
@@ -20,15 +20,17 @@ export const apiVersions = defineApi({
  * Lists the APIs and features of this broker. The supported range of a feature is only its present level, because the level cannot be
  * changed. Some clients would also fail if the range began at 0.
  */
-export function supportedVersions({ apis, components }: KafkaComponents): kafka.ApiVersionsResponse {
+export function supportedVersions({ apis, components }: KafkaComponents, softwareName: string): kafka.ApiVersionsResponse {
   const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
   const features = kafkaFeatures(components);
+  // Other clients would only show it to their users.
+  const finalized = softwareName === "ottla" ? [...features, { name: kafka.OTTLA_FEATURE, level: 1 }] : features;
   return {
     errorCode: 0,
     apiKeys,
     supportedFeatures: features.map(({ name, level }) => ({ name, minVersion: level, maxVersion: level })),
     finalizedFeaturesEpoch: components.image.index,
-    finalizedFeatures: features.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+    finalizedFeatures: finalized.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
   };
 }
 
