@@ -11,7 +11,7 @@ import { judge } from "./samples.ts";
 
 const USAGE = `npm run suite soak -- [options]
   --minutes N      how long real processes run (120); below 30, the warm-up may look like growth
-  --days N         simulate this many days in place of that
+  --days N         simulate this many days in place of that; below 60, the warm-up looks like growth
   --sabotage NAME  plant a leak (${Object.keys(LEAKS).join(", ")}); the run should fail
   --judge FILE     only judge the samples of another run`;
 

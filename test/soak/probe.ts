@@ -1,5 +1,6 @@
 // Preloaded into each measured process. On SIGUSR2 it writes its measures to the file $SOAK_PROBES/PID.
 import { readdirSync, renameSync, writeFileSync } from "node:fs";
+import { getHeapCodeStatistics } from "node:v8";
 import { countLiveObjects } from "./live-objects.ts";
 
 const file = `${process.env["SOAK_PROBES"]}/${process.pid}`;
@@ -7,8 +8,10 @@ const file = `${process.env["SOAK_PROBES"]}/${process.pid}`;
 process.on("SIGUSR2", () => {
   const live = countLiveObjects();
   const { heapUsed, arrayBuffers, rss } = process.memoryUsage();
+  // Under a light load V8 keeps compiling for hours.
+  const code = getHeapCodeStatistics();
   const measures = {
-    "heap bytes": heapUsed,
+    "heap bytes": heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
     "buffer bytes": arrayBuffers,
     "RSS bytes": rss,
     "open files": readdirSync("/dev/fd").length,
