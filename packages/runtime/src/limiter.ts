@@ -1,11 +1,16 @@
 import { Fifo } from "./fifo.ts";
-import { abortable, onAbort } from "./on-abort.ts";
+import { abortable } from "./on-abort.ts";
+
+interface Waiter {
+  readonly begin: () => void;
+  readonly signal: AbortSignal | undefined;
+}
 
 /** Runs at most `limit` jobs at a time, in the order in which they were added. */
 export class Limiter {
   readonly #limit: number;
   #running = 0;
-  readonly #waiting = new Fifo<() => void>();
+  readonly #waiting = new Fifo<Waiter>();
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -18,32 +23,24 @@ export class Limiter {
 
   async #run<T>(job: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     signal?.throwIfAborted();
-    if (this.#running >= this.#limit) await this.#waitForSlot(signal);
+    this.#dropAbandoned();
+    if (this.#running >= this.#limit) await new Promise<void>((begin) => this.#waiting.push({ begin, signal }));
     else this.#running++;
     try {
       signal?.throwIfAborted();
       return await job();
     } finally {
       // The slot passes directly to the next waiting job, so `#running` stays the same and no new job can overtake that one.
+      this.#dropAbandoned();
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
-      else next();
+      else next.begin();
     }
   }
 
-  #waitForSlot(signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (signal === undefined) return this.#waiting.push(resolve);
-      const begin = (): void => {
-        stopListening();
-        resolve();
-      };
-      const stopListening = onAbort(signal, () => {
-        this.#waiting.remove(begin);
-        reject(signal.reason);
-      });
-      this.#waiting.push(begin);
-    });
+  /** Callers mostly give up in the order in which they came. Removing each from the middle would cost a pass over the queue. */
+  #dropAbandoned(): void {
+    while (this.#waiting.first?.signal?.aborted === true) this.#waiting.shift();
   }
 }
 

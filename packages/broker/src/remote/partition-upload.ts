@@ -18,6 +18,8 @@ import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 const EXTENTS_PER_ROUND = 16;
 /** The small extents that a compacted log may keep after they can no longer be merged. */
 const MAX_STRANDED_EXTENTS = 2;
+/** Uploading the size of one object again must free this many of them, because the objects that they hold may be small too. */
+const EXTENTS_PER_UPLOADED_OBJECT = 64;
 
 /** The offsets that the remote log of a partition should have. */
 export interface UploadGoal {
@@ -183,7 +185,11 @@ function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBy
   const { log } = goal.leader.replica;
   const smallBytes = smallExtentBytes(objectBytes);
   const stranded = extents.filter(({ level, sizeBytes, baseOffset }) => level === 0 && sizeBytes < smallBytes && baseOffset < log.sparseTo);
-  return isReplaceable(goal) && stranded.length > MAX_STRANDED_EXTENTS && log.sizeBytes <= stranded.length * smallBytes;
+  return (
+    isReplaceable(goal) &&
+    stranded.length > MAX_STRANDED_EXTENTS &&
+    log.sizeBytes <= (stranded.length * objectBytes) / EXTENTS_PER_UPLOADED_OBJECT
+  );
 }
 
 function isReplaceable({ leader, remote }: UploadGoal): boolean {

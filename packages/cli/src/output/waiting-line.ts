@@ -14,7 +14,11 @@ export class WaitingLine implements Disposable {
   }
 
   show(text: string): void {
-    if (text === this.#last) return;
+    if (text !== this.#last) this.#draw(text);
+  }
+
+  #draw(text: string | null): void {
+    if (text === null) return;
     this.#last = text;
     this.#terminal.erase?.(0);
     this.#terminal.error(this.#terminal.interactive ? text : `${text}\n`);
@@ -22,8 +26,7 @@ export class WaitingLine implements Disposable {
 
   /** Shows the current text regularly from now on, unless it is null. */
   follow(currentText: () => string | null): void {
-    const show = (): void => this.show(currentText() ?? this.#last);
-    this.#timer = setInterval(show, this.#terminal.interactive ? REDRAW_MS : NEW_LINE_MS).unref();
+    this.#timer = setInterval(() => this.#draw(currentText()), this.#terminal.interactive ? REDRAW_MS : NEW_LINE_MS).unref();
   }
 
   /** Erases the line, so that other output begins on an empty one. */
