@@ -204,6 +204,8 @@ describe("a damaged object", () => {
   });
 
   test("is uploaded again by the time that the repair ends", async () => {
+    // Waits for the uploads of the tests before, which would race with the removal.
+    await run("backup", "repair");
     const logs = join(directory, "store", "logs");
     for (const name of await readdir(logs)) await rm(join(logs, name), { recursive: true });
     expect(await run("backup", "verify", "--from", from)).toMatchObject({
