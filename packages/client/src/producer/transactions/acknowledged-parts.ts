@@ -11,6 +11,8 @@ import type { Coordinator, OffsetsToCommit } from "./coordinator.ts";
 const QUICK_CHECK_MS = 500;
 /** A distant client's checks are never quick, and a broker that is down keeps them due. */
 const MAX_ROUNDS = 3;
+const CANNOT_READ =
+  "a connection broke during a transaction, and this user may not read its records back. That matters only if the cluster was restored from a copy meanwhile: the transaction may then be incomplete. Give the user the permission Read on the topic, or use gRPC";
 
 type Place = Pick<PartitionQueue, "topic" | "partition">;
 type Ends = Place & { first: BatchStart; last: BatchStart };
@@ -131,6 +133,7 @@ export class AcknowledgedParts implements RestoreCheck {
       if (!exists(place)) continue;
       if (!(found instanceof ProtocolError)) listed.push([place, found]);
       else if (found.retriable) throw found;
+      else if (found.error === "TOPIC_AUTHORIZATION_FAILED") this.#cluster.warnOnce({ topic: place.topic.name }, CANNOT_READ);
     }
     return listed;
   }
