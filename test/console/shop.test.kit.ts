@@ -96,7 +96,7 @@ export function testEverydayWork(start: () => Promise<{ shop: Shop; url: string 
       ["", "main table"],
       ["brokers/1", "main table"],
       ["topics", "main table"],
-      [`${orders}/records?record=0/0`, "[aria-expanded=true]"],
+      [`${orders}/records?record=0/0`, ".row[aria-expanded=true]"],
       [`${orders}/partitions`, "main table"],
       [`${orders}/groups`, "main table"],
       [`${orders}/settings`, "main table"],
