@@ -1,6 +1,7 @@
 import { json, type ConsumerRecord, type Topic } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import { encodeField } from "@ottla/protocol";
+import type { Stream } from "../dsl/stream.ts";
 import { type Duration, toMs } from "../program/duration.ts";
 import type { GlobalTable } from "../program/global-table.ts";
 import { heldTopics } from "../program/held-topics.ts";
@@ -85,13 +86,7 @@ export class TestProgram {
   send<V, K>(to: Topic<unknown, unknown, V, K>, value: NoInfer<V> | null, record?: TestRecord<NoInfer<K>>): Promise<void>;
   /** Processes a record as if it had arrived in the topic that this stream or table reads.
    * @throws ProcessError when a step fails */
-  send<V, K>(
-    to: ProgramPart & {
-      readonly internals: { readonly values: { encode(value: V): Uint8Array }; readonly keys: { encode(key: K): Uint8Array } };
-    },
-    value: V | null,
-    record?: TestRecord<K>,
-  ): Promise<void>;
+  send<V, K>(to: Stream<V, K> | Table<V, K>, value: V | null, record?: TestRecord<K>): Promise<void>;
   async send(to: Topic<unknown, unknown> | ProgramPart, value: unknown, record: TestRecord<unknown> = {}): Promise<void> {
     const reads = "internals" in to ? topicReadBy(to.internals.step) : { ...to, isInternal: false };
     if (reads === null)
