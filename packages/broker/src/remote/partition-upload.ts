@@ -72,7 +72,7 @@ export interface PartitionUpload {
 export async function uploadPartition(
   goal: UploadGoal,
   known: KnownManifest,
-  round: Omit<ChainContext, "log" | "startOffset" | "prefix"> & { readonly earlier: EarlierManifests | null },
+  round: Omit<ChainContext, "log" | "startOffset" | "prefix"> & { readonly earlier: EarlierManifests | null; endsEarly(): boolean },
 ): Promise<PartitionUpload> {
   const { leader, remote, startOffset } = goal;
   const { log, topicId, index, environment, name } = leader.replica;
@@ -116,6 +116,7 @@ export async function uploadPartition(
     const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
     if (from < Math.min(log.startOffset, leader.replica.startOffset)) throw new Error("its records were deleted before they were uploaded");
     if (!isAppended) startAgain(chain, goal);
+    else if (round.endsEarly()) break;
   }
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);

@@ -59,7 +59,7 @@ export class Uploader {
     return this.#manifests.get(leader)?.manifest.replacement !== undefined;
   }
 
-  /** @param endsEarly whether to leave the partitions that have not begun to a later round
+  /** @param endsEarly whether to leave the extents that have not begun to a later round
    * @returns the partitions that have failed on their own
    * @throws when the store or the controllers fail */
   async runRound(
@@ -91,7 +91,7 @@ export class Uploader {
         await uploadSlots.run(async () => {
           if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes || endsEarly()) return;
           this.#turns.set(leader, this.#round);
-          const done = await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read, earlier });
+          const done = await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read, earlier, endsEarly });
           if (done.manifest === null) failures.push({ goal, error: lostManifestError(goal) });
           if (done.manifest !== null || done.change.damage !== undefined) uploads.push({ goal, ...done });
         });
