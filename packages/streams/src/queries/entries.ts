@@ -16,8 +16,8 @@ export const ANY_TIME = { fromMs: 0, toMs: Number.MAX_SAFE_INTEGER } as const;
 export type Entry<V = unknown, K = unknown> = readonly [key: K, value: V];
 
 /** Finds the entries in one partition of a table, as of the last commit. */
-export async function* queryEntries({ internals }: AnyTable, stores: Stores, { key, fromMs, toMs }: TableQuery): AsyncGenerator<Entry> {
-  const { keys, groupKeys, windowsOf, lookup, scan } = internals;
+export async function* queryEntries(table: AnyTable, stores: Stores, { key, fromMs, toMs }: TableQuery): AsyncGenerator<Entry> {
+  const { keys, groupKeys, windowsOf, lookup, scan } = table.internals;
   if (key === null) {
     yield* scan(stores, fromMs, toMs);
   } else if (groupKeys !== undefined && windowsOf !== undefined) {

@@ -14,6 +14,7 @@ interface StoreRestorerOptions {
   readonly state: LocalState;
   readonly part: StorePartition;
   readonly changelog: Pick<Changelog, "name" | "id" | "tombstoneRetentionMs">;
+  /** @internal */
   readonly admin: Pick<Admin, "hasHistory">;
   readonly signal: AbortSignal;
 }
@@ -45,7 +46,8 @@ export class StoreRestorer {
   readonly #signal: AbortSignal;
   #history = { leaderEpoch: -1, endOffset: 0 };
 
-  constructor({ clock, state, part, changelog, admin, signal }: StoreRestorerOptions) {
+  constructor(options: StoreRestorerOptions) {
+    const { clock, state, part, changelog, admin, signal } = options;
     this.#admin = admin;
     this.#signal = signal;
     this.#clock = clock;
