@@ -86,6 +86,9 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
 /** The native addons, which the bundle of the command cannot contain, so that they must be installed beside it. */
 const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi", "@mongodb-js/zstd"];
 
+/** The build copies this into the package that imports it, where it is only a development dependency. */
+const CONTAINED = "@grpc/grpc-js";
+
 /** Folders that may import from within themselves alone. */
 const closedFolders = ["packages/quorum/src/raft"];
 
@@ -123,7 +126,7 @@ export function violations(pack: PackageFiles): string[] {
       const reason = forbidden(file, name, pack, allowed, isTest);
       if (reason !== null) found.push(`${file}: imports "${name}": ${reason}`);
       if (name.startsWith(".") || name.startsWith("node:")) continue;
-      if (!isTest) used.add(packageOf(name));
+      if (!isTest && name !== CONTAINED) used.add(packageOf(name));
       else if (!declared.has(packageOf(name)) && !testTools.has(name) && !pack.devDependencies.includes(packageOf(name)))
         found.push(`${file}: imports "${name}", which ${pack.directory}/package.json does not depend on`);
     }

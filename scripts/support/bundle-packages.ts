@@ -1,4 +1,5 @@
 import { readdir, readFile } from "node:fs/promises";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { existsSync } from "node:fs";
@@ -36,6 +37,19 @@ const withInternalExports: Plugin = {
     ),
 };
 
+/**
+ * grpc-js would install 30 more packages, for diagnostic services that Ottla never starts. So the runtime contains it, as a module of its
+ * own that a client of Kafka does not load.
+ */
+const containedGrpc: Plugin = {
+  name: "contained-grpc",
+  setup(bundle) {
+    bundle.onResolve({ filter: /^@grpc\/grpc-js$/ }, () => ({ path: "./grpc-js.cjs", external: true }));
+    // A `require` that stayed would fail in users' bundlers.
+    bundle.onLoad({ filter: /@grpc[\\/]proto-loader[\\/]/ }, () => ({ contents: 'throw new Error("Ottla has no @grpc/proto-loader");' }));
+  },
+};
+
 /** Writes what programs load of each package: its code as one CommonJS module, and an ES module that exports the same classes.
  * Two copies of the code would be two classes of each name, and `instanceof` would tell them apart. */
 export async function bundlePackages(): Promise<void> {
@@ -47,6 +61,7 @@ export async function bundlePackages(): Promise<void> {
     absWorkingDir: root,
     entryPoints: [
       ...names.map((name) => ({ in: `packages/${name}/src/index.ts`, out: `${name}/dist/index` })),
+      { in: createRequire(import.meta.url).resolve("@grpc/grpc-js"), out: "runtime/dist/grpc-js" },
       { in: readingWorker, out: "gateway/dist/reading-worker" },
       { in: registryWorker, out: "registry/dist/registry-worker" },
     ],
@@ -56,7 +71,7 @@ export async function bundlePackages(): Promise<void> {
     alias: {},
     inject: ["scripts/support/both-contexts.ts"],
     banner: { js: `"use strict";\n${bundled.banner.js}` },
-    plugins: [embeddedFiles(withoutPlugins, replace), durationParserInTestKit, withInternalExports],
+    plugins: [embeddedFiles(withoutPlugins, replace), durationParserInTestKit, withInternalExports, containedGrpc],
     metafile: true,
     write: false,
   });
