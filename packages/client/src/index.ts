@@ -94,7 +94,9 @@ export {
   UnrecoverableError,
   type Failure,
 } from "./errors.ts";
-export type { OttlaOptions } from "./ottla-options.ts";
+export type { SocketFactory } from "@ottla/runtime";
+export type { SaslProvider } from "./transport/sasl-options.ts";
+export type { DiscoveryOptions, OttlaOptions } from "./ottla-options.ts";
 export type {
   ConsumerBatch,
   ConsumerRecord,

@@ -1,4 +1,4 @@
-import type { Host, Logger } from "@ottla/runtime";
+import type { Host, Logger, SocketFactory } from "@ottla/runtime";
 import type { OpenTelemetryApi } from "./telemetry/api.ts";
 import type { SchemaRegistryOptions } from "./topic/topic-codec.ts";
 import type { SecurityOptions } from "./transport/security.ts";
@@ -14,6 +14,8 @@ export interface OttlaOptions extends SecurityOptions {
   readonly protocol?: Protocol | undefined;
   /** The name of this program in logs and metrics of the brokers. `ottla-client` by default. */
   readonly clientId?: string;
+  /** Opens the connections, as through a proxy or with any of Node.js's TLS options. Needs `protocol: "kafka"`, and replaces `tls`. */
+  readonly socketFactory?: SocketFactory | undefined;
   /** Clock, network and other services of the machine; tests pass their own. */
   readonly host?: Host;
   /** A pino logger, or any object with its methods. By default only errors are reported, as process warnings; `false` disables logging. */
@@ -32,4 +34,10 @@ export interface OttlaOptions extends SecurityOptions {
   readonly opentelemetry?: OpenTelemetryApi | undefined;
   /** The schema registry for the codecs of `@ottla/schemas`: a URL, which may contain `user:password@`, or an object with `url`. */
   readonly schemaRegistry?: string | SchemaRegistryOptions | undefined;
+}
+
+/** The options of a client that looks its brokers up, as in a service registry. */
+export interface DiscoveryOptions extends Omit<OttlaOptions, "bootstrap"> {
+  /** Called before the first connection, and again while no broker can be reached. */
+  readonly bootstrap: () => readonly string[] | Promise<readonly string[]>;
 }

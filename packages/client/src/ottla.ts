@@ -7,7 +7,7 @@ import type { ClientContext } from "./client-context.ts";
 import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
 import { canDetectProtocol } from "./connection/own-network.ts";
-import type { OttlaOptions } from "./ottla-options.ts";
+import type { DiscoveryOptions, OttlaOptions } from "./ottla-options.ts";
 import { Shutdown } from "./shutdown.ts";
 import { TopicCodecs } from "./topic/topic-codecs.ts";
 import { parseSecurity, securityOptionNames } from "./transport/security.ts";
@@ -52,11 +52,12 @@ export class Ottla implements AsyncDisposable {
   #isOpen = true;
   #closed: Promise<void> | null = null;
 
-  constructor(options: OttlaOptions) {
+  constructor(options: OttlaOptions | DiscoveryOptions) {
     rejectUnknownOptions("the client", options, [
       "bootstrap",
       "protocol",
       "clientId",
+      "socketFactory",
       "host",
       "logger",
       "requestTimeoutMs",
@@ -65,11 +66,15 @@ export class Ottla implements AsyncDisposable {
       "schemaRegistry",
       ...securityOptionNames,
     ]);
-    const { clientId = "ottla-client" } = options;
-    if (typeof clientId !== "string" || !/^[\x21-\x7e]{1,200}$/.test(clientId))
+    const { clientId = "ottla-client", bootstrap: addresses, socketFactory } = options;
+    // gRPC carries the id in an HTTP header.
+    const validId = options.protocol === "kafka" ? /^.{0,1000}$/ : /^[\x21-\x7e]{1,200}$/;
+    if (typeof clientId !== "string" || !validId.test(clientId))
       throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
     const named = options.protocol === undefined ? null : enumOption<Protocol>("protocol", options.protocol, "grpc", ["grpc", "kafka"]);
-    const bootstrap = parseBootstrap(options.bootstrap, named);
+    const bootstrap = typeof addresses === "function" ? [] : parseBootstrap(addresses, named);
+    const lookUpBootstrap = typeof addresses === "function" ? async () => parseBootstrap(await addresses(), named) : null;
+    checkOwnConnections(options);
     const protocol = named ?? (options.host === undefined || canDetectProtocol(options.host.network) ? null : "grpc");
     const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
       min: 100,
@@ -90,7 +95,7 @@ export class Ottla implements AsyncDisposable {
       throw new OptionError("protocol", 'Cannot use protocol: "kafka" with this host: its network has no method dialFramed');
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
     const usesScram = named === "kafka" && security.sasl?.mechanisms[0]?.startsWith("SCRAM") === true;
-    const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null && !usesScram;
+    const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null && !usesScram && !socketFactory;
     const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
     if (remote !== undefined)
       logger.warn(
@@ -98,11 +103,12 @@ export class Ottla implements AsyncDisposable {
         "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
       );
     this.#ownsHost = options.host === undefined;
-    this.#host = options.host ?? nodeRuntime();
+    this.#host = options.host ?? nodeRuntime({ socketFactory });
     this.#cluster = new Cluster({
       host: this.#host,
       logger,
       bootstrap,
+      lookUpBootstrap,
       protocol,
       kafkaOptions,
       clientId,
@@ -127,6 +133,12 @@ export class Ottla implements AsyncDisposable {
     this.#checkOpen("connect");
     const { timeoutMs = this.#cluster.requestTimeoutMs, signal } = callLimits(options);
     await this.#cluster.connect(timeoutMs, signal);
+  }
+
+  /** For `@ottla/kafkajs`.
+   * @internal */
+  get context(): ClientContext {
+    return this.#client;
   }
 
   /** The protocol that this client speaks, whether it was named or detected.
@@ -224,6 +236,20 @@ export class Ottla implements AsyncDisposable {
   }
 }
 
+/** @throws OptionError */
+function checkOwnConnections(options: Omit<OttlaOptions, "bootstrap">): void {
+  for (const name of ["socketFactory", "saslProvider"] as const)
+    if (options[name] !== undefined && options.protocol !== "kafka")
+      throw new OptionError(name, `Cannot use ${name} without protocol: "kafka"`);
+  const { socketFactory } = options;
+  if (socketFactory === undefined) return;
+  if (typeof socketFactory !== "function")
+    throw new OptionError("socketFactory", `Cannot use socketFactory: ${describeValue(socketFactory)}: it must be a function`);
+  for (const name of ["tls", "host"] as const)
+    if (options[name])
+      throw new OptionError(name, `Cannot use ${name} with socketFactory, which opens and encrypts the connections itself`);
+}
+
 function addTo<T extends AsyncDisposable>(parts: Set<AsyncDisposable>, part: T): T {
   parts.add(part);
   return part;
@@ -240,10 +266,11 @@ function cloneForWorkerThread({
   logger: _,
   opentelemetry: __,
   schemaRegistry: ___,
+  bootstrap,
   ...options
-}: OttlaOptions): OttlaOptions | "not-cloneable" {
+}: OttlaOptions | DiscoveryOptions): OttlaOptions | "not-cloneable" {
   try {
-    return structuredClone(options);
+    return typeof bootstrap === "function" ? "not-cloneable" : structuredClone({ ...options, bootstrap });
   } catch {
     return "not-cloneable";
   }

@@ -30,7 +30,8 @@ export interface BrokerConnectionsOptions {
  */
 export class BrokerConnections {
   readonly #options: BrokerConnectionsOptions;
-  readonly #bootstrap: readonly BrokerConnection[];
+  #addresses: readonly Address[] = [];
+  #bootstrap: readonly BrokerConnection[] = [];
   readonly #known = new Map<number, BrokerConnection>();
   /** The first cluster that answered. Brokers of another cluster are refused. `label` names the broker that answered, for error texts. */
   #cluster: { readonly id: string; readonly label: string } | null = null;
@@ -56,7 +57,25 @@ export class BrokerConnections {
       isOnlyBootstrapReachable: () => this.#advertisesWrongAddresses,
       connectionErrors: () => (this.anyUsable ? this.connectionErrors : null),
     });
-    this.#bootstrap = options.bootstrap.map((address) => this.#create(null, address));
+    this.setBootstrap(options.bootstrap);
+  }
+
+  get bootstrap(): readonly Address[] {
+    return this.#addresses;
+  }
+
+  /** An address that stays keeps its connection, and so its backoff. */
+  setBootstrap(addresses: readonly Address[]): void {
+    const before = this.#bootstrap;
+    const existing = ({ host, port }: Address) => before.find(({ address }) => address.host === host && address.port === port);
+    this.#addresses = addresses;
+    this.#bootstrap = addresses.map((address) => existing(address) ?? this.#create(null, address));
+    for (const connection of before) if (!this.#bootstrap.includes(connection)) connection.close();
+  }
+
+  get isAnyReady(): boolean {
+    const best = this.pick();
+    return best !== undefined && isReady(best);
   }
 
   /** The connections to brokers that the metadata names. */
@@ -116,7 +135,6 @@ export class BrokerConnections {
    * be down and is due for another attempt comes before them.
    */
   pick(): BrokerConnection | undefined {
-    const isReady = (connection: BrokerConnection): boolean => connection.backoffMs === 0 && !connection.suspect;
     const brokers = this.#options.brokers();
     // The fallback brokers are used only if the metadata names no brokers and no bootstrap address is ready.
     const nodeIds = brokers.size > 0 || this.#bootstrap.some(isReady) ? brokers.keys() : this.#fallbackBrokers.keys();
@@ -181,13 +199,13 @@ export class BrokerConnections {
   }
 
   #create(nodeId: number | null, address: Address): BrokerConnection {
-    const { host, logger, createTransport, traits, bootstrap, security, onFailure, onRequest } = this.#options;
+    const { host, logger, createTransport, traits, security, onFailure, onRequest } = this.#options;
     return new BrokerConnection({
       host,
       logger,
       createTransport,
       traits,
-      bootstrap,
+      bootstrap: this.#addresses,
       security,
       nodeId,
       address,
@@ -210,4 +228,8 @@ export class BrokerConnections {
     if (expected === id) return null;
     return `${label} belongs to cluster ${id}, and ${first} to cluster ${expected}: remove the address of the wrong cluster from bootstrap, or, if the cluster was restored from a backup or replaced, restart this application`;
   }
+}
+
+function isReady(connection: BrokerConnection): boolean {
+  return connection.backoffMs === 0 && !connection.suspect;
 }

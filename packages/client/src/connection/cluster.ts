@@ -3,6 +3,7 @@ import { assert, formatAddress, kafka, ProtocolError } from "@ottla/protocol";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
 import type { TopicIds } from "../kafka/topic-ids.ts";
 import { type Traits, traitsOf } from "../transport/traits.ts";
+import { BootstrapLookup } from "./bootstrap-lookup.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
 import { BrokerConnections } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
@@ -26,7 +27,9 @@ const RETRY = { firstMs: 50, maxMs: 1_000 };
 export interface ClusterOptions {
   readonly host: Runtime;
   readonly logger: Logger;
-  readonly bootstrap: readonly [Address, ...Address[]];
+  /** Empty if they are looked up. */
+  readonly bootstrap: readonly Address[];
+  readonly lookUpBootstrap: (() => Promise<readonly Address[]>) | null;
   /** Null: detected at the first connection. */
   readonly protocol: Protocol | null;
   /** The names of the given options that only Kafka's protocol uses. */
@@ -71,6 +74,7 @@ export class Cluster {
   connectionFailureCount = 0;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
+  readonly #lookup: BootstrapLookup | null;
   readonly #closing = new AbortController();
   readonly #failureDetector: FailureDetector;
   readonly #warnings = new Set<string>();
@@ -107,6 +111,9 @@ export class Cluster {
       onFailure: () => this.#onConnectionFailure(),
       onRequest: () => this.#failureDetector.start(),
     });
+    const { lookUpBootstrap: lookUp } = options;
+    this.#lookup =
+      lookUp && new BootstrapLookup({ clock: options.host.clock, connections: this.#connections, lookUp, closing: this.closing });
     this.metadata = new Metadata({
       clock: options.host.clock,
       logger: options.logger,
@@ -209,8 +216,11 @@ export class Cluster {
       signal?.throwIfAborted();
       const leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
-      const connection = node === undefined ? this.#connections.pick() : this.connection(node);
+      let connection: BrokerConnection | undefined;
       try {
+        if (this.#lookup !== null) await this.#lookup.ensureAddresses(leftMs, signal);
+        this.closing.throwIfAborted();
+        connection = node === undefined ? this.#connections.pick() : this.connection(node);
         // There is no connection to a broker that the metadata does not name.
         if (connection === undefined) await this.#refreshMetadata(name, leftMs, signal);
         // After a failure, a connection waits for `backoffMs` before it dials again. If that is too late for this call, let the call time
@@ -357,7 +367,7 @@ export class Cluster {
   #timeoutError(name: string, timeoutMs: number, cause: ProtocolError | null): ProtocolError {
     const unreachable = cause === null || cause instanceof ConnectionError ? this.connectionErrors : null;
     const why = unreachable ?? cause?.message ?? "no broker answered";
-    const hint = unreachable !== null ? `. Is a broker running at ${this.#options.bootstrap.map(formatAddress).join(", ")}?` : "";
+    const hint = unreachable !== null ? `. Is a broker running at ${this.#connections.bootstrap.map(formatAddress).join(", ")}?` : "";
     return new ProtocolError(cause?.error ?? "REQUEST_TIMED_OUT", `Cannot call ${name} within ${Math.round(timeoutMs)} ms: ${why}${hint}`, {
       cause,
     });

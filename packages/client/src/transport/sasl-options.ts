@@ -1,15 +1,24 @@
-import type { DialTls } from "@ottla/runtime";
+import type { Address, DialTls } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { describeValue, enumOption } from "../options.ts";
 
 const mechanisms = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
-export type SaslMechanism = (typeof mechanisms)[number];
+type SaslMechanism = (typeof mechanisms)[number];
+
+/** A SASL mechanism that the program implements, such as `AWS_MSK_IAM`. */
+export interface SaslProvider {
+  readonly mechanism: string;
+  /** Runs the exchange on one connection, and again before its session expires.
+   * @param send resolves with the broker's message, and rejects if the broker refuses the credentials */
+  authenticate(broker: Address, send: (message: Uint8Array) => Promise<Uint8Array>): Promise<void>;
+}
 
 /** The credentials of a client for Kafka's protocol. */
 export interface Sasl {
   /** The mechanisms to try, in this order. The one that has worked moves to the front. */
-  mechanisms: readonly SaslMechanism[];
+  mechanisms: readonly string[];
   readonly secret:
+    | { readonly provider: SaslProvider }
     | { readonly user: string; readonly password: string }
     | { readonly token: () => Promise<string>; readonly extensions: Readonly<Record<string, string>> };
 }
@@ -19,10 +28,20 @@ interface Given {
   readonly token?: unknown;
   readonly saslMechanism?: SaslMechanism | undefined;
   readonly saslExtensions?: unknown;
+  readonly saslProvider?: SaslProvider | undefined;
 }
 
 /** @throws OptionError */
-export function checkSaslOptions({ user, token, saslMechanism, saslExtensions }: Given): void {
+export function checkSaslOptions({ user, token, saslMechanism, saslExtensions, saslProvider }: Given): void {
+  if (saslProvider !== undefined) {
+    if (typeof saslProvider?.mechanism !== "string" || typeof saslProvider.authenticate !== "function")
+      throw new OptionError(
+        "saslProvider",
+        "Cannot use saslProvider: it must have the name of its mechanism, and the function authenticate",
+      );
+    if (user !== undefined || token !== undefined)
+      throw new OptionError("saslProvider", "Cannot use saslProvider together with user or token: give one of them");
+  }
   if (saslMechanism !== undefined) {
     enumOption("saslMechanism", saslMechanism, saslMechanism, mechanisms);
     const [needed, value] = saslMechanism === "OAUTHBEARER" ? ["token", token] : ["user and password", user];

@@ -11,7 +11,7 @@ import {
 } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions, describeValue } from "../options.ts";
-import { checkSaslOptions, passwordMechanisms, type Sasl } from "./sasl-options.ts";
+import { checkSaslOptions, passwordMechanisms, type Sasl, type SaslProvider } from "./sasl-options.ts";
 import { traitsOf } from "./traits.ts";
 import type { Protocol } from "./transport.ts";
 
@@ -55,6 +55,8 @@ export interface SecurityOptions {
   readonly saslMechanism?: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | undefined;
   /** Sent with `token` over Kafka's protocol (KIP-342), such as `{ logicalCluster: "lkc-123", identityPoolId: "pool-abc" }`. */
   readonly saslExtensions?: Readonly<Record<string, string>> | undefined;
+  /** Another SASL mechanism, instead of `user` and `token`. Needs `protocol: "kafka"`. */
+  readonly saslProvider?: SaslProvider | undefined;
 }
 
 export const securityOptionNames = [
@@ -64,6 +66,7 @@ export const securityOptionNames = [
   "token",
   "saslMechanism",
   "saslExtensions",
+  "saslProvider",
 ] as const satisfies readonly (keyof SecurityOptions)[];
 
 /** The encryption and the credentials with which a client connects. */
@@ -81,9 +84,13 @@ export interface Security {
 /** Validates the TLS and authentication options of a client.
  * @throws OptionError naming the option, but never a secret value */
 export function parseSecurity(options: SecurityOptions & { readonly protocol?: Protocol | undefined }): Security {
-  const { tls, user, password, token } = options;
+  const { tls, user, password, token, saslProvider: provider } = options;
   checkSaslOptions(options);
   const parsed = tls === undefined || tls === false ? null : parseTls(tls);
+  if (provider !== undefined) {
+    const sasl = { mechanisms: [provider.mechanism], secret: { provider } };
+    return { tls: parsed, identityLabel: `the credentials for ${provider.mechanism}`, credentials: () => Promise.resolve({}), sasl };
+  }
   if (token !== undefined) {
     if (user !== undefined || password !== undefined)
       throw new OptionError("token", "Cannot use token together with user and password: give one of the two");

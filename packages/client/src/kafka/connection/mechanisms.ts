@@ -1,6 +1,6 @@
-import { hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
+import { type Address, hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
 import { escapeControlCharacters, type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
-import type { Sasl, SaslMechanism } from "../../transport/sasl-options.ts";
+import type { Sasl } from "../../transport/sasl-options.ts";
 
 const NONCE_BYTES = 24;
 /** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */
@@ -8,11 +8,11 @@ const MAX_ITERATIONS = 1_000_000;
 const MAX_QUOTE_LENGTH = 500;
 
 /** Sends one message of the mechanism, and resolves to the broker's. */
-type Send = (message: string) => Promise<string>;
+type Send<Message = string> = (message: Message) => Promise<Message>;
 
 /** The client's side of one authentication. */
 export interface Exchange {
-  run(send: Send): Promise<void>;
+  run(send: Send<Uint8Array>): Promise<void>;
   /** Makes a text of the broker fit for errors and logs. It may repeat the message that it refuses, with the password or token. */
   quote(text: string): string;
 }
@@ -21,13 +21,22 @@ export interface Exchange {
 export class ExchangeFailed extends Error {}
 
 /** Gets the credentials, which may take a while, before the connection is occupied with the exchange. */
-export async function prepareExchange(host: Runtime, mechanism: SaslMechanism, secret: Sasl["secret"]): Promise<Exchange> {
+export async function prepareExchange(
+  { host, address }: { readonly host: Runtime; readonly address: Address },
+  mechanism: string,
+  secret: Sasl["secret"],
+): Promise<Exchange> {
+  if ("provider" in secret) return { run: async (send) => secret.provider.authenticate(address, send), quote: shortened };
   if ("token" in secret) return oauthBearer(await secret.token(), secret.extensions);
   const scram = scramMechanisms.find(({ name }) => name === mechanism);
   // SCRAM does not send the password.
-  if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, send), quote: shortened };
+  if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, asText(send)), quote: shortened };
   // RFC 4616
-  return { run: async (send) => void (await send(`\0${secret.user}\0${secret.password}`)), quote: hiding(secret.password) };
+  return { run: async (send) => void (await asText(send)(`\0${secret.user}\0${secret.password}`)), quote: hiding(secret.password) };
+}
+
+function asText(send: Send<Uint8Array>): Send {
+  return async (message) => Buffer.from(await send(Buffer.from(message))).toString();
 }
 
 function shortened(text: string): string {
@@ -51,7 +60,7 @@ function oauthBearer(token: string, extensions: Readonly<Record<string, string>>
     await send("\x01");
     throw new ExchangeFailed(`rejects the token: ${quote(answer)}`);
   };
-  return { run, quote };
+  return { run: (send) => run(asText(send)), quote };
 }
 
 /** RFC 5802, without channel binding. Like Kafka's clients, it takes passwords as they are, without SASLprep. */

@@ -63,7 +63,7 @@ async function openAuthenticated(options: Options, sasl: Sasl): Promise<KafkaCon
     const connection = await connect(options);
     try {
       const { own, versions } = connection;
-      const exchange = await own.wait("The token function", prepareExchange(host, mechanism, secret));
+      const exchange = await own.wait("The token function", prepareExchange(options, mechanism, secret));
       const session = await authenticate(own, { clock: host.clock, versions, mechanism }, exchange);
       sasl.mechanisms = [mechanism, ...sasl.mechanisms.filter((other) => other !== mechanism)];
       await checkCluster(connection, options);
@@ -81,7 +81,7 @@ async function openAuthenticated(options: Options, sasl: Sasl): Promise<KafkaCon
 
 function explainRefusals({ label, security }: Options, { mechanisms, secret }: Sasl, refusals: readonly SaslRefused[]): string {
   if (refusals.some(({ what }) => what === "listener"))
-    return `${label} does not use SASL: leave out ${"token" in secret ? "the option token" : "the options user and password"}, or use the port of a listener with SASL`;
+    return `${label} does not use SASL: leave out ${optionsOf(secret)}, or use the port of a listener with SASL`;
   const offered = refusals[0]?.offered ?? [];
   const plainHint =
     "user" in secret && security.tls === null && offered.includes("PLAIN") && !mechanisms.includes("PLAIN")
@@ -90,6 +90,11 @@ function explainRefusals({ label, security }: Options, { mechanisms, secret }: S
   const refused = refusals.findLast(({ what }) => what === "credentials");
   if (refused !== undefined) return `${label} refuses ${security.identityLabel}: ${refused.message}${plainHint}`;
   return `${label} does not offer the SASL mechanism ${mechanisms.join(" or ")}, only ${offered.join(", ")}${plainHint}`;
+}
+
+function optionsOf(secret: Sasl["secret"]): string {
+  if ("provider" in secret) return "the option saslProvider";
+  return "token" in secret ? "the option token" : "the options user and password";
 }
 
 async function askForMechanisms(options: Options): Promise<readonly string[] | null> {

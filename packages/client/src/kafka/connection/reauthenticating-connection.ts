@@ -1,4 +1,5 @@
 import {
+  type Address,
   deadline,
   delay,
   type DialledConnection,
@@ -9,7 +10,7 @@ import {
   type Reason,
   type Runtime,
 } from "@ottla/runtime";
-import type { Sasl, SaslMechanism } from "../../transport/sasl-options.ts";
+import type { Sasl } from "../../transport/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
 import { type Exchange, prepareExchange } from "./mechanisms.ts";
 import { isOwnResponse, OwnRequests } from "./own-requests.ts";
@@ -27,7 +28,8 @@ export interface ReauthenticationOptions {
   readonly label: string;
   readonly clientId: string;
   readonly versions: ApiVersions;
-  readonly mechanism: SaslMechanism;
+  readonly address: Address;
+  readonly mechanism: string;
   readonly secret: Sasl["secret"];
 }
 
@@ -116,7 +118,7 @@ export class ReauthenticatingConnection implements DialledConnection {
   async #prepare(own: OwnRequests): Promise<Exchange | null> {
     const { host, logger, label, mechanism, secret } = this.#options;
     try {
-      return await own.wait("The token function", prepareExchange(host, mechanism, secret));
+      return await own.wait("The token function", prepareExchange(this.#options, mechanism, secret));
     } catch (error) {
       const nowMs = host.clock.monotonicMs();
       const leftMs = this.#expiresMs - nowMs;

@@ -1,6 +1,5 @@
 import { type Clock, NetworkError } from "@ottla/runtime";
 import { errorName, errors, kafka } from "@ottla/protocol";
-import type { SaslMechanism } from "../../transport/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
 import type { Exchange } from "./mechanisms.ts";
 import type { OwnRequests } from "./own-requests.ts";
@@ -33,7 +32,7 @@ export class SaslRefused extends Error {
  * @throws SaslRefused, ExchangeFailed, NetworkError, MalformedFrame */
 export async function authenticate(
   own: OwnRequests,
-  { clock, versions, mechanism }: { readonly clock: Clock; readonly versions: ApiVersions; readonly mechanism: SaslMechanism },
+  { clock, versions, mechanism }: { readonly clock: Clock; readonly versions: ApiVersions; readonly mechanism: string },
   exchange: Exchange,
 ): Promise<SaslSession> {
   const version = versions.range(saslAuthenticate)?.[1];
@@ -48,13 +47,13 @@ export async function authenticate(
   let session: SaslSession = { startedMs: 0, lifetimeMs: Infinity };
   const completed = exchange.run(async (message) => {
     const startedMs = clock.monotonicMs();
-    const response = await own.request(saslAuthenticate, version, { authBytes: Buffer.from(message) });
+    const response = await own.request(saslAuthenticate, version, { authBytes: message });
     const refusal = response.errorMessage === null ? errorName(response.errorCode) : exchange.quote(response.errorMessage);
     if (TEMPORARY_REFUSAL.test(response.errorMessage ?? "")) throw new NetworkError({ kind: "rejected", message: refusal });
     if (response.errorCode !== 0) throw new SaslRefused("credentials", mechanisms, refusal);
     // Kafka reports a negative lifetime for a token that has expired within the clock skew that it tolerates.
     session = { startedMs, lifetimeMs: response.sessionLifetimeMs === 0 ? Infinity : Math.max(0, response.sessionLifetimeMs) };
-    return Buffer.from(response.authBytes).toString();
+    return response.authBytes;
   });
   await own.wait(mechanism, completed);
   return session;

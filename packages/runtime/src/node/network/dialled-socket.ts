@@ -32,6 +32,9 @@ const LINGER_MS = 2000;
 /** Shorter than the time after which load balancers and NAT gateways forget a silent connection. */
 const KEEPALIVE_MS = 60_000;
 
+/** Opens a connection of `node:net` or `node:tls`, and calls `onConnect` once it can be used. */
+export type SocketFactory = (address: Address, onConnect: () => void) => net.Socket;
+
 /** An outgoing TCP or TLS connection that carries length-prefixed messages. */
 export class DialledSocket implements DialledConnection {
   /** Rejects with a `NetworkError` if the connection cannot be opened. */
@@ -51,7 +54,7 @@ export class DialledSocket implements DialledConnection {
   #ended: Reason | null = null;
   #resolveClosed: (reason: Reason) => void = () => {};
 
-  constructor(address: Address, options: FramedDialOptions) {
+  constructor(address: Address, options: FramedDialOptions, socketFactory?: SocketFactory) {
     const { maxFrameBytes, signal } = options;
     this.#peer = peerName(address);
     this.#options = options;
@@ -67,8 +70,7 @@ export class DialledSocket implements DialledConnection {
       onResumed() {},
     });
     let onOpen = (): void => {};
-    const socket =
-      options.tls === undefined ? this.#connect(address, () => onOpen()) : this.#connectTls(address, options.tls, () => onOpen());
+    const socket = this.#open(address, socketFactory, () => onOpen());
     this.#socket = socket;
     this.#writer = new FrameWriter(socket, () => this.#ended);
     const removeAbortListener = onAbort(signal, () => this.#abort(dialAbortedError(this.#peer, signal).reason));
@@ -117,6 +119,18 @@ export class DialledSocket implements DialledConnection {
     const timer = setTimeout(() => socket.destroy(), LINGER_MS);
     socket.once("close", () => clearTimeout(timer));
     socket.end(() => socket.destroy());
+  }
+
+  #open(address: Address, socketFactory: SocketFactory | undefined, onOpen: () => void): net.Socket {
+    const { tls } = this.#options;
+    if (socketFactory === undefined) return tls === undefined ? this.#connect(address, onOpen) : this.#connectTls(address, tls, onOpen);
+    // A factory may talk to a proxy first, whose responses are not for this side. It may also call back before it returns.
+    const adopt = (): void => {
+      socket.on("data", (bytes: Uint8Array) => this.#copy(bytes)).resume();
+      onOpen();
+    };
+    const socket = socketFactory(address, () => queueMicrotask(() => this.#phase === "connecting" && adopt()));
+    return socket;
   }
 
   #connect({ host, port }: Address, onOpen: () => void): net.Socket {

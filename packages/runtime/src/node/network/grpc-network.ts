@@ -17,7 +17,7 @@ import {
   type Session,
 } from "../../network.ts";
 import { Connection, peerName } from "./connection.ts";
-import { DialledSocket } from "./dialled-socket.ts";
+import { DialledSocket, type SocketFactory } from "./dialled-socket.ts";
 import { FramedListener } from "./framed-listener.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 import { loadGrpc } from "./grpc.ts";
@@ -43,10 +43,13 @@ export class GrpcNetwork implements Network {
   readonly #slowKeys = new Set<string>();
   readonly #sockets = new Set<DialledSocket>();
   readonly #findHostClients: typeof findHostClients;
+  readonly #socketFactory: SocketFactory | undefined;
   readonly #hostClientLookup = new AbortController();
   #closed = false;
 
-  constructor(findClients = findHostClients) {
+  /** @param socketFactory opens the connections of {@link dialFramed} */
+  constructor(findClients = findHostClients, socketFactory?: SocketFactory) {
+    this.#socketFactory = socketFactory;
     this.#findHostClients = findClients;
   }
 
@@ -95,7 +98,7 @@ export class GrpcNetwork implements Network {
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
     if (this.#closed) throw closedError(peer);
     if (options.signal.aborted) throw dialAbortedError(peerName(peer), options.signal);
-    const socket = new DialledSocket(peer, options);
+    const socket = new DialledSocket(peer, options, this.#socketFactory);
     this.#sockets.add(socket);
     void socket.socketClosed.then(() => this.#sockets.delete(socket));
     await socket.connected;
