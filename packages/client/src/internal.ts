@@ -15,3 +15,12 @@ export { RecordConverter } from "./record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator } from "./topic/standard-schema.ts";
 export { tombstoneError } from "./topic/topic.ts";
+
+// For @ottla/kafkajs.
+export type { Cluster } from "./connection/cluster.ts";
+export type { TopicInfo } from "./connection/topics.ts";
+export { Commits, type OffsetToStore } from "./consumer/commits.ts";
+export type { RawAssignor } from "./consumer/group/classic/assignor.ts";
+export type { MemberHooks } from "./consumer/hooks.ts";
+export { Partition } from "./consumer/partition.ts";
+export type { EndedRequest } from "./kafka/request-observer.ts";

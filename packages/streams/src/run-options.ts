@@ -79,6 +79,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   password: true,
   token: true,
   saslMechanism: true,
+  saslProvider: true,
   saslExtensions: true,
   id: true,
   guarantee: true,

@@ -36,8 +36,11 @@ export class BatchDecoder {
   #unfinished: Unfinished | null = null;
   /** The first offset that was not decoded, for each batch that is decoded in part. The partition's position may still be before it. */
   readonly #resumeOffsets = new WeakMap<FetchedBatch, number>();
+  readonly #wantedBytes: number | null;
 
-  constructor(compression: Codecs, maxDecompressedBytes: number) {
+  /** @param wantedBytes if given, batches are decoded together up to this size, in place of `MIN_RECORDS` */
+  constructor(compression: Codecs, maxDecompressedBytes: number, wantedBytes: number | null) {
+    this.#wantedBytes = wantedBytes;
     this.#compression = compression;
     this.#limits = { maxOutputBytes: maxDecompressedBytes };
   }
@@ -90,9 +93,14 @@ export class BatchDecoder {
       expandedBytes += cursor.bytes.length;
       recordCount += batch.header.recordCount;
       decoded.nextOffset = batch.header.lastOffset + 1;
-    } while (recordCount < MIN_RECORDS && expandedBytes < MIN_BYTES);
+    } while (this.#wantsMore(partition, recordCount, bytes) && expandedBytes < MIN_BYTES);
     const { records, nextOffset } = decoded;
     return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.recordsEndOffset }, bytes };
+  }
+
+  #wantsMore({ batches: [next] }: Partition, recordCount: number, bytes: number): boolean {
+    if (this.#wantedBytes === null) return recordCount < MIN_RECORDS;
+    return next !== undefined && bytes + next.bytes.length <= this.#wantedBytes;
   }
 
   #takeUnfinished(batch: FetchedBatch): RecordCursor | null {

@@ -173,6 +173,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.#reader.runExactlyOnce(options, commits, idSuffix);
   }
 
+  /** For `@ottla/kafkajs`, whose programs decide themselves what counts as processed, and may commit any offset.
+   * @internal */
+  get parts(): { readonly partitions: Partitions; readonly commits: Commits } {
+    return { partitions: this.#source.partitions, commits: this.#requireCommits("commit") };
+  }
+
   /** The member id of this consumer in its group; empty for a consumer with `assign`.
    * @internal */
   get memberId(): string {

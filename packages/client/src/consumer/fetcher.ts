@@ -205,6 +205,7 @@ export class Fetcher {
     const fetch = { kind, node, expectedBytes: kind === "idle" ? 0 : maxBytes, isFromLeader, sent };
     this.#inFlight.add(fetch);
     this.#budget.expectedBytes += fetch.expectedBytes;
+    const report = settings.membership?.hooks?.onFetch(node);
     connection.transport
       .fetch(request, {
         timeoutMs: settings.maxWaitMs + cluster.traits.fetchSlackMs + connection.backoffMs,
@@ -216,6 +217,7 @@ export class Fetcher {
       .then(
         (response) => {
           this.#release(fetch);
+          report?.(response);
           const hasWaited = cluster.host.clock.monotonicMs() - sentMs >= settings.maxWaitMs / 2;
           const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);
           if (wasQuiet && cluster.traits.longPollOccupiesConnection && awaited(fetch).length > 0) this.#mergeLongPolls(fetch);

@@ -2,6 +2,7 @@ import type { TopicPartition } from "../records.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
+import type { MemberHooks } from "./hooks.ts";
 
 /** How a consumer reads and commits. */
 interface ReadOptions {
@@ -50,6 +51,8 @@ interface ReadOptions {
    * OFFSET_OUT_OF_RANGE whatever `offsetReset` says.
    * @internal */
   readonly failsOnLostRecords?: boolean;
+  /** @internal */
+  readonly hooks?: MemberHooks;
 }
 
 /** Options of a consumer that chooses its partitions itself (manual assignment). */

@@ -9,7 +9,7 @@ import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.
 import type { LogChange } from "./log-identity.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import { ReadyPartitions } from "./ready-partitions.ts";
-import type { ConsumerSettings } from "./settings.ts";
+import { type ConsumerSettings, offsetResetOf } from "./settings.ts";
 
 export interface PartitionsOptions {
   readonly cluster: Cluster;
@@ -261,7 +261,7 @@ export class Partitions {
       // The error may come from a stalled broker that does not know yet that it is no longer the leader. So first refresh the metadata from
       // another broker, if there is one. A failed refresh needs no handling, because the next request then fails too.
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
-      const offset = await resetOffset(cluster, partition, settings.offsetReset, settings.isolation, signal);
+      const offset = await resetOffset(cluster, partition, offsetResetOf(settings, topic.name), settings.isolation, signal);
       if (partition.generation !== generation) return;
       this.#fetcher.onBufferFreed(partition.reset(offset));
       // If the offset is in range and the leader is unchanged, the fetch failed because the leader does not know the epoch of the last

@@ -10,7 +10,7 @@ import type { ConsumerSettings } from "./settings.ts";
 interface ReadyPartitionsOptions {
   readonly cluster: Cluster;
   readonly topicCodecs: TopicCodecs;
-  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes">;
+  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes" | "maxPartitionBytes" | "membership">;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
 }
@@ -34,7 +34,8 @@ export class ReadyPartitions {
     onDecodable: (partition: Partition) => void,
   ) {
     this.#topicCodecs = topicCodecs;
-    this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes);
+    const wantedBytes = settings.membership?.hooks === undefined ? null : settings.maxPartitionBytes;
+    this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes, wantedBytes);
     this.#closing = signal;
     this.#onDecodable = onDecodable;
     this.#fetcher = fetcher;

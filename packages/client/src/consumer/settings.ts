@@ -81,8 +81,8 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
         `Cannot use ${name} with assign: it applies only to members of a group; use the option topics instead of assign`,
       );
   }
-  // The internal option is taken out, so that the error for an unknown option does not list it.
-  const { failsOnLostRecords = false, ...publicOptions } = options;
+  // The internal options are taken out, so that the error for an unknown option does not list them.
+  const { failsOnLostRecords = false, hooks: _, ...publicOptions } = options;
   rejectUnknownOptions("the consumer", publicOptions, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
   if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${describeValue(rack)}: it must be a name`);
@@ -129,6 +129,10 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
         ? Number.POSITIVE_INFINITY
         : wholeNumberOption("count", options.count, 0, { min: 0, max: Number.MAX_SAFE_INTEGER }),
   };
+}
+
+export function offsetResetOf({ membership, offsetReset }: ConsumerSettings, topic: string): ConsumerSettings["offsetReset"] {
+  return membership?.hooks?.earliestTopics.has(topic) === true ? "earliest" : offsetReset;
 }
 
 function assignments(assign: readonly Assignable[]): Assignment[] {

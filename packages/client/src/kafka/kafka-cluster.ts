@@ -2,6 +2,7 @@ import { type Address, BoundedMap, type Runtime } from "@ottla/runtime";
 import { kafka } from "@ottla/protocol";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import type { KafkaTransport } from "./kafka-transport.ts";
+import type { RequestObserver } from "./request-observer.ts";
 import { TopicIds } from "./topic-ids.ts";
 
 /** An admin may ask about any number of groups. A coordinator that was forgotten is found again. */
@@ -28,6 +29,7 @@ export class KafkaCluster {
   readonly onRebootstrapRequired: () => void;
   readonly topicIds = new TopicIds();
   readonly producerIds = new kafka.ProducerIdAliases();
+  requestObserver: RequestObserver | null = null;
   readonly #coordinators = new BoundedMap<string, number>(MAX_COORDINATORS);
   #versions: ApiVersions | null = null;
 

@@ -1,4 +1,4 @@
-import type { Clock, Frame, Logger, Runtime } from "@ottla/runtime";
+import type { Address, Clock, Frame, Logger, Runtime } from "@ottla/runtime";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
 import type { RequestOptions } from "../transport/pending-requests.ts";
 import { RequestStream } from "../transport/request-stream.ts";
@@ -6,6 +6,7 @@ import type { Security } from "../transport/security.ts";
 import type { BrokerLink, Channel } from "../transport/transport.ts";
 import type { ApiVersions } from "./connection/api-versions.ts";
 import { openKafkaConnection } from "./connection/open.ts";
+import type { RequestObserver } from "./request-observer.ts";
 
 /** A broker's quota windows allow less by default. A longer time must not stall the client. */
 const MAX_THROTTLE_MS = 60_000;
@@ -37,6 +38,7 @@ export interface KafkaStreamOptions {
   readonly clientId: string;
   readonly security: Security;
   readonly producerIds: kafka.ProducerIdAliases;
+  readonly observer: () => RequestObserver | null;
   /** Called with the versions of each new connection. */
   readonly onVersions: (versions: ApiVersions) => void;
 }
@@ -50,6 +52,8 @@ interface ResponseFrame {
 export class KafkaStream implements Channel {
   readonly maxRequestBytes = Number.POSITIVE_INFINITY;
   readonly #requests: RequestStream<ResponseFrame>;
+  readonly #address: Address;
+  readonly #observer: KafkaStreamOptions["observer"];
   readonly #label: string;
   readonly #clientId: string;
   readonly #producerIds: kafka.ProducerIdAliases;
@@ -60,10 +64,12 @@ export class KafkaStream implements Channel {
   #probe: Promise<void> | null = null;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: BrokerLink, { host, logger, clientId, security, producerIds, onVersions }: KafkaStreamOptions) {
+  constructor(link: BrokerLink, { host, logger, clientId, security, producerIds, observer, onVersions }: KafkaStreamOptions) {
     const { address, label, checkCluster } = link;
     this.#clock = host.clock;
     this.#logger = logger;
+    this.#address = address;
+    this.#observer = observer;
     this.#label = label;
     this.#clientId = clientId;
     this.#producerIds = producerIds;
@@ -100,10 +106,11 @@ export class KafkaStream implements Channel {
     if (nowMs - this.#usedMs > MAX_IDLE_MS) this.#requests.disconnectIfIdle();
     this.#usedMs = nowMs;
     let version = -1;
-    const { frame } = await this.#requests.request((correlationId) => {
+    const encode = (correlationId: number): Frame => {
       version = this.#version(api, options);
       return this.#encode(api, version, correlationId, body);
-    }, options);
+    };
+    const { frame } = await (this.#observer() === null ? this.#requests.request(encode, options) : this.#observe(api, encode, options));
     try {
       const response = kafka.decodeResponse(api, version, frame, (id) => this.#aliasOf(api, id)).body;
       this.#honorThrottling(api, response);
@@ -111,6 +118,28 @@ export class KafkaStream implements Channel {
     } catch (cause) {
       if (!(cause instanceof kafka.MalformedFrame)) throw cause;
       throw new ProtocolError("CORRUPT_MESSAGE", `Cannot read the response of ${this.#label}: ${cause.message}`, { cause });
+    }
+  }
+
+  async #observe(
+    api: kafka.Api,
+    encode: (correlationId: number) => Frame,
+    options: RequestOptions & VersionLimits,
+  ): Promise<ResponseFrame> {
+    const createdMs = this.#clock.wallMs();
+    let report = (_responseBytes: number | null): void => {};
+    try {
+      const response = await this.#requests.request((correlationId) => {
+        const [version, sentMs] = [this.#version(api, options), this.#clock.wallMs()];
+        report = (responseBytes) =>
+          this.#observer()?.({ broker: this.#address, api, version, correlationId, createdMs, sentMs, responseBytes });
+        return encode(correlationId);
+      }, options);
+      report(response.frame.length);
+      return response;
+    } catch (error) {
+      if (error instanceof ProtocolError && error.error === "REQUEST_TIMED_OUT") report(null);
+      throw error;
     }
   }
 

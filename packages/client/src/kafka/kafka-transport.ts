@@ -46,10 +46,15 @@ export class KafkaTransport implements Transport {
   readonly #spare: KafkaStream[] = [];
   readonly #adminRequests = new Limiter(MAX_ADMIN_REQUESTS);
 
-  constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions" | "producerIds">) {
+  constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions" | "producerIds" | "observer">) {
     this.link = link;
     this.#cluster = cluster;
-    this.#options = { ...options, producerIds: cluster.producerIds, onVersions: (versions) => cluster.noteVersions(versions) };
+    this.#options = {
+      ...options,
+      producerIds: cluster.producerIds,
+      observer: () => cluster.requestObserver,
+      onVersions: (versions) => cluster.noteVersions(versions),
+    };
     this.produce = new KafkaProduceChannel(this.#newStream(), cluster);
     this.calls = this.#newStream();
     this.#shared = { calls: this.calls, group: this.#newStream(), transaction: this.#newStream() };

@@ -45,6 +45,15 @@ export interface SendOptions {
   /** If true, `sendAll` saves time by returning the same placeholder for every record, instead of its {@link RecordMetadata}.
    * @internal */
   readonly ignoresMetadata?: boolean;
+  /** @internal */
+  readonly overrides?: BatchOverrides;
+}
+
+/** What the batches of one call use in place of the producer's settings. */
+export interface BatchOverrides {
+  readonly compression: NonNullable<ProducerOptions["compression"]>;
+  /** How long the leader waits for its followers. */
+  readonly ackTimeoutMs: number;
 }
 
 export interface ProducerOptions {
@@ -119,6 +128,8 @@ export interface Transaction {
    *   being processed
    */
   commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void>;
+  /** @internal */
+  commitOffsets(source: Pick<OffsetSource, "commitWithin">): Promise<void>;
 }
 
 export interface TransactionOptions {

@@ -1,5 +1,6 @@
 import { advanceSequence, BATCH_HEADER_BYTES, type BatchOptions, BatchWriter, decodeBatchSync, type ProtocolError } from "@ottla/protocol";
 import type { ProduceError } from "../errors.ts";
+import type { BatchOverrides } from "./api.ts";
 import type { BatchMemory } from "./batch-memory.ts";
 import type { SerializedRecord } from "./outgoing.ts";
 
@@ -24,6 +25,8 @@ export class Batch {
   readonly deliveries: DeliveryListener[] = [];
   /** The index of each record in its call. */
   readonly indexesInCall: number[] = [];
+  /** Those of its first record. */
+  overrides: BatchOverrides | undefined;
   /** The size of the records before compression. */
   bytes = 0;
   /** The monotonic time from which the delivery timeout counts. */
@@ -128,6 +131,7 @@ export class Batch {
     for (const delivery of this.deliveries.slice(from, until)) part.deliveries.push(delivery);
     for (const index of this.indexesInCall.slice(from, until)) part.indexesInCall.push(index);
     part.bytes = Math.floor((this.bytes * (until - from)) / this.recordCount);
+    part.overrides = this.overrides;
     part.hasLingered = true;
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);
     part.maybeAppended = this.maybeAppended;

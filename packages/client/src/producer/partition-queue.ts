@@ -1,4 +1,4 @@
-import { advanceSequence, type ProtocolError } from "@ottla/protocol";
+import { advanceSequence, type pb, type ProtocolError } from "@ottla/protocol";
 import type { TopicInfo } from "../connection/topics.ts";
 import type { Batch } from "./batch.ts";
 import type { TopicPartitioner } from "./partitioner.ts";
@@ -58,6 +58,7 @@ export class PartitionQueue {
   #sent: Batch[] = [];
   /** Batches that are certainly not in the log and will get a new sequence, in their original order. */
   #toResequence: Batch[] = [];
+  lastAcknowledgement: pb.ProducedPartition | undefined;
 
   constructor(topic: TopicInfo, partition: number, idempotent: boolean, partitioner: TopicPartitioner) {
     this.topic = topic;

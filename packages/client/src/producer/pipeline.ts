@@ -191,10 +191,8 @@ export class Pipeline {
       this.#responses.fail(queue, batch, errorName, messageOf(error), { maybeAppended: false, cause: error });
     };
     try {
-      encodeForSending(batch, queue.producerId, this.#settings.compression, this.#cluster.host.codecs)?.then(
-        () => this.wake(queue),
-        failed,
-      );
+      const { compression } = batch.overrides ?? this.#settings;
+      encodeForSending(batch, queue.producerId, compression, this.#cluster.host.codecs)?.then(() => this.wake(queue), failed);
     } catch (error) {
       failed(error);
     }

@@ -1,4 +1,5 @@
 import { abortable, createChildSignal, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
+import type { pb } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RecordMetadata } from "../records.ts";
@@ -112,7 +113,7 @@ export class Producer implements AsyncDisposable {
               span.onSent<RecordMetadata>(resolve),
               span.onFailed(reject),
             );
-      this.#enqueueOrFail(name, call, options.signal, span);
+      this.#enqueueOrFail(name, call, options, span);
     });
   }
 
@@ -158,7 +159,7 @@ export class Producer implements AsyncDisposable {
         span?.onSent<RecordMetadata[]>(resolve) ?? resolve,
         span?.onFailed(reject) ?? reject,
       );
-      this.#enqueueOrFail(name, call, options.signal, span);
+      this.#enqueueOrFail(name, call, options, span);
     });
   }
 
@@ -186,6 +187,12 @@ export class Producer implements AsyncDisposable {
     if (this.#transactions !== null) return this.#transactions.run(callback, options.signal);
     const fix = 'set one: producer({ transactionalId: "payments-1" })';
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));
+  }
+
+  /** The leader's response to the last batch that the partition has stored.
+   * @internal */
+  lastAcknowledgement(topic: string, partition: number): pb.ProducedPartition | undefined {
+    return this.#topicQueues.getOrCreate(topic).queues[partition]?.lastAcknowledgement;
   }
 
   /** Resolves once every record that was sent before is acknowledged or has failed. Batches do not linger meanwhile. */
@@ -236,7 +243,8 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  #enqueueOrFail(topic: string, call: SendCall, signal: AbortSignal | undefined, span: SendSpan | undefined): void {
+  #enqueueOrFail(topic: string, call: SendCall, { signal, overrides }: SendOptions, span: SendSpan | undefined): void {
+    call.overrides = overrides;
     try {
       this.#enqueue(topic, call, signal);
     } catch (error) {

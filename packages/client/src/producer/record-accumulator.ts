@@ -58,13 +58,16 @@ export class RecordAccumulator {
     const maxBytes =
       Math.min(this.#batchBytes, queue.topic.maxBatchBytes, queue.maxBatchBytes, maxBatchBytesIn(this.#maxRequestBytes())) -
       BATCH_HEADER_BYTES;
-    if (queue.openBatch?.canAdd(outgoing, maxBytes) === false) this.#seal(queue);
+    const open = queue.openBatch;
+    if (open !== null && (!open.canAdd(outgoing, maxBytes) || open.overrides?.compression !== call.overrides?.compression))
+      this.#seal(queue);
     const batch =
       queue.openBatch ?? new Batch(call.startedMs, memory, Math.max(outgoing.bytes, Math.min(queue.lastBatchBytes, MAX_EXPECTED_BYTES)));
     const before = batch.bytes;
     batch.add(outgoing, call, call.nextIndex, call.startedMs);
     this.#pendingRecords.add(batch.bytes - before);
     if (queue.openBatch === null) {
+      batch.overrides = call.overrides;
       queue.openBatch = batch;
       this.#linger.add(queue, batch);
     }

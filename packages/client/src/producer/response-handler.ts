@@ -38,7 +38,10 @@ export class ResponseHandler {
     batch.inFlight = false;
     const { traits } = this.#options.cluster;
     const action = actionFor(answer, batch, queue, traits);
-    if (action === "acknowledged") return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
+    if (action === "acknowledged") {
+      queue.lastAcknowledgement = answer;
+      return this.#acknowledge(queue, batch, answer.baseOffset, answer.logAppendTimeMs);
+    }
     // An earlier attempt is in the log. Its offset and append time are unknown (-1).
     if (action === "duplicate") return this.#acknowledge(queue, batch, -1, -1);
     const error = responseError(answer, connection.label);

@@ -1,5 +1,6 @@
 import { ProduceError, SendAllError } from "../errors.ts";
 import type { RecordMetadata } from "../records.ts";
+import type { BatchOverrides } from "./api.ts";
 import type { DeliveryListener } from "./batch.ts";
 import { copyOfRecord, type SerializedRecord } from "./outgoing.ts";
 import { abortedSend } from "./unsent-errors.ts";
@@ -14,6 +15,7 @@ export interface SendCall extends DeliveryListener {
   nextIndex: number;
   /** The monotonic time of the call. */
   readonly startedMs: number;
+  overrides: BatchOverrides | undefined;
   record(index: number): SerializedRecord;
   /**
    * Copies the records that are not in the buffer yet. Called when the call has to wait, because the application may reuse their memory
@@ -50,6 +52,7 @@ export function remainingBytes(call: SendCall): number {
 export class SingleSendCall implements SendCall {
   readonly count = 1;
   nextIndex = 0;
+  overrides: BatchOverrides | undefined;
   readonly startedMs: number;
   readonly failed: (reason: unknown) => void;
   onWaitEnded: (() => void) | null = null;
@@ -96,6 +99,7 @@ const IGNORED_METADATA: RecordMetadata = { topic: "", partition: -1, offset: -1,
 export class SendAllCall implements SendCall {
   readonly count: number;
   nextIndex = 0;
+  overrides: BatchOverrides | undefined;
   readonly startedMs: number;
   onWaitEnded: (() => void) | null = null;
   readonly #topic: string;

@@ -191,7 +191,14 @@ export class Sender {
     }));
     // Nothing reports a batch that is too large for its topic, unless a response is requested.
     const testsSize = acks === 0 && !areKnownToFit(batches, connection);
-    const request = { acks: testsSize ? 1 : acks, timeoutMs, transactionalId, addsPartitions: this.#options.addsPartitions(), partitions };
+    const ackTimeoutMs = batches.reduce((longest, { batch }) => Math.max(longest, batch.overrides?.ackTimeoutMs ?? timeoutMs), 0);
+    const request = {
+      acks: testsSize ? 1 : acks,
+      timeoutMs: Math.min(timeoutMs, ackTimeoutMs),
+      transactionalId,
+      addsPartitions: this.#options.addsPartitions(),
+      partitions,
+    };
     this.#requestsInFlight++;
     this.#requestsBeingWritten++;
     this.#options.onRequestSent();

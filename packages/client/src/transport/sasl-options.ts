@@ -13,6 +13,12 @@ export interface SaslProvider {
   authenticate(broker: Address, send: (message: Uint8Array) => Promise<Uint8Array>): Promise<void>;
 }
 
+export interface TokenWithExtensions {
+  readonly value: string;
+  /** Added to `saslExtensions`. */
+  readonly extensions?: Readonly<Record<string, string>> | undefined;
+}
+
 /** The credentials of a client for Kafka's protocol. */
 export interface Sasl {
   /** The mechanisms to try, in this order. The one that has worked moves to the front. */
@@ -20,7 +26,7 @@ export interface Sasl {
   readonly secret:
     | { readonly provider: SaslProvider }
     | { readonly user: string; readonly password: string }
-    | { readonly token: () => Promise<string>; readonly extensions: Readonly<Record<string, string>> };
+    | { readonly token: () => Promise<TokenWithExtensions> };
 }
 
 interface Given {

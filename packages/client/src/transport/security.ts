@@ -11,7 +11,7 @@ import {
 } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions, describeValue } from "../options.ts";
-import { checkSaslOptions, passwordMechanisms, type Sasl, type SaslProvider } from "./sasl-options.ts";
+import { checkSaslOptions, passwordMechanisms, type Sasl, type SaslProvider, type TokenWithExtensions } from "./sasl-options.ts";
 import { traitsOf } from "./traits.ts";
 import type { Protocol } from "./transport.ts";
 
@@ -98,12 +98,19 @@ export function parseSecurity(options: SecurityOptions & { readonly protocol?: P
       throw new OptionError("token", "Cannot use token: it must be a string, or a function that returns one");
     if (typeof token === "string") checkToken(token);
     const current = typeof token === "string" ? () => token : token;
-    const checked = async (): Promise<string> => checkToken(await current());
+    const checked = async (): Promise<TokenWithExtensions> => {
+      // The function of `@ottla/kafkajs` returns the extensions with each token.
+      const result = (await current()) as string | TokenWithExtensions;
+      const { value, extensions } = typeof result === "string" ? { value: result, extensions: {} } : { ...result };
+      const saslExtensions = { ...options.saslExtensions, ...extensions };
+      checkSaslOptions({ token, saslExtensions });
+      return { value: checkToken(value), extensions: saslExtensions };
+    };
     return {
       tls: parsed,
       identityLabel: "the token",
-      credentials: async () => ({ authorization: `Bearer ${await checked()}` }),
-      sasl: { mechanisms: ["OAUTHBEARER"], secret: { token: checked, extensions: { ...options.saslExtensions } } },
+      credentials: async () => ({ authorization: `Bearer ${(await checked()).value}` }),
+      sasl: { mechanisms: ["OAUTHBEARER"], secret: { token: checked } },
     };
   }
   if (user === undefined && password === undefined) {

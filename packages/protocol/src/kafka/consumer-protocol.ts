@@ -40,13 +40,16 @@ export function decodeAssignment(metadata: Uint8Array): ConsumerAssignment | nul
 }
 
 /** Encodes an assignment in version 0, which every consumer can read. */
-export function encodeAssignment(assignedPartitions: ConsumerAssignment["assignedPartitions"]): Uint8Array {
-  return encode(assignmentMessage, 0, { assignedPartitions, userData: null });
+export function encodeAssignment(
+  assignedPartitions: ConsumerAssignment["assignedPartitions"],
+  userData: Uint8Array | null = null,
+): Uint8Array {
+  return encode(assignmentMessage, 0, { assignedPartitions, userData });
 }
 
-/** Encodes a subscription in the newest version. An older group leader reads the fields that it knows. */
-export function encodeSubscription(value: ConsumerSubscription): Uint8Array {
-  return encode(subscriptionMessage, NEWEST_VERSION, value);
+/** Encodes a subscription, by default in the newest version. An older group leader reads the fields that it knows. */
+export function encodeSubscription(value: ConsumerSubscription, version = NEWEST_VERSION): Uint8Array {
+  return encode(subscriptionMessage, version, value);
 }
 
 function encode<W>(message: Message<unknown, W>, version: number, value: W): Uint8Array {

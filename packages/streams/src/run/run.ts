@@ -29,7 +29,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   const settings = runSettings(options);
   const plan = planOf(program);
   const host = options.host ?? nodeHost();
-  const { bootstrap, protocol, tls, user, password, token, saslMechanism, saslExtensions, schemaRegistry } = options;
+  const { bootstrap, protocol, tls, user, password, token, saslMechanism, saslExtensions, saslProvider, schemaRegistry } = options;
   const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
   const { id, listen, requestTimeoutMs, sessionTimeoutMs } = settings;
   warnOfUnknownOptions("run", options, runOptionNames, logger);
@@ -43,7 +43,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     // The client itself is not traced: it also writes changelogs and notes, and sends the output of many records in one call.
     const telemetry = options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, host.clock, id);
-    const security = { tls, user, password, token, saslMechanism, saslExtensions };
+    const security = { tls, user, password, token, saslMechanism, saslExtensions, saslProvider };
     ottla = new Ottla({ bootstrap, protocol, ...security, host, logger, clientId, requestTimeoutMs, schemaRegistry });
     codecs = new TopicCodecs({ ottla, plan, clock: host.clock });
     await ottla.connect();

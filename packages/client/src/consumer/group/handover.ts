@@ -75,7 +75,9 @@ export class Handover {
     this.#lastReconciliation = this.#lastReconciliation
       .then(() => this.#run(signal))
       .then(() => {
-        if (--this.#unfinished === 0) member.reportReconciling?.(false);
+        if (--this.#unfinished > 0) return;
+        member.reportReconciling?.(false);
+        if (!signal.aborted) this.#options.group.hooks?.onReconciled();
       });
   }
 

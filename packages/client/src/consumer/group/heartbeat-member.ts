@@ -153,6 +153,7 @@ export class HeartbeatMember implements Member {
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
         await this.afterHeartbeat({ signal, timeoutMs: this.#traits.heartbeatSlackMs });
+        this.#options.settings.hooks?.onHeartbeat(this.#epoch);
         isFull = false;
         failures = 0;
         refusedSinceMs = null;

@@ -1,6 +1,7 @@
 import { OptionError } from "../../errors.ts";
 import { enumOption, describeValue, wholeNumberOption } from "../../options.ts";
 import { checkedName, topicName, type Topic } from "../../topic/topic.ts";
+import type { MemberHooks } from "../hooks.ts";
 import type { GroupConsumerOptions } from "../options.ts";
 
 /** The most topic names that the cluster accepts from one member. */
@@ -54,12 +55,13 @@ export interface GroupSettings {
   /** Only for the classic protocol. */
   readonly sessionTimeoutMs: number;
   readonly callbacks: Callbacks;
+  readonly hooks: MemberHooks | undefined;
 }
 
 /** Validates the options of a group member and fills in the defaults.
  * @throws OptionError */
 export function groupSettings(options: GroupConsumerOptions<string | Topic<unknown, unknown>>): GroupSettings {
-  const { group, topics, instanceId, onAssigned, onRevoked, onLost } = options;
+  const { group, topics, instanceId, onAssigned, onRevoked, onLost, hooks } = options;
   if ("assign" in options)
     throw new OptionError("assign", "Cannot use assign together with topics: the group decides which partitions this consumer reads");
   if (group === undefined)
@@ -72,7 +74,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
   for (const [name, callback] of Object.entries({ onAssigned, onRevoked, onLost }))
     if (callback !== undefined && typeof callback !== "function")
       throw new OptionError(name, `Cannot use ${name}: ${describeValue(callback)}: it must be a function`);
-  const list = topics instanceof RegExp ? [] : checkedTopics(topics);
+  const list = topics instanceof RegExp || (hooks !== undefined && topics.length === 0) ? [] : checkedTopics(topics);
   return {
     group,
     names: list.map(topicName),
@@ -98,6 +100,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
             unit: "ms",
           }),
     hasOwnDisconnectTimeout: options.disconnectTimeoutMs !== undefined,
+    hooks,
     callbacks: { ...(onAssigned && { onAssigned }), ...(onRevoked && { onRevoked }), ...(onLost && { onLost }) },
   };
 }

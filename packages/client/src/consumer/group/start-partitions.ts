@@ -7,6 +7,7 @@ import { type AssignmentOptions, isUnstableOffsetError } from "../assignment.ts"
 import { offsetsAt } from "../locate.ts";
 import type { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
+import { offsetResetOf } from "../settings.ts";
 
 const RETRY_MS = 500;
 
@@ -39,9 +40,10 @@ async function startWithRetries(options: StartOptions, some: readonly Partition[
   const generations = new Map(some.map((partition) => [partition, partition.generation]));
   while (!signal.aborted) {
     // A partition's `generation` changes when the program seeks in it or when it goes to another consumer. Such partitions are left out.
-    const pending = some.filter((partition) => partition.generation === generations.get(partition));
+    const isUnmoved = (partition: Partition): boolean => partition.generation === generations.get(partition);
+    const pending = some.filter(isUnmoved);
     try {
-      await startOnce(options, pending);
+      await startOnce(options, pending, isUnmoved);
       return;
     } catch (error) {
       if (signal.aborted) return;
@@ -58,7 +60,11 @@ async function startWithRetries(options: StartOptions, some: readonly Partition[
   }
 }
 
-async function startOnce(options: StartOptions, pending: readonly Partition[]): Promise<void> {
+async function startOnce(
+  options: StartOptions,
+  pending: readonly Partition[],
+  isUnmoved: (partition: Partition) => boolean,
+): Promise<void> {
   const { cluster, settings, signal, commits, partitions } = options;
   const unstable = pending.filter(({ unstableSinceMs }) => unstableSinceMs !== null);
   if (unstable.length > 0) {
@@ -74,7 +80,7 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
   const newToGroup = settings.offsetReset === "latest" ? await options.findNewPartitions(withoutCommit) : new Set<Partition>();
   const named = withoutCommit.map(({ topic, partition }) => ({ topic: topic.name, partition }));
   const found = named.length === 0 ? [] : ((await commits?.findUncommitted?.(named, signal)) ?? []);
-  const targets = pending.flatMap((partition) => {
+  const targets = pending.filter(isUnmoved).flatMap((partition) => {
     const offset =
       partition.committed >= 0
         ? partition.committed
@@ -99,7 +105,7 @@ async function startOnce(options: StartOptions, pending: readonly Partition[]): 
  * Returns where a partition without a committed offset starts. If `offsetReset` is none, marks the partition as failed and returns null.
  */
 function resetTarget({ settings, partitions }: StartOptions, partition: Partition, isNew: boolean): SeekTarget | null {
-  if (settings.offsetReset !== "none") return settings.offsetReset === "earliest" || isNew ? "beginning" : "end";
+  if (settings.offsetReset !== "none") return offsetResetOf(settings, partition.topic.name) === "earliest" || isNew ? "beginning" : "end";
   const { topic, partition: number, label } = partition;
   const why = `group "${settings.group}" has no committed offset and offsetReset is none`;
   const fix = "set offsetReset to earliest or latest, or commit an offset for the group";

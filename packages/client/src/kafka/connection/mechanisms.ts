@@ -1,6 +1,6 @@
 import { type Address, hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
 import { escapeControlCharacters, type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
-import type { Sasl } from "../../transport/sasl-options.ts";
+import type { Sasl, TokenWithExtensions } from "../../transport/sasl-options.ts";
 
 const NONCE_BYTES = 24;
 /** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */
@@ -27,7 +27,7 @@ export async function prepareExchange(
   secret: Sasl["secret"],
 ): Promise<Exchange> {
   if ("provider" in secret) return { run: async (send) => secret.provider.authenticate(address, send), quote: shortened };
-  if ("token" in secret) return oauthBearer(await secret.token(), secret.extensions);
+  if ("token" in secret) return oauthBearer(await secret.token());
   const scram = scramMechanisms.find(({ name }) => name === mechanism);
   // SCRAM does not send the password.
   if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, asText(send)), quote: shortened };
@@ -50,7 +50,7 @@ function hiding(secret: string): Exchange["quote"] {
 }
 
 /** RFC 7628 */
-function oauthBearer(token: string, extensions: Readonly<Record<string, string>>): Exchange {
+function oauthBearer({ value: token, extensions }: TokenWithExtensions): Exchange {
   const pairs = Object.entries({ auth: `Bearer ${token}`, ...extensions }).map(([name, value]) => `${name}=${value}\x01`);
   const quote = hiding(token);
   const run = async (send: Send): Promise<void> => {

@@ -28,6 +28,18 @@ export interface ClassicAssignor {
   assign(members: readonly AssignorMember[], partitionCounts: ReadonlyMap<string, number>): GroupAssignment;
 }
 
+/** An eager assignor that reads and writes the bytes of the consumer protocol itself, as those for kafkajs do. */
+export interface RawAssignor {
+  readonly name: string;
+  readonly isCooperative: false;
+  subscription(topics: readonly string[]): Uint8Array;
+  /** Both maps are by member id. */
+  assignRaw(subscriptions: ReadonlyMap<string, Uint8Array>): Promise<EncodedAssignment>;
+}
+
+export type EncodedAssignment = ReadonlyMap<string, Uint8Array>;
+export type OfferedAssignor = ClassicAssignor | RawAssignor;
+
 /** Sorts static members first, by instance id, because their member ids change with each restart. */
 export function inStableOrder(members: readonly AssignorMember[]): AssignorMember[] {
   const key = ({ id, instanceId }: AssignorMember): string => (instanceId === null ? `1${id}` : `0${instanceId}`);

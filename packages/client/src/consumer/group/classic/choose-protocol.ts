@@ -2,7 +2,7 @@ import { errorName, kafka, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
 import type { GroupSettings } from "../settings.ts";
 import type { KafkaAttempt } from "../../../kafka/attempt.ts";
-import type { ClassicAssignor } from "./assignor.ts";
+import type { ClassicAssignor, OfferedAssignor } from "./assignor.ts";
 import { rangeAssignor, roundRobinAssignor } from "./eager-assignors.ts";
 import { cooperativeStickyAssignor } from "./sticky-assignor.ts";
 
@@ -12,9 +12,9 @@ const RELEASED_VERSION = 1;
 /** A member without the option `assignor` offers all, so that it can join the groups of Java, librdkafka and kafkajs. */
 const classicAssignors: readonly ClassicAssignor[] = [cooperativeStickyAssignor, rangeAssignor, roundRobinAssignor];
 
-export function offeredAssignors({ assignor }: GroupSettings): readonly ClassicAssignor[] {
+export function offeredAssignors({ assignor, hooks }: GroupSettings): readonly OfferedAssignor[] {
   const chosen = classicAssignors.filter(({ name }) => name === assignor);
-  return chosen.length > 0 ? chosen : classicAssignors;
+  return hooks?.assignors ?? (chosen.length > 0 ? chosen : classicAssignors);
 }
 
 /**

@@ -1,13 +1,13 @@
 import { abortable, backoffMs, deadline, delay, onAbort } from "@ottla/runtime";
-import { ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
+import { kafka, ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
 import type { TopicPartition } from "../../../records.ts";
 import type { Committer } from "../../commits.ts";
 import { Confirmation } from "../confirmation.ts";
 import { notMemberError, refusalError } from "../member-errors.ts";
 import type { Member, MemberOptions } from "../member.ts";
-import { partitionKey, type ClassicAssignor, type GroupAssignment } from "./assignor.ts";
+import { partitionKey, type EncodedAssignment, type OfferedAssignor } from "./assignor.ts";
 import { ClassicRequests, NO_GENERATION, type JoinResponse } from "./classic-requests.ts";
-import { assignGroup, subscriberOf } from "./group-leader.ts";
+import { assignGroup, subscriberOf, toNamed } from "./group-leader.ts";
 import { LateCommits } from "./late-commits.ts";
 import { Ownership } from "./ownership.ts";
 import { SubscribedTopics } from "../subscribed-topics.ts";
@@ -27,7 +27,7 @@ export class ClassicMember implements Member {
   readonly lateCommits: LateCommits;
   readonly #options: MemberOptions;
   /** In the order of preference. The coordinator chooses one that all members have. */
-  readonly #assignors: readonly ClassicAssignor[];
+  readonly #assignors: readonly OfferedAssignor[];
   readonly #requests: ClassicRequests;
   readonly #topics: SubscribedTopics;
   readonly #confirmation: Confirmation;
@@ -57,7 +57,7 @@ export class ClassicMember implements Member {
   failure: unknown = null;
   afterHeartbeat: Committer["afterHeartbeat"] = () => Promise.resolve();
 
-  constructor(options: MemberOptions, assignors: readonly ClassicAssignor[]) {
+  constructor(options: MemberOptions, assignors: readonly OfferedAssignor[]) {
     const { cluster, settings } = options;
     this.#options = options;
     this.#assignors = assignors;
@@ -65,7 +65,7 @@ export class ClassicMember implements Member {
     this.#topics = new SubscribedTopics(cluster, settings);
     this.#confirmation = new Confirmation(cluster.host.clock);
     this.lateCommits = new LateCommits({ cluster, group: settings.group, rebalance: () => this.#rebalanceInTransaction() });
-    this.#intervalMs = Math.min(MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
+    this.#intervalMs = Math.min(settings.hooks?.heartbeatIntervalMs ?? MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
   }
 
   get id(): string {
@@ -83,6 +83,7 @@ export class ClassicMember implements Member {
 
   /** Starts a rebalance. */
   rejoin(): void {
+    if (!this.#mustRejoin && this.#running !== null) this.#options.settings.hooks?.onRebalancing();
     this.#mustRejoin = true;
     this.#notify();
   }
@@ -211,6 +212,12 @@ export class ClassicMember implements Member {
       this.#settled = {};
       // The partitions still need time to start.
       this.waitedForOthersMs = this.#options.cluster.host.clock.monotonicMs();
+      this.#options.settings.hooks?.onSynced({
+        generation: joined.generationId,
+        leader: joined.leader,
+        assignor: assignor.name,
+        partitions,
+      });
       // kafkajs's leader assigns its own topics to everybody.
       const subscribed = new Set(subscription.topics);
       this.#assign(partitions.filter(({ topic }) => subscribed.has(topic)));
@@ -224,7 +231,7 @@ export class ClassicMember implements Member {
   }
 
   /** Gives up the partitions that were kept through a join, if the new generation may assign them to others regardless. */
-  #checkStillOwner({ generationId, leader }: JoinResponse, assignor: ClassicAssignor): void {
+  #checkStillOwner({ generationId, leader }: JoinResponse, assignor: OfferedAssignor): void {
     if (this.#ownership.isEmpty) return;
     // A rebalance that times out goes on without a static member, but does not remove it.
     const hasMissedGeneration = this.#options.settings.instanceId !== undefined && leader !== "" && generationId > this.#generation + 1;
@@ -235,13 +242,16 @@ export class ClassicMember implements Member {
     }
   }
 
-  async #lead({ members, skipAssignment }: JoinResponse, assignor: ClassicAssignor, signal: AbortSignal): Promise<GroupAssignment> {
+  async #lead({ members, skipAssignment }: JoinResponse, assignor: OfferedAssignor, signal: AbortSignal): Promise<EncodedAssignment> {
     const subscribers = members.map(subscriberOf);
     const names = subscribers.flatMap(({ topics }) => topics);
     await this.#topics.refreshAsLeader(names, signal);
     if (skipAssignment) return new Map();
+    if ("assignRaw" in assignor)
+      return abortable(assignor.assignRaw(new Map(members.map((each) => [each.memberId, each.metadata]))), signal);
     const partitionCounts = new Map([...this.#topics.snapshot].map(([name, { partitionCount }]) => [name, partitionCount]));
-    return assignGroup(assignor, subscribers, partitionCounts);
+    const assignment = assignGroup(assignor, subscribers, partitionCounts);
+    return new Map([...assignment].map(([id, partitions]) => [id, kafka.encodeAssignment(toNamed(partitions))]));
   }
 
   /**
@@ -288,6 +298,7 @@ export class ClassicMember implements Member {
     try {
       await this.#requests.heartbeat(this.#generation, signal);
       confirm();
+      this.#options.settings.hooks?.onHeartbeat(this.#generation);
       if (settled !== null) await this.afterHeartbeat({ signal, timeoutMs: Math.ceil(this.#options.settings.sessionTimeoutMs / 3) });
     } catch (error) {
       if (nameOf(error) === "REBALANCE_IN_PROGRESS") confirm();

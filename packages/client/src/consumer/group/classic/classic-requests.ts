@@ -3,7 +3,7 @@ import type { Cluster } from "../../../connection/cluster.ts";
 import type { TopicPartition } from "../../../records.ts";
 import type { GroupSettings } from "../settings.ts";
 import type { KafkaAttempt } from "../../../kafka/attempt.ts";
-import type { ClassicAssignor, GroupAssignment } from "./assignor.ts";
+import type { EncodedAssignment, OfferedAssignor } from "./assignor.ts";
 import { fromNamed, toNamed, type JoinedMember } from "./group-leader.ts";
 
 const PROTOCOL_TYPE = "consumer";
@@ -47,12 +47,15 @@ export class ClassicRequests {
   }
 
   /** @throws ProtocolError MEMBER_ID_REQUIRED once {@link memberId} is set for the next attempt (KIP-394) */
-  join(assignors: readonly ClassicAssignor[], { topics, owned, generation }: Subscription, signal: AbortSignal): Promise<JoinResponse> {
+  join(assignors: readonly OfferedAssignor[], { topics, owned, generation }: Subscription, signal: AbortSignal): Promise<JoinResponse> {
     const { sessionTimeoutMs, rebalanceTimeoutMs, rack, instanceId } = this.#settings;
     const subscription = { topics: [...topics], ownedPartitions: toNamed(owned), generationId: generation, rackId: rack || null };
     const protocols = assignors.map((assignor) => ({
       name: assignor.name,
-      metadata: kafka.encodeSubscription({ ...subscription, userData: assignor.userData?.(generation) ?? null }),
+      metadata:
+        "assignRaw" in assignor
+          ? assignor.subscription(topics)
+          : kafka.encodeSubscription({ ...subscription, userData: assignor.userData?.(generation) ?? null }),
     }));
     const request = { ...this.#ids, sessionTimeoutMs, rebalanceTimeoutMs, protocolType: PROTOCOL_TYPE, protocols };
     return this.#once("JoinGroup", rebalanceTimeoutMs + RESPONSE_TIMEOUT_MS, signal, async (attempt) => {
@@ -67,11 +70,8 @@ export class ClassicRequests {
 
   /** @param assignment empty unless this member leads
    * @returns the partitions of this member */
-  sync({ generationId, protocolName }: JoinResponse, assignment: GroupAssignment, signal: AbortSignal): Promise<TopicPartition[]> {
-    const assignments = [...assignment].map(([memberId, partitions]) => ({
-      memberId,
-      assignment: kafka.encodeAssignment(toNamed(partitions)),
-    }));
+  sync({ generationId, protocolName }: JoinResponse, assignment: EncodedAssignment, signal: AbortSignal): Promise<TopicPartition[]> {
+    const assignments = [...assignment].map(([memberId, bytes]) => ({ memberId, assignment: bytes }));
     const request = { ...this.#ids, generationId, protocolType: PROTOCOL_TYPE, protocolName, assignments };
     return this.#once("SyncGroup", this.#settings.rebalanceTimeoutMs + RESPONSE_TIMEOUT_MS, signal, async (attempt) => {
       const response = await attempt.request(kafka.apis.syncGroup, request, { to: this.#to, lane: "parked" });

@@ -1,0 +1,29 @@
+import type { pb } from "@ottla/protocol";
+import type { TopicPartition } from "../records.ts";
+import type { OfferedAssignor } from "./group/classic/assignor.ts";
+
+/**
+ * How `@ottla/kafkajs` adapts and observes a group member. Such a member may have no topics, and its batches are as large as
+ * `maxPartitionBytes`. The functions must not throw.
+ */
+export interface MemberHooks {
+  /** Replace the built-in assignors of the classic protocol. */
+  readonly assignors: readonly OfferedAssignor[] | null;
+  readonly heartbeatIntervalMs: number;
+  /** The topics for which `offsetReset` is `earliest` in any case. */
+  readonly earliestTopics: ReadonlySet<string>;
+  /** Called when a member of a classic group learns that it has to join again. */
+  onRebalancing(): void;
+  /** Called with the result of SyncGroup. */
+  onSynced(result: {
+    readonly generation: number;
+    readonly leader: string;
+    readonly assignor: string;
+    readonly partitions: readonly TopicPartition[];
+  }): void;
+  /** Called when the member holds exactly what is assigned to it, before it delivers records of new partitions. */
+  onReconciled(): void;
+  onHeartbeat(generation: number): void;
+  /** @returns what to call with the response */
+  onFetch(node: number): (response: pb.FetchResponse) => void;
+}
