@@ -17,6 +17,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
   ["@ottla/broker", ["@ottla/host", "@ottla/protocol", "@ottla/settings", "@ottla/log", "@ottla/metadata", "@ottla/remote"]],
   ["@ottla/client", ["@ottla/runtime", "@ottla/protocol"]],
   ["@ottla/records", ["@ottla/host", "@ottla/protocol", "@ottla/client", "@ottla/schemas"]],
+  ["@ottla/kafkajs", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/schemas", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/registry", ["@ottla/host", "@ottla/protocol", "@ottla/metadata", "@ottla/schemas"]],
   ["@ottla/certificates", []],

@@ -1,0 +1,68 @@
+import type { ConsumerBatch, ReceivedRecord } from "@ottla/client";
+import type { IHeaders } from "../api/client.ts";
+import type { Batch, KafkaMessage } from "../api/consumer.ts";
+import type { IBatchProcessEvent } from "../api/events.ts";
+
+export function toMessage({ offset, timestamp, key, value, headers }: ReceivedRecord): KafkaMessage {
+  const message = {
+    magicByte: 2,
+    attributes: 0,
+    timestamp: `${timestamp}`,
+    offset: `${offset}`,
+    key,
+    value,
+    headers: toHeaders(headers),
+    isControlRecord: false,
+  };
+  return message;
+}
+
+function toHeaders(list: ReceivedRecord["headers"]): IHeaders {
+  const headers: Record<string, Buffer | null | (Buffer | null)[]> = {};
+  for (const { key, value } of list) {
+    const earlier = Object.hasOwn(headers, key) ? headers[key] : undefined;
+    // An assignment would make the sender's bytes the prototype.
+    if (key === "__proto__") Object.defineProperty(headers, key, { enumerable: true, writable: true, configurable: true });
+    if (Array.isArray(earlier)) earlier.push(value);
+    else headers[key] = earlier === undefined ? value : [earlier, value];
+  }
+  // A header without a value is null in kafkajs too, although its type does not say so.
+  return headers as IHeaders;
+}
+
+export function describeBatch({ topic, partition, records }: ConsumerBatch<ReceivedRecord>, range: OffsetRange): IBatchProcessEvent {
+  const { first, last, highWatermark } = range;
+  return {
+    topic,
+    partition,
+    batchSize: records.length,
+    firstOffset: `${first}`,
+    lastOffset: `${last}`,
+    highWatermark: `${highWatermark}`,
+    offsetLag: `${highWatermark - 1 - last}`,
+    offsetLagLow: `${highWatermark - 1 - first}`,
+  };
+}
+
+export interface OffsetRange {
+  readonly first: number;
+  readonly last: number;
+  readonly highWatermark: number;
+}
+
+export function toBatch(records: readonly ReceivedRecord[], description: IBatchProcessEvent): Batch {
+  const { topic, partition, highWatermark, firstOffset, lastOffset, offsetLag, offsetLagLow } = description;
+  const batch: Batch = {
+    topic,
+    partition,
+    highWatermark,
+    messages: records.map(toMessage),
+    isEmpty: () => batch.messages.length === 0,
+    firstOffset: () => firstOffset,
+    // A program that shortens `messages` gets the rest again.
+    lastOffset: () => batch.messages.at(-1)?.offset ?? lastOffset,
+    offsetLag: () => offsetLag,
+    offsetLagLow: () => offsetLagLow,
+  };
+  return batch;
+}

@@ -1,0 +1,137 @@
+import type { Commits, OffsetToStore } from "@ottla/client/internal";
+import { messageOf } from "@ottla/runtime";
+import type { Offsets, TopicPartitionOffsetAndMetadata, Unchecked } from "../api/client.ts";
+import { groupOffsets, parseOffsets } from "../session/offset-lists.ts";
+import type { Session } from "../session/session.ts";
+import type { Topics } from "../session/topics.ts";
+import type { Assigned, Owned } from "./assigned.ts";
+import type { GroupEvents } from "./group-events.ts";
+import type { RunSettings } from "./settings.ts";
+
+/** Short, because `stop` and rebalances wait for such a commit. */
+const IDLE_COMMIT_TIMEOUT_MS = 5_000;
+
+export interface CommitterOptions {
+  readonly session: Session;
+  readonly topics: Topics;
+  readonly run: RunSettings;
+  readonly commits: Commits;
+  readonly assigned: Assigned;
+  readonly events: GroupEvents;
+  readonly earliestTopics: ReadonlySet<string>;
+}
+
+/** Commits the offsets of a member when kafkajs would. */
+export class Committer {
+  /** How far offsets were resolved since the last commit, in all partitions together. */
+  resolvedCount = 0;
+  readonly #options: CommitterOptions;
+  #committedMs = performance.now();
+  #last: Promise<unknown> = Promise.resolve();
+  /** The commits that have not begun. Concurrent callers share them. */
+  readonly #queued = new Map<"resolved" | "idle", Promise<void>>();
+
+  constructor(options: CommitterOptions) {
+    this.#options = options;
+  }
+
+  /** Whether `autoCommitInterval` or `autoCommitThreshold` is reached. */
+  isDue(nowMs: number): boolean {
+    const { commitIntervalMs, commitThreshold } = this.#options.run;
+    return this.resolvedCount >= commitThreshold || nowMs - this.#committedMs >= commitIntervalMs;
+  }
+
+  uncommitted(): Offsets {
+    return offsetsOf(this.#moved(wasRead));
+  }
+
+  commitResolved(): Promise<void> {
+    return this.#commitMoved("resolved", wasRead, this.#options.session.timeoutMs);
+  }
+
+  /**
+   * With `autoCommit`, commits what has moved outside a callback: by a seek, past the marker of a transaction, or to the end at which a new
+   * group starts. Without the last, its next rebalance would skip the messages in between. Never rejects.
+   */
+  async commitIdle(): Promise<void> {
+    const { run, earliestTopics, session } = this.#options;
+    if (!run.autoCommit) return;
+    const isDue = ({ topic, state, progress }: Owned): boolean =>
+      !state.processing.isActive &&
+      (progress === "untouched" ? state.committed >= 0 || !earliestTopics.has(topic) : progress === "resolved");
+    await this.#commitMoved("idle", isDue, IDLE_COMMIT_TIMEOUT_MS).catch((error: unknown) =>
+      session.logger.warn("Cannot commit offsets; the next commit includes them", { error: messageOf(error) }),
+    );
+  }
+
+  /** Commits what the program says, also for partitions of other members. */
+  async commit(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void> {
+    const { assigned, topics, session } = this.#options;
+    const parsed = parseOffsets(offsets);
+    const byLabel = new Map(assigned.all.map((owned) => [owned.state.label, owned]));
+    await this.#inTurn(async () => {
+      const toStore = parsed.map(async ({ topic, partition, offset, metadata }) => {
+        const owned = byLabel.get(`${topic}-${partition}`);
+        if (owned !== undefined) owned.progress = "overridden";
+        return { partition: owned?.state ?? (await topics.unreadPartition(topic, partition)), offset, metadata };
+      });
+      await this.#store(await Promise.all(toStore), groupOffsets(offsets), session.timeoutMs);
+    });
+  }
+
+  onCommittedInTransaction(label: string, offset: number): void {
+    const owned = this.#options.assigned.all.find(({ state }) => state.label === label);
+    if (owned === undefined) return;
+    owned.state.noteCommitted(offset, -1);
+    owned.progress = "overridden";
+  }
+
+  #moved(include: (owned: Owned) => boolean): Owned[] {
+    return this.#options.assigned.all.filter(
+      (owned) => owned.state.processed >= 0 && owned.state.processed !== owned.state.committed && include(owned),
+    );
+  }
+
+  #commitMoved(kind: "resolved" | "idle", include: (owned: Owned) => boolean, timeoutMs: number): Promise<void> {
+    const queued =
+      this.#queued.get(kind) ??
+      this.#inTurn(() => {
+        this.#queued.delete(kind);
+        const moved = this.#moved(include);
+        if (kind === "resolved") {
+          this.resolvedCount = 0;
+          this.#committedMs = performance.now();
+        }
+        return this.#store(
+          moved.map(({ state }) => ({ partition: state, offset: state.processed })),
+          offsetsOf(moved),
+          timeoutMs,
+        );
+      });
+    this.#queued.set(kind, queued);
+    return queued;
+  }
+
+  #inTurn(commit: () => Promise<void>): Promise<void> {
+    const committed = this.#last.then(commit).catch((error: unknown) => Promise.reject(this.#options.session.translate(error)));
+    this.#last = committed.catch(() => {});
+    return committed;
+  }
+
+  async #store(offsets: readonly OffsetToStore[], reported: Offsets, timeoutMs: number): Promise<void> {
+    if (offsets.length === 0) return;
+    await this.#options.commits.commitOffsets(offsets, { timeoutMs });
+    this.#options.events.onCommitted(reported);
+  }
+}
+
+function wasRead({ progress }: Owned): boolean {
+  return progress === "resolved";
+}
+
+/** Here kafkajs gives partitions as text, although it declares numbers. */
+function offsetsOf(partitions: readonly Owned[]): Offsets {
+  return groupOffsets(
+    partitions.map(({ topic, partition, state }) => ({ topic, partition: `${partition}` as Unchecked, offset: `${state.processed}` })),
+  );
+}

@@ -1,0 +1,157 @@
+import type { Consumer, ConsumerBatch, ReceivedRecord } from "@ottla/client";
+import { abortable, delay, messageOf, nodeClock, onAbort } from "@ottla/runtime";
+import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from "../api/errors.ts";
+import type { CommitListener, Connection, Session } from "../session/session.ts";
+import { isRebalanceError } from "../session/translate-error.ts";
+import { Assigned } from "./assigned.ts";
+import { Committer } from "./committer.ts";
+import type { Controls } from "./controls.ts";
+import { Delivery, type DeliveryContext } from "./delivery.ts";
+import { GroupEvents } from "./group-events.ts";
+import { HeartbeatPacer } from "./heartbeat-pacer.ts";
+import type { ConsumerSettings, RunSettings } from "./settings.ts";
+
+/** kafkajs takes these for mistakes in the program, which no retry fixes. */
+const PROGRAMMING_ERRORS = new Set(["TypeError", "RangeError", "ReferenceError", "SyntaxError"]);
+
+export interface MemberOptions {
+  readonly session: Session;
+  readonly settings: ConsumerSettings;
+  readonly run: RunSettings;
+  /** Whether each subscribed topic is read from its beginning. */
+  readonly subscription: ReadonlyMap<string, boolean>;
+  readonly controls: Controls;
+  readonly stopping: AbortSignal;
+  readonly onJoined: () => void;
+}
+
+/** A consumer from its join until it stops or crashes. */
+export class Member {
+  readonly connection: Connection;
+  readonly assigned: Assigned;
+  readonly committer: Committer;
+  readonly #options: MemberOptions;
+  readonly #consumer: Consumer<ReceivedRecord>;
+  /** How often a callback has failed since the last join. */
+  #retries = 0;
+
+  constructor(options: MemberOptions) {
+    const { session, settings, run, subscription, controls } = options;
+    const { client, assignors, heartbeatIntervalMs } = settings;
+    const topics = [...subscription.keys()];
+    const earliestTopics = new Set(topics.filter((topic) => subscription.get(topic)));
+    const isClassic = client.groupProtocol !== "consumer";
+    const events = new GroupEvents({ session, groupId: client.group, topics, isClassic, memberId: () => this.#consumer.memberId });
+    this.#options = options;
+    this.connection = session.connection;
+    this.#consumer = this.connection.ottla.consumer({
+      ...client,
+      topics,
+      onAssigned: (partitions) => {
+        this.assigned.onAssigned(partitions);
+        return this.applySeeks();
+      },
+      onRevoked: () => this.committer.commitIdle(),
+      hooks: {
+        assignors,
+        heartbeatIntervalMs,
+        earliestTopics,
+        onRebalancing: () => events.onRebalancing(),
+        onSynced: (result) => events.onSynced(result),
+        onFetch: (node) => events.onFetch(node),
+        onReconciled: () => {
+          this.#retries = 0;
+          if (events.onReconciled(this.assigned.all)) options.onJoined();
+        },
+        onHeartbeat: (generation) => {
+          events.onHeartbeat(generation);
+          void this.committer.commitIdle();
+        },
+      },
+    });
+    this.assigned = new Assigned(this.#consumer, controls);
+    const { commits } = this.#consumer.parts;
+    this.committer = new Committer({
+      session,
+      topics: this.connection.topics,
+      run,
+      commits,
+      assigned: this.assigned,
+      events,
+      earliestTopics,
+    });
+  }
+
+  /** Never rejects. */
+  async applySeeks(): Promise<void> {
+    await this.assigned.applySeeks({ willCommit: this.#options.run.autoCommit });
+    await this.committer.commitIdle();
+  }
+
+  /** Consumes until the consumer is stopped, and leaves the group.
+   * @throws the error with which the consumer crashes */
+  async consume(): Promise<void> {
+    const { session, settings, stopping } = this.#options;
+    const { commitListeners } = session.shared;
+    const listener: CommitListener = (group, label, offset) => {
+      if (group === settings.client.group) this.committer.onCommittedInTransaction(label, offset);
+    };
+    commitListeners.add(listener);
+    try {
+      while (!stopping.aborted) {
+        const failure = await this.#consumeUntilFailure();
+        if (failure !== null && !stopping.aborted) await this.#waitForRetry(failure.error);
+      }
+    } finally {
+      commitListeners.delete(listener);
+      await this.#consumer.close();
+    }
+  }
+
+  async #consumeUntilFailure(): Promise<{ readonly error: unknown } | null> {
+    const { session, run, controls, stopping } = this.#options;
+    const rethrow = (error: unknown): Promise<never> => Promise.reject(session.translate(error));
+    const confirmMembership = (): Promise<void> =>
+      abortable(this.#consumer.confirmMembership(), stopping).catch((error: unknown) => (stopping.aborted ? undefined : rethrow(error)));
+    const { assigned, committer } = this;
+    let isRunning = true;
+    const context: DeliveryContext = {
+      session,
+      run,
+      controls,
+      assigned,
+      committer,
+      pacer: new HeartbeatPacer(confirmMembership),
+      isRunning: () => isRunning,
+    };
+    const ending = new AbortController();
+    const stopListening = onAbort(stopping, () => {
+      isRunning = false;
+      ending.abort();
+    });
+    let failure: { readonly error: unknown } | null = null;
+    const eachBatch = async (batch: ConsumerBatch<ReceivedRecord>): Promise<void> => {
+      const delivery = new Delivery(context, batch);
+      try {
+        await delivery.run();
+      } catch (error) {
+        if (isRebalanceError(error)) return;
+        failure ??= { error };
+        ending.abort();
+      }
+    };
+    await this.#consumer.run({ eachBatch, concurrency: run.concurrency, signal: ending.signal }).catch(rethrow).finally(stopListening);
+    return failure;
+  }
+
+  async #waitForRetry(error: unknown): Promise<void> {
+    const { session, stopping } = this.#options;
+    const cause: Error & { retriable?: boolean } =
+      typeof error === "object" && error !== null ? (error as Error) : new Error(messageOf(error));
+    if (cause.retriable === false || PROGRAMMING_ERRORS.has(cause.name)) throw new KafkaJSNonRetriableError(cause, { cause });
+    const retryCount = this.#retries++;
+    const retryTime = session.retry.waitMs(retryCount);
+    if (retryCount >= session.retry.retries) throw new KafkaJSNumberOfRetriesExceeded(cause, { retryCount, retryTime });
+    await delay(nodeClock, retryTime, stopping).catch(() => {});
+  }
+}

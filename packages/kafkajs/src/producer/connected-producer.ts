@@ -1,0 +1,110 @@
+import type { Producer, SendOptions } from "@ottla/client";
+import type { ProducerBatch, ProducerConfig, RecordMetadata, Sender, TopicMessages } from "../api/producer.ts";
+import { invalid, listOf, nameOf, numberOption } from "../session/options.ts";
+import type { Connection, Session } from "../session/session.ts";
+import { CODEC_NAMES } from "./compression.ts";
+import { checkMessages } from "./messages.ts";
+import { Partitioners } from "./partitioners.ts";
+import { type Route, TopicSender, type TopicSenderOptions } from "./topic-sender.ts";
+
+/** A producer from `connect` to `disconnect`. */
+export class ConnectedProducer {
+  readonly connection: Connection;
+  #transactional: Producer | null = null;
+  readonly #config: ProducerConfig;
+  readonly #session: Session;
+  readonly #isIdempotent: boolean;
+  readonly #senderOptions: TopicSenderOptions;
+  readonly #routesByAcks = new Map<number, Route>();
+  readonly #senders = new Map<string, TopicSender>();
+
+  constructor(session: Session, config: ProducerConfig, partitioner: TopicSenderOptions["partitioner"]) {
+    const { createPartitioner } = config;
+    this.#config = config;
+    this.connection = session.connection;
+    this.#session = session;
+    this.#isIdempotent = Boolean(config.idempotent);
+    this.#senderOptions = {
+      topics: this.connection.topics,
+      partitioner,
+      isDefaultPartitioner: !createPartitioner || createPartitioner === Partitioners.DefaultPartitioner,
+      rethrow: (error) => {
+        throw session.translate(error);
+      },
+    };
+  }
+
+  get transactional(): Producer {
+    return (this.#transactional ??= this.connection.ottla.producer({
+      transactionalId: nameOf("transactionalId", this.#config.transactionalId),
+      transactionTimeoutMs: numberOption("transactionTimeout", this.#config.transactionTimeout, 60_000),
+      deliveryTimeoutMs: this.#session.timeoutMs,
+    }));
+  }
+
+  /** Resolves once the client has the messages of all calls so far. */
+  async handOver(): Promise<void> {
+    await Promise.all([...this.#senders.values()].map(({ handedOver }) => handedOver));
+  }
+
+  /** @throws also before it returns */
+  send(batch: ProducerBatch, parts: TopicMessages[], transaction: Route | null): Promise<RecordMetadata[]> {
+    const acks = Number(batch.acks ?? -1);
+    if (acks !== -1 && (this.#isIdempotent || transaction !== null))
+      throw invalid("acks", batch.acks, "-1 with idempotence and in transactions");
+    const route = transaction ?? this.#routesByAcks.get(acks) ?? this.#addRoute(acks);
+    const options = sendOptionsOf(batch);
+    for (const part of listOf("topicMessages", parts)) checkMessages(part);
+    const first = parts[0];
+    if (first !== undefined && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);
+    const sends = [...mergeTopics(parts)].map(async ([topic, lists]) => this.#senderOf(topic).send(route, lists.flat(), options));
+    return Promise.all(sends).then((results) => results.flat());
+  }
+
+  #addRoute(acks: number): Route {
+    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", acks, "-1, 0 or 1");
+    // The client always retries. A program that turns retries off wants no duplicates, and idempotence gives it that.
+    const forbidsDuplicates = this.#session.retry.retries === 0;
+    if (forbidsDuplicates && acks === 1)
+      throw invalid("acks", acks, "-1 or 0 with retry.retries: 0, because a retry could duplicate messages");
+    const producer = this.connection.ottla.producer({
+      acks: acks === -1 ? "all" : acks,
+      idempotent: acks === -1 && (this.#isIdempotent || forbidsDuplicates),
+      deliveryTimeoutMs: this.#session.timeoutMs,
+    });
+    const route = { producer, target: producer, hasResults: acks !== 0 };
+    this.#routesByAcks.set(acks, route);
+    return route;
+  }
+
+  #senderOf(topic: string): TopicSender {
+    let sender = this.#senders.get(topic);
+    if (sender === undefined) this.#senders.set(topic, (sender = new TopicSender(topic, this.#senderOptions)));
+    return sender;
+  }
+}
+
+function sendOptionsOf({ compression: type, timeout }: ProducerBatch): SendOptions {
+  const compression = CODEC_NAMES[Number(type ?? 0)];
+  if (compression === undefined) throw invalid("compression", type, "one of CompressionTypes");
+  return { overrides: { compression, ackTimeoutMs: Math.ceil(numberOption("timeout", timeout, 30_000)) } };
+}
+
+function mergeTopics(parts: readonly TopicMessages[]): Map<string, TopicMessages["messages"][]> {
+  const byTopic = new Map<string, TopicMessages["messages"][]>();
+  for (const { topic, messages } of parts) if (byTopic.get(topic)?.push(messages) === undefined) byTopic.set(topic, [messages]);
+  return byTopic;
+}
+
+/** `send` and `sendBatch`, which reject where `send` throws. Neither calls the other, or a tracer that wraps both would count twice. */
+export function senderOf(send: (batch: ProducerBatch, parts: TopicMessages[]) => Promise<RecordMetadata[]>): Sender {
+  // An async function would add three turns of the microtask queue to each call.
+  const rejecting = (batch: ProducerBatch, parts: TopicMessages[]): Promise<RecordMetadata[]> => {
+    try {
+      return send(batch, parts);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  return { send: (record) => rejecting(record, [record]), sendBatch: (batch) => rejecting(batch, batch?.topicMessages ?? []) };
+}

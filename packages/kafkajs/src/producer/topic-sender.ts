@@ -1,0 +1,88 @@
+import type { OutgoingRecord, Producer, SendOptions, Transaction } from "@ottla/client";
+import type { TopicInfo } from "@ottla/client/internal";
+import type { PartitionMetadata } from "../api/client.ts";
+import { KafkaJSError } from "../api/errors.ts";
+import type { ICustomPartitioner, Message, RecordMetadata } from "../api/producer.ts";
+import { wholeNumber } from "../session/options.ts";
+import type { Topics } from "../session/topics.ts";
+import { toRecord, toResult, toResults } from "./messages.ts";
+
+const MAX_WAITING_CALLS = 1_000_000;
+
+/** Where the messages of a call go. The client has a producer for each value of `acks`, and one for transactions. */
+export interface Route {
+  readonly producer: Producer;
+  /** The producer itself, or its open transaction. */
+  readonly target: Pick<Transaction, "send" | "sendAll">;
+  readonly hasResults: boolean;
+}
+
+export interface TopicSenderOptions {
+  readonly topics: Topics;
+  readonly partitioner: ReturnType<ICustomPartitioner>;
+  /** The client hashes keys like the default partitioner, without a Buffer for each. */
+  readonly isDefaultPartitioner: boolean;
+  readonly rethrow: (error: unknown) => never;
+}
+
+/** Sends the messages for one topic in the order of the calls. A call waits for the metadata, and for earlier calls with another producer. */
+export class TopicSender {
+  readonly #topic: string;
+  readonly #options: TopicSenderOptions;
+  #lastProducer: Producer | null = null;
+  #waitingCalls = 0;
+  /** Resolves once the client has the messages of all calls so far. */
+  handedOver: Promise<unknown> = Promise.resolve();
+
+  constructor(topic: string, options: TopicSenderOptions) {
+    this.#topic = topic;
+    this.#options = options;
+  }
+
+  send(route: Route, messages: readonly Message[], options: SendOptions): Promise<RecordMetadata[]> {
+    const { topics, rethrow } = this.#options;
+    const known = topics.known(this.#topic);
+    if (known !== undefined && this.#waitingCalls === 0 && route.producer === this.#lastProducer)
+      return this.#sendNow(known, route, messages, options);
+    if (this.#waitingCalls >= MAX_WAITING_CALLS)
+      throw new KafkaJSError(`Cannot send to "${this.#topic}": ${MAX_WAITING_CALLS} calls are waiting; await some of them first`);
+    this.#waitingCalls++;
+    const copy = [...messages];
+    const turn = this.#waitForTurn(route, known ?? topics.load(this.#topic));
+    const result = turn.then((topic) => this.#sendNow(topic, route, copy, options), rethrow);
+    const onHandedOver = (): number => this.#waitingCalls--;
+    this.handedOver = turn.then(onHandedOver, onHandedOver);
+    return result;
+  }
+
+  async #waitForTurn({ producer }: Route, metadata: TopicInfo | Promise<TopicInfo>): Promise<TopicInfo> {
+    await Promise.allSettled([this.handedOver, Promise.resolve(metadata)]);
+    if (producer !== this.#lastProducer) await this.#lastProducer?.flush();
+    this.#lastProducer = producer;
+    return metadata;
+  }
+
+  #sendNow(
+    topic: TopicInfo,
+    { producer, target, hasResults }: Route,
+    messages: readonly Message[],
+    options: SendOptions,
+  ): Promise<RecordMetadata[]> {
+    const { rethrow } = this.#options;
+    const records = this.#toRecords(topic, messages);
+    const first = records[0];
+    if (first !== undefined && records.length === 1)
+      return target.send(this.#topic, first, options).then((stored) => (hasResults ? [toResult(producer, stored)] : []), rethrow);
+    return target.sendAll(this.#topic, records, options).then((stored) => (hasResults ? toResults(producer, stored) : []), rethrow);
+  }
+
+  #toRecords(topic: TopicInfo, messages: readonly Message[]): OutgoingRecord[] {
+    const { topics, partitioner, isDefaultPartitioner } = this.#options;
+    let partitionMetadata: PartitionMetadata[] | undefined;
+    return messages.map((message) => {
+      if (isDefaultPartitioner && message.key != null && message.partition == null) return toRecord(message, null);
+      partitionMetadata ??= topics.partitionMetadata(topic);
+      return toRecord(message, wholeNumber("partition", partitioner({ topic: this.#topic, partitionMetadata, message })));
+    });
+  }
+}

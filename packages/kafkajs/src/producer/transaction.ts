@@ -1,0 +1,103 @@
+import type { OffsetSource, Producer, Transaction as ClientTransaction } from "@ottla/client";
+import { Commits } from "@ottla/client/internal";
+import { KafkaJSNonRetriableError } from "../api/errors.ts";
+import type { Transaction } from "../api/producer.ts";
+import { flattenOffsets, parseOffsets } from "../session/offset-lists.ts";
+import { nameOf } from "../session/options.ts";
+import type { Session } from "../session/session.ts";
+import { type ConnectedProducer, senderOf } from "./connected-producer.ts";
+
+/** Makes a handle of the client's transaction, whose callback waits until the program commits or aborts. */
+export class TransactionHandle {
+  /** Resolves once the transaction has begun. */
+  readonly api: Promise<Transaction>;
+  readonly #session: Session;
+  readonly #connected: ConnectedProducer;
+  #state: "active" | "ending" | "ended" | "failed" = "active";
+  #decide: (commits: boolean) => void = () => {};
+  #ended: Promise<void> = Promise.resolve();
+
+  constructor(session: Session, connected: ConnectedProducer) {
+    this.#session = session;
+    this.#connected = connected;
+    const decision = new Promise<boolean>((resolve) => (this.#decide = resolve));
+    this.api = new Promise((resolve, reject) => {
+      this.#ended = this.#run(connected.transactional, decision, resolve);
+      this.#ended.catch(reject);
+    });
+  }
+
+  get isActive(): boolean {
+    return this.#state === "active";
+  }
+
+  /** Aborts unless the program has decided. Readers would otherwise wait for the timeout of the transaction. */
+  abandon(): void {
+    if (!this.isActive) return;
+    this.#state = "failed";
+    this.#decide(false);
+  }
+
+  async #run(producer: Producer, decision: Promise<boolean>, onBegun: (api: Transaction) => void): Promise<void> {
+    let abort: Error | undefined;
+    try {
+      await producer.transaction(async (transaction) => {
+        onBegun(this.#apiOf(producer, transaction));
+        if (!(await decision)) throw (abort = new KafkaJSNonRetriableError("The program has aborted the transaction"));
+      });
+    } catch (error) {
+      if (error === abort) return;
+      this.#state = "failed";
+      throw this.#session.translate(error);
+    }
+  }
+
+  #apiOf(producer: Producer, target: ClientTransaction): Transaction {
+    const route = { producer, target, hasResults: true };
+    const sender = senderOf((batch, parts) => {
+      this.#checkActive();
+      return this.#connected.send(batch, parts, route);
+    });
+    return Object.assign(sender, {
+      sendOffsets: (offsets: OffsetsOfGroup) => this.#sendOffsets(target, offsets),
+      commit: () => this.#end({ commits: true }),
+      // Programs abort in the `catch` around their commit, where a second error would hide the first.
+      abort: async () => (this.#state === "failed" ? undefined : this.#end({ commits: false })),
+      isActive: () => this.isActive,
+    });
+  }
+
+  async #end({ commits }: { readonly commits: boolean }): Promise<void> {
+    this.#checkActive();
+    this.#state = "ending";
+    if (commits) await this.#connected.handOver();
+    this.#decide(commits);
+    await this.#ended;
+    this.#state = "ended";
+  }
+
+  async #sendOffsets(target: ClientTransaction, given: OffsetsOfGroup): Promise<void> {
+    this.#checkActive();
+    const group = nameOf("consumerGroupId", given.consumerGroupId);
+    const offsets = parseOffsets(flattenOffsets(given));
+    if (offsets.length === 0) return;
+    const { cluster, topics } = this.#connected.connection;
+    const commitWithin: OffsetSource["commitWithin"] = async (transaction) => {
+      const toStore = await Promise.all(
+        offsets.map(async (each) => ({ ...each, partition: await topics.unreadPartition(each.topic, each.partition) })),
+      );
+      await new Commits(cluster, group).storeInTransaction(transaction, toStore);
+      return () => {
+        for (const listener of this.#session.shared.commitListeners)
+          for (const { partition, offset } of toStore) listener(group, partition.label, offset);
+      };
+    };
+    await target.commitOffsets({ commitWithin }).catch((error: unknown) => Promise.reject(this.#session.translate(error)));
+  }
+
+  #checkActive(): void {
+    if (!this.isActive) throw new KafkaJSNonRetriableError("This transaction has ended: begin another one with producer.transaction()");
+  }
+}
+
+type OffsetsOfGroup = Parameters<Transaction["sendOffsets"]>[0];

@@ -1,0 +1,184 @@
+import { Ottla, ProtocolError } from "@ottla/client";
+import type { Cluster, EndedRequest } from "@ottla/client/internal";
+import type { KafkaConfig, Logger, RetryOptions } from "../api/client.ts";
+import { Events, type Role } from "./events.ts";
+import { asClientLogger } from "./logger.ts";
+import { type IgnoredOptions, listOf, numberOption } from "./options.ts";
+import { MAX_TIMEOUT_MS, RETRY_OPTIONS, RetryPolicy } from "./retry-policy.ts";
+import { credentialsOf, socketFactoryOf } from "./security.ts";
+import { Topics } from "./topics.ts";
+import { translateError } from "./translate-error.ts";
+
+export const SESSION_OPTIONS = ["retry", "metadataMaxAge", "allowAutoTopicCreation"];
+const NAMESPACES = { producer: "Producer", consumer: "Consumer", admin: "Admin" };
+const HOUR_MS = 3_600_000;
+
+export type CommitListener = (group: string, partitionLabel: string, offset: number) => void;
+
+/** What the producers, consumers and admins of one `Kafka` object share. */
+export interface Shared {
+  readonly config: KafkaConfig;
+  readonly logger: Logger;
+  readonly ignored: IgnoredOptions;
+  /** The running consumers listen for the offsets that transactions commit. */
+  readonly commitListeners: Set<CommitListener>;
+}
+
+export interface SessionOptions {
+  readonly retry?: RetryOptions;
+  readonly metadataMaxAge?: number;
+  readonly allowAutoTopicCreation?: boolean;
+}
+
+/** An open client. */
+export interface Connection {
+  readonly ottla: Ottla;
+  readonly cluster: Cluster;
+  readonly topics: Topics;
+}
+
+/** The client of one producer, consumer or admin. Each can disconnect by itself, and gets a new client when it is used again. */
+export class Session<R extends Role = Role> {
+  readonly shared: Shared;
+  readonly logger: Logger;
+  readonly events: Events<R>;
+  readonly retry: RetryPolicy;
+  /** The time for a call with all its retries. */
+  readonly timeoutMs: number;
+  readonly #options: SessionOptions;
+  readonly #requestTimeoutMs: number;
+  #connection: Connection | null = null;
+
+  constructor(role: R, shared: Shared, options: SessionOptions) {
+    const retry = { ...shared.config.retry, ...options.retry };
+    shared.ignored.check(retry, RETRY_OPTIONS);
+    this.shared = shared;
+    this.#options = options;
+    this.logger = shared.logger.namespace(NAMESPACES[role]);
+    this.events = new Events(role, this.logger);
+    this.retry = new RetryPolicy(retry);
+    this.#requestTimeoutMs = within(numberOption("requestTimeout", shared.config.requestTimeout || null, 30_000), HOUR_MS);
+    this.timeoutMs = within(this.#requestTimeoutMs + this.retry.totalMs, MAX_TIMEOUT_MS);
+  }
+
+  /** Opens the client if necessary. */
+  get connection(): Connection {
+    this.#connection ??= this.#open();
+    this.#observeRequests();
+    return this.#connection;
+  }
+
+  /** Uses the client, and translates its errors. */
+  async call<T>(use: (connection: Connection) => Promise<T>): Promise<T> {
+    try {
+      return await use(this.connection);
+    } catch (error) {
+      throw this.translate(error);
+    }
+  }
+
+  translate(error: unknown): unknown {
+    return translateError(error, this.retry);
+  }
+
+  /** @param prepare runs once a broker has responded, before the event CONNECT */
+  async connect(prepare?: () => Promise<void>): Promise<void> {
+    const wasOpen = this.#connection !== null;
+    await this.call(async (connection) => {
+      try {
+        await this.#reach(connection);
+      } catch (error) {
+        // An open client would keep the process alive.
+        if (!wasOpen && this.#connection === connection) await this.#close();
+        throw error;
+      }
+      if (this.#connection === connection) await prepare?.();
+    });
+    this.events.emit("CONNECT");
+  }
+
+  /** @param finishing what still uses the client. Later calls get a new one */
+  async disconnect(finishing?: Promise<unknown>): Promise<void> {
+    await this.#close(finishing);
+    this.events.emit("DISCONNECT");
+  }
+
+  /** The members that are the same in the API of each role. */
+  get instrumentation(): { events: Events<R>["names"]; on: Events["on"]; logger: () => Logger } {
+    const on: Events["on"] = (name, listener) => {
+      const remove = this.events.on(name, listener);
+      this.#observeRequests();
+      return remove;
+    };
+    return { events: this.events.names, on, logger: () => this.logger };
+  }
+
+  /** A broker that refuses connections is given up when the retries are over, and one that is only slow after `requestTimeout`. */
+  async #reach({ ottla, cluster }: Connection): Promise<void> {
+    const { clock } = cluster.host;
+    const startedMs = clock.monotonicMs();
+    try {
+      await ottla.connect({ timeoutMs: within(this.retry.totalMs, HOUR_MS) });
+    } catch (error) {
+      const leftMs = startedMs + this.timeoutMs - clock.monotonicMs();
+      if (cluster.connectionErrors !== null || !(error instanceof ProtocolError && error.retriable)) throw error;
+      await ottla.connect({ timeoutMs: within(leftMs, HOUR_MS) });
+    }
+  }
+
+  async #close(finishing?: Promise<unknown>): Promise<void> {
+    const connection = this.#connection;
+    this.#connection = null;
+    await finishing;
+    await connection?.ottla.close();
+  }
+
+  get #clientId(): string {
+    return this.shared.config.clientId ?? "kafkajs";
+  }
+
+  #open(): Connection {
+    const { config, logger } = this.shared;
+    const { brokers } = config;
+    const { metadataMaxAge, allowAutoTopicCreation: mayCreate = true } = this.#options;
+    const ottla = new Ottla({
+      ...credentialsOf(config, logger),
+      ...(typeof brokers === "function" ? { bootstrap: brokers } : { bootstrap: listOf("brokers", brokers) }),
+      protocol: "kafka",
+      clientId: this.#clientId,
+      socketFactory: socketFactoryOf(config),
+      logger: asClientLogger(this.logger),
+      requestTimeoutMs: this.#requestTimeoutMs,
+      metadataMaxAgeMs: within(numberOption("metadataMaxAge", metadataMaxAge, 300_000), MAX_TIMEOUT_MS),
+    });
+    const { cluster } = ottla.context;
+    return { ottla, cluster, topics: new Topics(cluster, { mayCreate, timeoutMs: this.timeoutMs }) };
+  }
+
+  /** Only once there is a listener, because it costs time in each request. */
+  #observeRequests(): void {
+    if (this.#connection !== null && (this.events.hasListener("REQUEST") || this.events.hasListener("REQUEST_TIMEOUT")))
+      this.#connection.cluster.kafka.requestObserver ??= (request) => this.#onRequestEnded(request);
+  }
+
+  #onRequestEnded({ broker, api, version, correlationId, createdMs, sentMs, responseBytes }: EndedRequest): void {
+    const request = {
+      broker: `${broker.host}:${broker.port}`,
+      clientId: this.#clientId,
+      correlationId,
+      apiName: api.name,
+      apiKey: api.key,
+      apiVersion: version,
+      createdAt: createdMs,
+      sentAt: sentMs,
+      pendingDuration: sentMs - createdMs,
+    };
+    if (responseBytes === null) this.events.emit("REQUEST_TIMEOUT", request);
+    else this.events.emit("REQUEST", Object.assign(request, { size: responseBytes, duration: Date.now() - sentMs }));
+  }
+}
+
+/** The nearest time that the client accepts. */
+function within(ms: number, maxMs: number): number {
+  return Math.ceil(Math.min(Math.max(100, ms), maxMs));
+}

@@ -1,0 +1,79 @@
+import { type Cluster, Partition, type TopicInfo } from "@ottla/client/internal";
+import { errors } from "@ottla/protocol";
+import { deadline } from "@ottla/runtime";
+import type { PartitionMetadata } from "../api/client.ts";
+
+/** The topics that a producer or consumer uses. Partitioners and assigners need their metadata without waiting. */
+export class Topics {
+  readonly #cluster: Cluster;
+  readonly #mayCreate: boolean;
+  readonly #timeoutMs: number;
+  readonly #unwatch = new Map<string, () => void>();
+  readonly #loading = new Map<string, Promise<TopicInfo>>();
+  readonly #converted = new WeakMap<TopicInfo, PartitionMetadata[]>();
+
+  constructor(cluster: Cluster, { mayCreate, timeoutMs }: { readonly mayCreate: boolean; readonly timeoutMs: number }) {
+    this.#cluster = cluster;
+    this.#mayCreate = mayCreate;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  known(name: string): TopicInfo | undefined {
+    return this.#cluster.metadata.topic(name);
+  }
+
+  /** Keeps the topic's metadata up to date from the next refresh on. */
+  watch(name: string): void {
+    if (this.#unwatch.has(name)) return;
+    const { metadata } = this.#cluster;
+    if (!this.#mayCreate) metadata.neverCreated.add(name);
+    this.#unwatch.set(
+      name,
+      metadata.watch(name, () => this.#loading.has(name)),
+    );
+  }
+
+  /** Fetches the metadata, which creates a missing topic if the program and the brokers allow that. */
+  load(name: string): Promise<TopicInfo> {
+    const loading = this.#loading.get(name) ?? this.#load(name).finally(() => this.#loading.delete(name));
+    this.#loading.set(name, loading);
+    return loading;
+  }
+
+  partitionMetadata(topic: TopicInfo): PartitionMetadata[] {
+    const converted =
+      this.#converted.get(topic) ??
+      topic.partitions.map(({ partition, leader, replicas, isr, offline }) => ({
+        partitionErrorCode: leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0,
+        partitionId: partition,
+        leader,
+        replicas: [...replicas],
+        isr: [...isr],
+        offlineReplicas: [...offline],
+      }));
+    this.#converted.set(topic, converted);
+    return converted;
+  }
+
+  /** Stands for a partition in a commit, if this client does not read it. */
+  async unreadPartition(topic: string, number: number): Promise<Partition> {
+    const partition = new Partition(this.known(topic) ?? (await this.load(topic)), number, null);
+    partition.revoke();
+    return partition;
+  }
+
+  async #load(name: string): Promise<TopicInfo> {
+    const { metadata, host } = this.#cluster;
+    const limit = deadline(host.clock, this.#timeoutMs, `Fetching the metadata of topic "${name}"`);
+    this.watch(name);
+    try {
+      return await metadata.resolve(name, limit.signal);
+    } catch (error) {
+      this.#unwatch.get(name)?.();
+      this.#unwatch.delete(name);
+      throw limit.signal.aborted ? (metadata.failure ?? error) : error;
+    } finally {
+      limit.cancel();
+    }
+  }
+}

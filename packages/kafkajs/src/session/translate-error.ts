@@ -1,0 +1,71 @@
+import { ClosedError, ConnectionError, OptionError, SendAllError } from "@ottla/client";
+import { type ErrorName, errors, ProtocolError } from "@ottla/protocol";
+import {
+  KafkaJSConnectionError,
+  KafkaJSError,
+  KafkaJSNonRetriableError,
+  KafkaJSNumberOfRetriesExceeded,
+  KafkaJSProtocolError,
+  KafkaJSRequestTimeoutError,
+  KafkaJSSASLAuthenticationError,
+} from "../api/errors.ts";
+import type { RetryPolicy } from "./retry-policy.ts";
+
+/** kafkajs has the names that Kafka used before. */
+const OLD_NAMES: Partial<Record<ErrorName, string>> = {
+  UNKNOWN_SERVER_ERROR: "UNKNOWN",
+  NOT_LEADER_OR_FOLLOWER: "NOT_LEADER_FOR_PARTITION",
+  COORDINATOR_LOAD_IN_PROGRESS: "GROUP_LOAD_IN_PROGRESS",
+  COORDINATOR_NOT_AVAILABLE: "GROUP_COORDINATOR_NOT_AVAILABLE",
+  NOT_COORDINATOR: "NOT_COORDINATOR_FOR_GROUP",
+};
+
+/** What a broker sends in place of these to the older versions of requests that kafkajs uses. */
+const OLD_CODES: Partial<Record<ErrorName, ErrorName>> = {
+  PRODUCER_FENCED: "INVALID_PRODUCER_EPOCH",
+  UNKNOWN_TOPIC_ID: "UNKNOWN_TOPIC_OR_PARTITION",
+  FENCED_MEMBER_EPOCH: "ILLEGAL_GENERATION",
+  STALE_MEMBER_EPOCH: "ILLEGAL_GENERATION",
+};
+
+const CONNECTION_ERRORS = new Set<ErrorName>(["NETWORK_EXCEPTION", "SSL_HANDSHAKE_FAILED", "UNSUPPORTED_PROTOCOL"]);
+const REBALANCE_ERRORS = new Set(["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"]);
+
+export function protocolError(error: ErrorName, message: string = errors[error].meaning): KafkaJSProtocolError {
+  const name = OLD_CODES[error] ?? error;
+  const { code, retriable } = errors[name];
+  return new KafkaJSProtocolError({ message, type: OLD_NAMES[name] ?? name, code, retriable });
+}
+
+/** Whether an error says that the partitions are being reassigned, which the consumer handles by itself. */
+export function isRebalanceError(error: unknown): boolean {
+  return error instanceof KafkaJSProtocolError && REBALANCE_ERRORS.has(error.type);
+}
+
+/** The error that kafkajs throws where the client throws this one. Errors of the program stay as they are. */
+export function translateError(error: unknown, retry: RetryPolicy): unknown {
+  if (error instanceof OptionError) return new KafkaJSNonRetriableError(error);
+  if (error instanceof ClosedError) return new KafkaJSError(error);
+  if (error instanceof SendAllError) return translateError(error.cause, retry);
+  const last = lastAttemptOf(error);
+  if (last === null) return error;
+  // The client gives up on a retriable error only when its time is over, or when it knows that a topic does not exist.
+  const isFinal = !last.retriable || (last instanceof KafkaJSProtocolError && last.type === "UNKNOWN_TOPIC_OR_PARTITION");
+  return isFinal ? last : new KafkaJSNumberOfRetriesExceeded(last, { retryCount: retry.retries, retryTime: retry.waitMs(retry.retries) });
+}
+
+function lastAttemptOf(error: unknown): KafkaJSError | null {
+  if (!(error instanceof ProtocolError))
+    return error instanceof Error && error.name === "TimeoutError" ? new KafkaJSRequestTimeoutError(error.message) : null;
+  const { message } = error;
+  if (error.error === "SASL_AUTHENTICATION_FAILED") return new KafkaJSSASLAuthenticationError(message);
+  const { broker = "", reason: code, sent } = connectionErrorIn(error) ?? {};
+  if (CONNECTION_ERRORS.has(error.error)) return new KafkaJSConnectionError(message, { broker, code });
+  if (error.error !== "REQUEST_TIMED_OUT" || sent === undefined) return protocolError(error.error, message);
+  return sent ? new KafkaJSRequestTimeoutError(message, { broker }) : new KafkaJSConnectionError(message, { broker, code });
+}
+
+function connectionErrorIn(error: unknown): ConnectionError | null {
+  if (error instanceof ConnectionError) return error;
+  return error instanceof ProtocolError ? connectionErrorIn(error.cause) : null;
+}
