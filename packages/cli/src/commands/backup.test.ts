@@ -123,7 +123,10 @@ test("a deleted topic comes back with its records and settings, but without the 
   expect(await read("orders-back")).toEqual(before);
   expect(await ownConfigs("orders-back")).toEqual({ ...configs, "retention.ms": "-1", "retention.bytes": "-1" });
   expect(await node.ottla.admin().listGroups()).toEqual([]);
-  expect(await restore("orders", "orders-back")).toMatchObject({ code: 1, errors: expect.stringContaining("that topic exists") });
+  expect(await restore("orders", "orders-back")).toMatchObject({
+    code: 1,
+    errors: expect.stringMatching(/that topic exists; choose another name with --as$/m),
+  });
 });
 
 test("deleted records, and those of aborted and open transactions, are left out", async () => {

@@ -63,11 +63,10 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
   const checkpoints = new Checkpoints(admin, as);
   const exists = (await admin.listTopics({ signal })).includes(as);
   const unfinished = exists ? await checkpoints.load(signal) : null;
+  // Any other topic may have the only copy of records that are newer than the backup.
+  const otherFix = unfinished === null ? "" : `, or first run ottla topic delete ${as}`;
   const refuse = (why: string): Error =>
-    new BackupError(
-      "UNUSABLE_TARGET",
-      `Cannot restore "${restore.topic}" as "${as}": ${why}; choose another name with --as, or first run ottla topic delete ${as}`,
-    );
+    new BackupError("UNUSABLE_TARGET", `Cannot restore "${restore.topic}" as "${as}": ${why}; choose another name with --as${otherFix}`);
   if (exists && unfinished === null) throw refuse("that topic exists");
 
   const { name, earlierTopicMs } = await choose(restore, unfinished?.origin, refuse);
