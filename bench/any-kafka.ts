@@ -4,18 +4,16 @@
 // --clients LIST: some of ottla,platformatic,kafkajs,java
 import { execFileSync } from "node:child_process";
 import { delimiter, join } from "node:path";
-import { Ottla } from "@ottla/client";
-import { Kafka, logLevel } from "kafkajs";
+import { Kafka } from "kafkajs";
 import { fetchKafka } from "../test/rigs/kafka/jars.ts";
 import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { NEWEST_KAFKA } from "../test/any-kafka/rig/servers.ts";
-import { createKafkaTopic } from "./support/kafka-topic.ts";
+import { fill, withTopic } from "./support/kafka-topic.ts";
 import { type LoadReport, type LoadTarget, runConsumeLoad, runFixedSendLoad, runSendLoads, sendLoads } from "./support/loads.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 import { fetchClients, peersDirectory } from "./support/send-peers.ts";
 
-const PARTITIONS = 6;
 const BACKLOG_RECORDS = 3_000_000;
 const FIXED_RECORDS = 300_000;
 const repository = join(import.meta.dirname, "..");
@@ -40,14 +38,14 @@ console.log(`${machine()}; the clients run on Node ${execFileSync(node, ["-v"], 
 await using broker = options.bootstrap === "" ? await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true }) : null;
 const address = broker?.bootstrap ?? options.bootstrap;
 const runs: { client: string; sending: LoadReport; sendingFixed: LoadReport; consuming: LoadReport }[] = [];
-await withTopic("backlog", async (backlog) => {
-  await fill(backlog);
+await withTopic(address, "backlog", async (backlog) => {
+  await fill(address, backlog, BACKLOG_RECORDS);
   // The broker's JVM is slow for its first tens of thousands of requests.
-  if (broker !== null) await withTopic("warm-up", (topic) => runSendLoads(node, { ...target("kafkajs", topic), seconds: "4" }));
+  if (broker !== null) await withTopic(address, "warm-up", (topic) => runSendLoads(node, { ...target("kafkajs", topic), seconds: "4" }));
   for (let round = 0; round < rounds; round++)
     for (const client of round % 2 === 0 ? clients : clients.toReversed()) {
-      const sending = await withTopic(`${client}-${round}`, (topic) => runSendLoads(node, target(client, topic)));
-      const sendingFixed = await withTopic(`${client}-${round}-fixed`, (topic) =>
+      const sending = await withTopic(address, `${client}-${round}`, (topic) => runSendLoads(node, target(client, topic)));
+      const sendingFixed = await withTopic(address, `${client}-${round}-fixed`, (topic) =>
         runFixedSendLoad(node, target(client, topic), FIXED_RECORDS),
       );
       runs.push({ client, sending, sendingFixed, consuming: await runConsumeLoad(node, target(client, backlog), BACKLOG_RECORDS) });
@@ -62,26 +60,6 @@ report("peak memory while consuming", "MiB", 0, ({ consuming }) => consuming.pea
 
 function target(client: string, topic: string): LoadTarget {
   return { client, packages: packagesOf.get(client) ?? repository, address, topic, seconds: options.seconds };
-}
-
-/** The topic is deleted afterwards, so that writing its pages to disk does not slow the next client down. */
-async function withTopic<T>(name: string, use: (topic: string) => Promise<T>): Promise<T> {
-  const topic = `bench-${process.pid}-${name}`;
-  await createKafkaTopic(address, topic, PARTITIONS, { "file.delete.delay.ms": "0" });
-  try {
-    return await use(topic);
-  } finally {
-    const admin = new Kafka({ brokers: address.split(","), logLevel: logLevel.NOTHING }).admin();
-    await admin.deleteTopics({ topics: [topic] });
-    await admin.disconnect();
-  }
-}
-
-async function fill(topic: string): Promise<void> {
-  await using ottla = new Ottla({ bootstrap: address });
-  const producer = ottla.producer();
-  const records = Array.from({ length: 1_000 }, () => ({ value: Buffer.alloc(100, "x") }));
-  for (let sent = 0; sent < BACKLOG_RECORDS; sent += records.length) await producer.sendAll(topic, records);
 }
 
 function reportLoad(name: string, loadOf: (run: (typeof runs)[number]) => LoadReport["loads"][number] | undefined): void {

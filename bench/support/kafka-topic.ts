@@ -1,3 +1,4 @@
+import { Ottla } from "@ottla/client";
 import { Kafka, logLevel } from "kafkajs";
 import { untilTrue } from "../../test/support/wait.ts";
 
@@ -24,4 +25,24 @@ export async function createKafkaTopic(
   };
   await untilTrue(hasLeaders, 60_000, `the leaders of Kafka's topic ${topic}`);
   await admin.disconnect();
+}
+
+/** Uses a topic with six partitions. It is deleted afterwards, so that writing its pages to disk does not slow the next client down. */
+export async function withTopic<T>(address: string, name: string, use: (topic: string) => Promise<T>): Promise<T> {
+  const topic = `bench-${process.pid}-${name}`;
+  await createKafkaTopic(address, topic, 6, { "file.delete.delay.ms": "0" });
+  try {
+    return await use(topic);
+  } finally {
+    const admin = new Kafka({ brokers: address.split(","), logLevel: logLevel.NOTHING }).admin();
+    await admin.deleteTopics({ topics: [topic] });
+    await admin.disconnect();
+  }
+}
+
+export async function fill(address: string, topic: string, count: number): Promise<void> {
+  await using ottla = new Ottla({ bootstrap: address });
+  const producer = ottla.producer();
+  const records = Array.from({ length: 1_000 }, () => ({ value: Buffer.alloc(100, "x") }));
+  for (let sent = 0; sent < count; sent += records.length) await producer.sendAll(topic, records);
 }

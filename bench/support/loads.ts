@@ -37,8 +37,8 @@ export function runFixedSendLoad(node: string, target: LoadTarget, records: numb
 }
 
 /** @param records how many records the topic has */
-export function runConsumeLoad(node: string, target: LoadTarget, records: number): Promise<LoadReport> {
-  return run(node, "consume", target, [`${records}`]);
+export function runConsumeLoad(node: string, target: LoadTarget, records: number, ...style: ["async"] | []): Promise<LoadReport> {
+  return run(node, "consume", target, [`${records}`, ...style]);
 }
 
 async function run(node: string, kind: "send" | "consume", target: LoadTarget, rest: readonly string[]): Promise<LoadReport> {

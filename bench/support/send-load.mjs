@@ -31,8 +31,9 @@ const clients = {
     const producer = new (require("@platformatic/kafka").Producer)({ clientId: "bench", bootstrapBrokers: [address], acks: -1 });
     return { send: (count) => producer.send({ messages: many(count, () => ({ topic, value })) }), close: () => producer.close() };
   },
-  async kafkajs() {
-    const { Kafka, logLevel, Partitioners } = require("kafkajs");
+  "drop-in": () => clients.kafkajs("@ottla/kafkajs"),
+  async kafkajs(name = "kafkajs") {
+    const { Kafka, logLevel, Partitioners } = require(name);
     const kafka = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING });
     const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
     await producer.connect();
