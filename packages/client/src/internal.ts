@@ -15,3 +15,4 @@ export { RecordConverter } from "./record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator } from "./topic/standard-schema.ts";
 export { tombstoneError } from "./topic/topic.ts";
+export { type Traits, traitsOf } from "./transport/traits.ts";
