@@ -1,6 +1,7 @@
 import { type ConsumerRecord, OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { ottlaCommand, streamTopic } from "@ottla/protocol";
+import type { Traits } from "@ottla/client/internal";
 
 // The errors of a running stream-processing program. A program is what Kafka Streams calls an application, and a step is one of its
 // operators.
@@ -45,17 +46,17 @@ export class LostTopicError extends Error {
 }
 
 /** A command that creates the topics, or a call on Kafka, where the `ottla` command does not work. */
-export function howToCreate(names: readonly string[], isOnKafka: boolean): string {
-  if (!isOnKafka) return ottlaCommand("topic create", names);
+export function howToCreate(names: readonly string[], traits: Traits): string {
+  if (traits.isAlwaysOttla) return ottlaCommand("topic create", names);
   return `admin.createTopics([${names.map((name) => `{ name: ${JSON.stringify(name)} }`).join(", ")}])`;
 }
 
 /** The program reads a topic that does not exist. */
 export class MissingTopicError extends OptionError {
-  constructor(names: readonly string[], isOnKafka: boolean) {
+  constructor(names: readonly string[], traits: Traits) {
     const all = names.map((name) => `"${name}"`).join(", ");
     // The first argument names the invalid option.
-    super("program", `Cannot read ${all}: the cluster has no such topic; create it first: ${howToCreate(names, isOnKafka)}`);
+    super("program", `Cannot read ${all}: the cluster has no such topic; create it first: ${howToCreate(names, traits)}`);
   }
 }
 

@@ -47,9 +47,17 @@ function columnOf(protocol: Protocol) {
     metadataHasMoves: grpcOnly,
     /** Kafka responds to an administrator's change before its brokers have replayed it. */
     showsChangesImmediately: grpcOnly,
+    /** Managed services reject or replace settings of a new topic, so it may have others than its creator asked for. */
+    mayRestrictTopicSettings: kafkaOnly,
+    /** Older Kafkas have none, so only a topic's offsets show that it was created again. */
+    mayLackTopicIds: kafkaOnly,
+    /** Kafka 3 has `message.timestamp.difference.max.ms`, which counts where the newer setting for a direction is unlimited. */
+    hasTimestampDifferenceLimit: kafkaOnly,
 
     /** A batch in flight may then reach a new topic of the same name. */
     producesByTopicName: kafkaOnly,
+    /** `grpc.max.message.bytes` can reject a batch that its topic allows. */
+    hasMessageSizeLimit: grpcOnly,
     /** After a restart Kafka recognizes only a producer's last batch as a duplicate. */
     forgetsBatchesAtRestart: kafkaOnly,
     /** How much longer than the broker's own timeout a produce request may take. */
@@ -95,6 +103,10 @@ function columnOf(protocol: Protocol) {
     staleEpochErrors: by<readonly ErrorName[]>({ grpc: ["STALE_MEMBER_EPOCH"], kafka: ["STALE_MEMBER_EPOCH", "ILLEGAL_GENERATION"] }),
     /** Kafka's response to a heartbeat does not say which topic the user may not describe. */
     namesDeniedTopics: grpcOnly,
+    /** Otherwise no commit can exempt an empty group's offsets from `offsets.retention.minutes`. */
+    canKeepOffsets: grpcOnly,
+    /** The versions of `@ottla/streams` that publish no watermarks spoke only gRPC. */
+    mayHaveStreamsWithoutWatermarks: grpcOnly,
   };
 }
 

@@ -113,7 +113,7 @@ export class App implements AsyncDisposable {
     this.finished = new Promise((resolve) => (this.#finish = resolve));
     this.#joined = new Promise((resolve) => (this.#resolveJoined = resolve));
     this.#layout = dependencies.layout;
-    this.#limits = new RecordLimits(dependencies.ottla.admin(), this.#clock, dependencies.layout.isOnKafka);
+    this.#limits = new RecordLimits(dependencies.ottla.admin(), this.#clock, dependencies.layout.traits);
     this.#session = this.#newSession();
     this.#queries = new Queries({ ...dependencies, clock: this.#clock, local: this.#localTasks() });
     this.#statistics = new WorkStatistics({ ...dependencies, clock: this.#clock, counts: this.#counts, tasks: () => this.#session.tasks });

@@ -1,5 +1,6 @@
 import { type Consumer, json, type Ottla } from "@ottla/client";
 import { memoryHost, silentLogger } from "@ottla/host";
+import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
 import { stream } from "../dsl/stream.ts";
@@ -14,7 +15,7 @@ test("state is restored only after the former process's transaction, for whose e
   const [stage] = planOf(stream("clicks", json()).to("out")).stages;
   if (stage === undefined) throw new Error("one stage");
   const inputs = new Map([["clicks", { stage, name: "clicks", partitions: 2, isInternal: false }]]);
-  const layout = { inputs, readTopics: new Map() } as unknown as TopicLayout;
+  const layout = { inputs, traits: traitsOf("grpc") } as unknown as TopicLayout;
   const restored: number[] = [];
   const open = (_stage: Task["stage"], partition: number): Promise<Task> => {
     restored.push(partition);

@@ -134,11 +134,12 @@ export class Assignments {
    */
   async #checkTopics(names: ReadonlySet<string>): Promise<void> {
     const { ottla, layout, signal } = this.#options;
-    // Kafka's requests may name a topic without its id, so nothing else fails if a changelog was deleted and then created automatically.
-    const all = new Set([...names, ...(layout.isOnKafka ? layout.ownTopicIds.keys() : [])]);
+    const { producesByTopicName } = layout.traits;
+    // If requests name a topic without its id, nothing else fails if a changelog was deleted and then created automatically.
+    const all = new Set([...names, ...(producesByTopicName ? layout.ownTopicIds.keys() : [])]);
     for (const { name, id } of await ottla.admin().describeTopics([...all], { signal })) {
       if ((layout.externalTopicIds.get(name) ?? id) !== id) throw new ChangedTopicError(name, "was deleted and created again");
-      if (layout.isOnKafka && (layout.ownTopicIds.get(name) ?? id) !== id) throw new LostTopicError(name, this.#options.id);
+      if (producesByTopicName && (layout.ownTopicIds.get(name) ?? id) !== id) throw new LostTopicError(name, this.#options.id);
     }
   }
 
@@ -157,7 +158,7 @@ export class Assignments {
         else
           logger.error(
             { program: id, topic },
-            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${howToCreate([topic], layout.isOnKafka)}`,
+            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${howToCreate([topic], layout.traits)}`,
           );
       }
   }

@@ -1,5 +1,6 @@
 import { type Consumer, json, type Ottla, type TopicPartitionOffset } from "@ottla/client";
 import { type Clock, memoryHost } from "@ottla/host";
+import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
@@ -54,7 +55,7 @@ function counting(clock: Clock, idleMs = Infinity) {
     },
     delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1 }),
     layout: {
-      isOnKafka: false,
+      traits: traitsOf("grpc"),
       savesOffsets: false,
       inputs: new Map(),
       fullName: ({ topic }) => topic,

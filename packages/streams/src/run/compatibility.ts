@@ -42,7 +42,7 @@ export async function checkCompatibility({ ottla, clock, logger, plan, layout, i
   if (stores.length === 0) return;
   const topic = programTopic<string>(id);
   const created = await createProgramTopic(ottla, id);
-  if (layout.isOnKafka) await checkSettingsInForce(ottla.admin(), clock, [created]);
+  if (layout.traits.mayRestrictTopicSettings) await checkSettingsInForce(ottla.admin(), clock, [created]);
   const recorded = new Map<string, string>();
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end" });
   for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);

@@ -36,9 +36,9 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
   const inputs = [...layout.inputs.keys()];
   const [timestamp, date] = changedMs === "unknown" ? ["TIME", "TIME"] : [changedMs, dateText(changedMs)];
-  const reset = layout.isOnKafka
-    ? `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`
-    : ottlaCommand("group reset-offsets", [id], [...inputs.flatMap((name) => ["--topic", name]), "--to-datetime", date]);
+  const reset = layout.traits.isAlwaysOttla
+    ? ottlaCommand("group reset-offsets", [id], [...inputs.flatMap((name) => ["--topic", name]), "--to-datetime", date])
+    : `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`;
   throw new OptionError(
     "id", // the option that the error is about
     `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${reset}`,

@@ -1,5 +1,6 @@
 import { type Admin, type CallOptions, ProduceError, ProtocolError } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
+import type { Traits } from "@ottla/client/internal";
 import { UnencodableStateError } from "../state/store.ts";
 import { type LimitedRecord, type LimitSettings, TopicLimits } from "./topic-limits.ts";
 
@@ -21,7 +22,7 @@ const DEFAULT_RETENTION_MS = 604_800_000;
 export class RecordLimits implements AsyncDisposable {
   readonly #admin: Admin;
   readonly #clock: Clock;
-  readonly #isOnKafka: boolean;
+  readonly #traits: Traits;
   readonly #byTopic = new Map<string, TopicLimits>();
   /** The stores whose codec has failed during a commit. */
   readonly #failedStores = new Set<string>();
@@ -32,10 +33,10 @@ export class RecordLimits implements AsyncDisposable {
   readonly #ending = new AbortController();
   #refreshing: Promise<void> | null = null;
 
-  constructor(admin: Admin, clock: Clock, isOnKafka: boolean) {
+  constructor(admin: Admin, clock: Clock, traits: Traits) {
     this.#admin = admin;
     this.#clock = clock;
-    this.#isOnKafka = isOnKafka;
+    this.#traits = traits;
   }
 
   get isEmpty(): boolean {
@@ -81,7 +82,7 @@ export class RecordLimits implements AsyncDisposable {
   async #read(topic: string): Promise<boolean> {
     const settings = await this.#settingsOf(topic);
     if (this.#byTopic.get(topic)?.hasSettings(settings) === true) return false;
-    this.#byTopic.set(topic, new TopicLimits(topic, settings));
+    this.#byTopic.set(topic, new TopicLimits(topic, settings, this.#traits));
     this.#refreshing ??= this.#refreshRegularly();
     return true;
   }
@@ -91,10 +92,9 @@ export class RecordLimits implements AsyncDisposable {
     const configs = await this.#configsOf(topic, options);
     const numberOf = (name: string): number => Number(configs?.get(name) ?? Infinity);
     const policy = configs?.get("cleanup.policy") ?? "";
-    // Kafka tells these two only with the topic's settings.
-    const batchLimits = this.#isOnKafka
-      ? { maxBatchBytes: numberOf("max.message.bytes"), isCompacted: policy.includes("compact"), isOnKafka: true }
-      : await this.#admin.batchLimitsOf(topic, options);
+    const batchLimits = this.#traits.metadataHasTopicSettings
+      ? await this.#admin.batchLimitsOf(topic, options)
+      : { maxBatchBytes: numberOf("max.message.bytes"), isCompacted: policy.includes("compact") };
     if (configs === null) {
       const [afterMs, retentionMs] = this.#rejectsTimestamps.has(topic) ? [DEFAULT_AFTER_MS, DEFAULT_RETENTION_MS] : [Infinity, Infinity];
       return { ...batchLimits, beforeMs: Infinity, afterMs, stampsAppendTime: false, retentionMs };
@@ -102,9 +102,10 @@ export class RecordLimits implements AsyncDisposable {
     const retentionMs = policy.includes("delete") && numberOf("retention.ms") >= 0 ? numberOf("retention.ms") : Infinity;
     if (configs.get("message.timestamp.type") === "LogAppendTime")
       return { ...batchLimits, beforeMs: Infinity, afterMs: Infinity, stampsAppendTime: true, retentionMs };
-    // Kafka 3 has an older setting for both directions, which counts where the newer one is unlimited.
     const limitOf = (name: string): number =>
-      this.#isOnKafka && numberOf(name) > Number.MAX_SAFE_INTEGER ? numberOf("message.timestamp.difference.max.ms") : numberOf(name);
+      this.#traits.hasTimestampDifferenceLimit && numberOf(name) > Number.MAX_SAFE_INTEGER
+        ? numberOf("message.timestamp.difference.max.ms")
+        : numberOf(name);
     const [beforeMs, afterMs] = [limitOf("message.timestamp.before.max.ms"), limitOf("message.timestamp.after.max.ms")];
     return { ...batchLimits, beforeMs, afterMs, stampsAppendTime: false, retentionMs };
   }

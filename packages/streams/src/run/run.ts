@@ -58,7 +58,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger });
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const read = new Set([...layout.externalTopicIds.keys(), ...Array.from(plan.globalTables, ({ topic }) => topic.name)]);
-    if (layout.isOnKafka) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort, too
+    if (layout.traits.confirmsCommitBeforeMarkers) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort, too
     // Loading a global table waits for a schema registry that is down.
     if (options.signal?.aborted === true) endWaits();
     options.signal?.addEventListener("abort", endWaits);

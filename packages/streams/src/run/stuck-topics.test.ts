@@ -1,12 +1,13 @@
-import { memoryHost, silentLogger } from "@ottla/host";
+import { type Logger, memoryHost, silentLogger } from "@ottla/host";
+import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import type { Delivery } from "./delivery.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 
 test.each([
-  [false, "ottla topic describe out shows why"],
-  [true, "check that its partitions have a leader and min.insync.replicas"],
-])("a topic that accepts no records is logged while the program waits for it (on Kafka: %s)", async (isOnKafka, advice) => {
+  ["grpc", "ottla topic describe out shows why"],
+  ["kafka", "check that its partitions have a leader and min.insync.replicas"],
+] as const)("a topic that accepts no records is logged while the program waits for it (%s)", async (protocol, advice) => {
   const { clock } = memoryHost();
   const logged: string[] = [];
   let finishSend = (): void => {};
@@ -17,7 +18,8 @@ test.each([
       await work(send, send);
     },
   } as Delivery;
-  const watched = withStuckTopicErrors(delivery, "p", clock, { ...silentLogger, error: (_, text) => void logged.push(text) }, isOnKafka);
+  const logger: Logger = { ...silentLogger, error: (_, text) => void logged.push(text) };
+  const watched = withStuckTopicErrors(delivery, "p", clock, logger, traitsOf(protocol));
   const committed = watched.commit(async (send) => {
     await send("good", []);
     await send("out", []);

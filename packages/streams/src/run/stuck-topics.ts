@@ -1,5 +1,6 @@
 import type { Clock, Logger } from "@ottla/host";
 import { ottlaCommand } from "@ottla/protocol";
+import type { Traits } from "@ottla/client/internal";
 import type { Delivery, Send } from "./delivery.ts";
 
 /** A topic is reported as stuck once a send to it has been pending for this long, which is longer than a leader election takes. */
@@ -8,7 +9,7 @@ const CHECK_MS = 5_000;
 
 /** Wraps a `Delivery`, which sends and commits a program's output, so that it logs an error, at most once per transaction,
  * if a topic accepts no records for a long time. A stuck topic blocks the whole program. */
-export function withStuckTopicErrors(delivery: Delivery, program: string, clock: Clock, logger: Logger, isOnKafka: boolean): Delivery {
+export function withStuckTopicErrors(delivery: Delivery, program: string, clock: Clock, logger: Logger, traits: Traits): Delivery {
   return {
     ...delivery,
     async commit(work) {
@@ -32,9 +33,9 @@ export function withStuckTopicErrors(delivery: Delivery, program: string, clock:
         }
         const { topic } = first;
         const what = `the program is blocked, because "${topic}" has accepted no records for ${STUCK_MS / 1_000} s`;
-        const advice = isOnKafka
-          ? "check that its partitions have a leader and min.insync.replicas"
-          : `${ottlaCommand("topic describe", [topic])} shows why`;
+        const advice = traits.isAlwaysOttla
+          ? `${ottlaCommand("topic describe", [topic])} shows why`
+          : "check that its partitions have a leader and min.insync.replicas";
         logger.error({ program, topic }, `${what}; ${advice}`);
       };
       let timer = clock.after(CHECK_MS, check);

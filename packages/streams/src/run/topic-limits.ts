@@ -1,5 +1,6 @@
 import { type ErrorName, ProtocolError } from "@ottla/client";
 import { BATCH_HEADER_BYTES, DELIVER_AT, encodeBatchSync, encodeField, limits } from "@ottla/protocol";
+import type { Traits } from "@ottla/client/internal";
 
 type Field = Uint8Array | string | null;
 
@@ -21,8 +22,6 @@ export interface LimitSettings {
   readonly stampsAppendTime: boolean;
   /** A delayed job must be due sooner than this after its timestamp. Infinity if the topic deletes nothing by age. */
   readonly retentionMs: number;
-  /** Kafka has no delayed jobs, and no limit of gRPC messages. */
-  readonly isOnKafka?: boolean;
 }
 
 /** Smaller records are not measured exactly, unless the limit is that low. */
@@ -36,15 +35,17 @@ const MAX_CLOCK_MARGIN_MS = 600_000;
 export class TopicLimits {
   readonly #topic: string;
   readonly #settings: LimitSettings;
+  readonly #traits: Traits;
   #maxBytes: number;
   /** The largest record that was measured and accepted. */
   #largestBytes = 0;
   /** How far the broker's clock, when it gets a record, may be from the one by which the record was checked. */
   #clockMarginMs = 0;
 
-  constructor(topic: string, settings: LimitSettings) {
+  constructor(topic: string, settings: LimitSettings, traits: Traits) {
     this.#topic = topic;
     this.#settings = settings;
+    this.#traits = traits;
     this.#maxBytes = settings.maxBatchBytes;
   }
 
@@ -54,7 +55,7 @@ export class TopicLimits {
 
   /** @returns null if the topic accepts the record */
   rejectionOf(record: LimitedRecord, nowMs: number): ProtocolError | null {
-    const { isCompacted, beforeMs, afterMs, stampsAppendTime, retentionMs, isOnKafka = false } = this.#settings;
+    const { isCompacted, beforeMs, afterMs, stampsAppendTime, retentionMs } = this.#settings;
     const { key, headers = [], timestamp = nowMs } = record;
     if (isCompacted && key === null)
       return this.#rejection("INVALID_RECORD", "it has no key, and the topic is compacted (cleanup.policy); give it a key with keyBy");
@@ -66,7 +67,7 @@ export class TopicLimits {
         "INVALID_TIMESTAMP",
         `its timestamp ${timestamp} is ${distanceMs} ms ${side} the present, and the limit is ${maxMs} ms; correct the time, or raise message.timestamp.${side}.max.ms of the topic`,
       );
-    const dueMs = isOnKafka ? 0 : deliverAtOf(record);
+    const dueMs = this.#traits.hasExtensions ? deliverAtOf(record) : 0;
     const earliestNowMs = nowMs - this.#clockMarginMs;
     if (dueMs > earliestNowMs && dueMs >= (stampsAppendTime ? earliestNowMs : timestamp) + retentionMs)
       return this.#rejection(
@@ -77,7 +78,7 @@ export class TopicLimits {
     const bytes = batchBytesOf(record);
     if (bytes > this.#maxBytes) {
       const setting =
-        isOnKafka || this.#maxBytes === this.#settings.maxBatchBytes
+        !this.#traits.hasMessageSizeLimit || this.#maxBytes === this.#settings.maxBatchBytes
           ? "max.message.bytes of the topic"
           : "grpc.max.message.bytes of the brokers";
       return this.#rejection(

@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
+import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import { NoteLog } from "./note-log.ts";
 
@@ -19,7 +20,7 @@ test("a program that closes does not wait for notes that no broker accepts", asy
     ottla,
     id: "p",
     name: "one",
-    layout: { isOnKafka: false },
+    layout: { traits: traitsOf("grpc") },
     memberId: () => "",
     onProgress() {},
     onFailed() {},

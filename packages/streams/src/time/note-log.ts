@@ -49,7 +49,7 @@ export interface NoteLogOptions {
   readonly id: string;
   /** The name of this process in the group. */
   readonly name: string;
-  readonly layout: Pick<TopicLayout, "isOnKafka">;
+  readonly layout: Pick<TopicLayout, "traits">;
   /** This process's member id in the group, which may change. */
   memberId(): string;
   /** Called when notes were read. */
@@ -140,7 +140,7 @@ export class NoteLog implements AsyncDisposable {
     const member = this.#options.memberId();
     this.#announcedMember = member;
     const { name, layout } = this.#options;
-    const value = { time: 0, ends: null, member, ...(layout.isOnKafka && { byName: true }) };
+    const value = { time: 0, ends: null, member, ...(layout.traits.hasClassicGroups && { byName: true }) };
     await this.#producer.send(this.#topic, { key: PROCESS_PREFIX + name, value });
   }
 

@@ -1,5 +1,6 @@
 import type { GroupMember, Ottla } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
+import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { planOf } from "../program/plan.ts";
@@ -14,7 +15,7 @@ test("a process that was restarted with an earlier version is recognized by its 
     const hasAnnounced = ({ memberId }: GroupMember): boolean => ["first", "second"].includes(memberId);
     const log = { hasAnnounced, isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
     const layout = {
-      isOnKafka: false,
+      traits: traitsOf("grpc"),
       savesOffsets: false,
       inputs: new Map(),
       ownTopicIds: new Map(),

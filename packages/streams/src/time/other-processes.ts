@@ -41,8 +41,9 @@ export async function findOtherProcesses(o: {
   readonly signal: AbortSignal;
 }): Promise<OtherProcesses> {
   const { ottla, clock, id, layout, writers, log, signal } = o;
-  // No earlier version runs on Kafka. There, an announcement that is read late must not turn the waiting off.
-  const [members, topics] = await Promise.all([layout.isOnKafka ? [] : membersOf(ottla, id, signal), ottla.admin().listTopics({ signal })]);
+  // Where no earlier version can run, an announcement that is read late must not turn the waiting off.
+  const listingMembers = layout.traits.mayHaveStreamsWithoutWatermarks ? membersOf(ottla, id, signal) : [];
+  const [members, topics] = await Promise.all([listingMembers, ottla.admin().listTopics({ signal })]);
   if (members === null) return { hasOlderVersion: true, stopped: new Set() };
   const haveAllAnnounced = (): boolean => members.every((member) => log.hasAnnounced(member));
   // Each process announces itself before it joins the group, so reading up to the current end is enough.

@@ -243,10 +243,9 @@ export class SharedTime implements AsyncDisposable {
       const at = name.lastIndexOf("-");
       return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
     });
-    // Records of an open transaction do not count yet. But Kafka responds to a commit before it writes the markers, so the transaction that
-    // precedes a note may still look open.
-    const { isOnKafka, ownTopicIds } = this.#options.layout;
-    const mayLackMarkers = ({ topic }: TopicPartition): boolean => isOnKafka && ownTopicIds.has(topic);
+    // Records of an open transaction do not count yet. But until its markers are written, the one before a note still looks open.
+    const { traits, ownTopicIds } = this.#options.layout;
+    const mayLackMarkers = ({ topic }: TopicPartition): boolean => traits.confirmsCommitBeforeMarkers && ownTopicIds.has(topic);
     const [stable, written] = await Promise.all([
       this.#endOffsets(
         partitions.filter((each) => !mayLackMarkers(each)),

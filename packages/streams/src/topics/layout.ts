@@ -1,6 +1,7 @@
 import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { streamTopic } from "@ottla/protocol";
+import { type Traits, traitsOf } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { MissingTopicError } from "../errors.ts";
@@ -14,8 +15,8 @@ import { checkSettingsInForce } from "./settings-in-force.ts";
  * in {@link Plan} do not.
  */
 export interface TopicLayout {
-  /** Whether the topics are reached with Kafka's protocol, so that the cluster may be any Kafka. */
-  readonly isOnKafka: boolean;
+  /** The traits of the protocol with which the topics are reached. */
+  readonly traits: Traits;
   /**
    * Whether the program keeps a copy of its offsets in a topic. One that has ever run on Kafka's protocol does so over gRPC too, because an
    * outdated copy would make it process records twice.
@@ -91,14 +92,14 @@ export async function prepareTopics(
   id: string,
 ): Promise<TopicLayout> {
   const admin = ottla.admin();
-  const isOnKafka = (await ottla.protocol()) === "kafka";
+  const traits = traitsOf(await ottla.protocol());
   const isInternal = new Map([...topicNames].map(([topic, name]) => [name, topic.isInternal]));
   const external = new Set(stages.flatMap(({ sourceSteps }) => [...sourceSteps.keys()]).filter((name) => isInternal.get(name) !== true));
   const listed = new Set(await admin.listTopics());
   // The topics of global tables are only checked to exist.
   const missing = [...external, ...new Set(Array.from(globalTables, ({ topic }) => topic.name))].filter((name) => !listed.has(name));
   for (const name of missing) await checkMayDescribe(admin, name);
-  if (missing.length > 0) throw new MissingTopicError(missing, isOnKafka);
+  if (missing.length > 0) throw new MissingTopicError(missing, traits);
   const described = await admin.describeTopics([...external]);
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
   const prefixed = (name: string): string => `${id}-${name}`;
@@ -124,7 +125,7 @@ export async function prepareTopics(
     const existing = await createOwnTopics(ottla, needed);
     checkPartitionCounts(existing, needed);
     for (const topic of existing) ownTopics.set(topic.name, topic.id);
-    const inForce = isOnKafka ? await checkSettingsInForce(admin, clock, needed) : null;
+    const inForce = traits.mayRestrictTopicSettings ? await checkSettingsInForce(admin, clock, needed) : null;
     for (const store of stage.stores) {
       const name = streamTopic(prefixed(store.name), "changelog");
       const leaderEpochOf = (partition: number): number => admin.knownLeaderEpoch({ topic: name, partition });
@@ -132,13 +133,13 @@ export async function prepareTopics(
       // Redpanda reports -1 if it keeps tombstones forever.
       const tombstoneRetentionMs = retention === undefined ? null : Number(retention) < 0 ? Infinity : Number(retention);
       const topicId = ownTopics.get(name) ?? "";
-      const ends = isOnKafka ? ChangelogEnds.of(name, topicId, id) : undefined;
+      const ends = traits.mayLackTopicIds ? ChangelogEnds.of(name, topicId, id) : undefined;
       changelogs.set(store.name, { name, id: topicId, tombstoneRetentionMs, ends, leaderEpochOf });
     }
   }
   return {
-    isOnKafka,
-    savesOffsets: isOnKafka || listed.has(streamTopic(id, "offsets")),
+    traits,
+    savesOffsets: !traits.canKeepOffsets || listed.has(streamTopic(id, "offsets")),
     inputs,
     ownTopicIds: ownTopics,
     externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),

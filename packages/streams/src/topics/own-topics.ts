@@ -1,4 +1,5 @@
 import { type Admin, type ErrorName, type NewTopic, type Ottla, ProtocolError } from "@ottla/client";
+import { traitsOf } from "@ottla/client/internal";
 
 /** A topic that a program creates for itself. */
 export interface OwnTopic {
@@ -51,7 +52,7 @@ export async function createOwnTopics(ottla: Ottla, topics: readonly OwnTopic[])
   try {
     return await admin.createTopics(topics, { ifNotExists: true });
   } catch (error) {
-    if (!isRejection(error) || (await ottla.protocol()) === "grpc") throw error;
+    if (!isRejection(error) || !traitsOf(await ottla.protocol()).mayRestrictTopicSettings) throw error;
   }
   // Kafka checks the permission to create a topic even if the topic exists.
   const existing = new Set(await admin.listTopics());
