@@ -64,11 +64,11 @@ export class DroppedRecords {
   /**
    * Warns, once, that a record has set stream time far ahead of the clock: until the clock has reached that time, further records are late.
    */
-  warnOfFuture(timeMs: number): void {
+  warnOfFuture(streamMs: number): void {
     if (this.#hasWarnedOfFuture) return;
     this.#hasWarnedOfFuture = true;
     const { program, logger } = this.#options;
-    const time = dateText(Math.min(timeMs, LAST_DATE_MS));
+    const time = dateText(Math.min(streamMs, LAST_DATE_MS));
     const text = `the time of a record is ${time}, which is in the future: from now on, windows and stream joins treat records with earlier times as late. Times must be milliseconds since the Unix epoch; after correcting them, run the program under a new id to recompute everything`;
     warnUser(logger, program, { time }, text);
   }

@@ -86,7 +86,7 @@ export class TaskOpener {
       counts,
       spans: telemetry === null ? undefined : new RecordSpans(telemetry, settings.id),
       onDropped: (why) => dropped.add(why),
-      onFutureTime: (timeMs) => dropped.warnOfFuture(timeMs),
+      onFutureTime: (streamMs) => dropped.warnOfFuture(streamMs),
       skipsFailed: settings.onError !== "stop",
       committedEntries: (store) => state.committedEntries({ store, partition }),
       onFailed: (error, record) => this.#handleFailure(error, record),

@@ -13,7 +13,7 @@ export const STREAM_TIME_MEANING = "times";
 const [NOW, LATEST] = ["now", "latest"];
 
 /** The time of the latest record that has reached a step, from the store that {@link streamTimeStore} defines. */
-export function latestRecordTime(store: Pick<Store<number, string>, "get">): number {
+export function storedLatestMs(store: Pick<Store<number, string>, "get">): number {
   return Math.max(store.get(NOW) ?? 0, store.get(LATEST) ?? 0);
 }
 
@@ -49,27 +49,27 @@ export interface StepTimeRules {
 export class StepTime {
   readonly #store: Store<number, string>;
   readonly #rules: StepTimeRules;
-  #now: number;
-  /** The value of `#now` at the last call of {@link storeIfAdvanced}. */
-  #stored: number;
+  #streamMs: number;
+  /** The value of `#streamMs` at the last call of {@link storeIfAdvanced}. */
+  #storedMs: number;
   /** The time of the latest record. */
-  #latest: number;
+  #latestMs: number;
   #limitMs = Infinity;
 
   constructor(store: Store<number, string>, rules: StepTimeRules) {
     this.#store = store;
     this.#rules = rules;
-    this.#now = store.get(NOW) ?? 0;
-    this.#stored = this.#now;
-    this.#latest = latestRecordTime(store);
+    this.#streamMs = store.get(NOW) ?? 0;
+    this.#storedMs = this.#streamMs;
+    this.#latestMs = storedLatestMs(store);
   }
 
-  get now(): number {
-    return this.#now;
+  get streamMs(): number {
+    return this.#streamMs;
   }
 
-  get latest(): number {
-    return this.#latest;
+  get latestMs(): number {
+    return this.#latestMs;
   }
 
   /** The time up to which the step's input is complete; Infinity if nothing holds stream time back. */
@@ -86,36 +86,36 @@ export class StepTime {
     if (current !== null) current.hasReachedTimedStep = true;
     const sourceMs = Math.max(timestamp, current?.sourceMs ?? 0);
     this.observe(sourceMs);
-    return Math.max(sourceMs, this.#now);
+    return Math.max(sourceMs, this.#streamMs);
   }
 
   /** Advances as if a record with this time had arrived.
    * @throws RangeError for an impossible time, which would make all further records late */
   observe(ms: number): void {
-    if (ms <= this.#latest) return;
+    if (ms <= this.#latestMs) return;
     if (isImpossibleTime(ms)) throw new RangeError(`Cannot use the time ${ms}: it must be in milliseconds since 1970, not in nanoseconds`);
-    this.#latest = ms;
-    this.#now = this.#nowAt(this.#limitMs);
+    this.#latestMs = ms;
+    this.#streamMs = this.#streamMsAt(this.#limitMs);
   }
 
   /** Lets stream time advance up to `limitMs`, but not beyond. */
   holdAt(limitMs: number): void {
     this.#limitMs = limitMs;
-    this.#now = this.#nowAt(limitMs);
+    this.#streamMs = this.#streamMsAt(limitMs);
   }
 
   /** Whether, with this limit, time would have advanced since the last call of {@link storeIfAdvanced}. */
   advancesAt(limitMs: number): boolean {
-    return this.#nowAt(limitMs) !== this.#stored;
+    return this.#streamMsAt(limitMs) !== this.#storedMs;
   }
 
   /** Stores the stream time, and the time of the latest record if that is ahead.
    * @returns whether stream time has advanced since the last call */
   storeIfAdvanced(): boolean {
-    if (this.#latest > this.#now && this.#store.get(LATEST) !== this.#latest) this.#store.set(LATEST, this.#latest);
-    if (this.#now === this.#stored) return false;
-    this.#stored = this.#now;
-    this.#store.set(NOW, this.#now);
+    if (this.#latestMs > this.#streamMs && this.#store.get(LATEST) !== this.#latestMs) this.#store.set(LATEST, this.#latestMs);
+    if (this.#streamMs === this.#storedMs) return false;
+    this.#storedMs = this.#streamMs;
+    this.#store.set(NOW, this.#streamMs);
     return true;
   }
 
@@ -128,14 +128,14 @@ export class StepTime {
     this.#store.set(marker, until);
   }
 
-  #nowAt(limitMs: number): number {
-    return Math.max(this.#now, Math.min(limitMs, limitMs < Infinity ? this.#wantedMs : this.#latest));
+  #streamMsAt(limitMs: number): number {
+    return Math.max(this.#streamMs, Math.min(limitMs, limitMs < Infinity ? this.#wantedMs : this.#latestMs));
   }
 
   /** How far stream time would advance if its input were known to be complete. */
   get #wantedMs(): number {
     const { withoutRecords } = this.#rules;
     if (withoutRecords === "always") return Infinity;
-    return withoutRecords === "until settled" && this.#latest > 0 ? this.#rules.settledMs(this.#latest) : this.#latest;
+    return withoutRecords === "until settled" && this.#latestMs > 0 ? this.#rules.settledMs(this.#latestMs) : this.#latestMs;
   }
 }

@@ -132,7 +132,7 @@ function subscribeStep<V, W, R, K, N>(options: ForeignJoinDefinition<V, W, R, K,
           // Keep a row whose answer is pending: its result is still to be emitted.
           if (waiting !== undefined) continue;
           matches.set(key, null);
-          const record = { key, value: null, timestamp: time?.now ?? 0, headers: [] };
+          const record = { key, value: null, timestamp: time?.streamMs ?? 0, headers: [] };
           if (foreign !== null) attempt(() => sendSubscription(record, key, other.keys.decode(fromLatin1(foreign)), false));
         }
       }

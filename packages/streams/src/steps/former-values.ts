@@ -83,16 +83,16 @@ export function withFormerValues<V, K>(table: TableInternals<V, K>): TableIntern
         const atMs = clock.monotonicMs();
         if (atMs >= pending.atMs + MAX_TRANSIT_MS) {
           ({ deleteBeforeMs } = pending);
-          pending = { deleteBeforeMs: time.now - RETENTION_MS, atMs };
+          pending = { deleteBeforeMs: time.streamMs - RETENTION_MS, atMs };
         }
         if (deleteBeforeMs > 0) await sweep();
       };
       // The stream time of this step. Joins advance it with the timestamp of each record that looks up a value. Those records do not come
       // from the table's topics, so the time must wait for all topics that the task reads (`waitsForAll`).
       const time = context.openTime(times, onAdvance, { waitsForAll: true });
-      /** `time.latest`, the highest record timestamp so far, as it was at the previous change of the table. */
-      let previousLatest = time.latest;
-      /** The real time at which a lookup was last found to have raised `time.latest`. */
+      /** `time.latestMs`, the highest record timestamp so far, as it was at the previous change of the table. */
+      let previousLatestMs = time.latestMs;
+      /** The real time at which a lookup was last found to have raised `time.latestMs`. */
       let lastAdvanceAtMs = clock.monotonicMs();
       return {
         // Called for each change of the table.
@@ -100,9 +100,9 @@ export function withFormerValues<V, K>(table: TableInternals<V, K>): TableIntern
           const nowMs = clock.monotonicMs();
           // Without lookups the stream time would stand still, and former values would never expire. So if no lookup has advanced it for
           // MAX_TRANSIT_MS, advance it with the timestamp of this change.
-          if (time.latest !== previousLatest) lastAdvanceAtMs = nowMs;
+          if (time.latestMs !== previousLatestMs) lastAdvanceAtMs = nowMs;
           else if (nowMs >= lastAdvanceAtMs + MAX_TRANSIT_MS) time.observe(timestamp);
-          previousLatest = time.latest;
+          previousLatestMs = time.latestMs;
           if (key !== null) former.add(key, timestamp, value.before);
         },
       };

@@ -61,7 +61,7 @@ export class OpenWindows<A, K> {
 
   /** Windows that start at or after this time still accept records. */
   get openFrom(): number {
-    return this.openFromAt(this.time.now);
+    return this.openFromAt(this.time.streamMs);
   }
 
   /** Windows that start at or after the returned time accept a record with this arrival time. */
@@ -126,7 +126,7 @@ export class OpenWindows<A, K> {
     const joinedTimes = this.#context.otherTimes(this.#neededBy);
     // A joined table that gets no records would keep windows here forever. So limit its lag: `observe` advances its stream time as a record
     // would.
-    for (const joined of joinedTimes) joined.observe(this.time.now - Math.max(retentionMs, MIN_ALLOWED_LAG_MS));
+    for (const joined of joinedTimes) joined.observe(this.time.streamMs - Math.max(retentionMs, MIN_ALLOWED_LAG_MS));
     return Math.min(this.openFrom - retentionMs, ...joinedTimes.map((joined) => joined.doneUntil(EMITTED_UNTIL)));
   }
 

@@ -48,11 +48,11 @@ export class OutOfOrderRecords<V, K> {
     this.#records.set(`${PREFIX}${sortable(arrivalMs)}/${sortable(sequence)}`, stored);
   }
 
-  /** Removes the records that are due at the time `nowMs`, and passes them to `add`, the earliest first. */
-  async resumeUntil(nowMs: number, add: (record: StreamRecord<V, K>, key: K, arrivalMs: number) => void): Promise<void> {
+  /** Removes the records that are due at the time `streamMs`, and passes them to `add`, the earliest first. */
+  async resumeUntil(streamMs: number, add: (record: StreamRecord<V, K>, key: K, arrivalMs: number) => void): Promise<void> {
     if (this.#numbers.get(LAST_SEQUENCE) === null) return; // spares a scan to the steps that never defer
     const due: [string, Stored][] = [];
-    for await (const entry of this.#records.scan(Buffer.from(PREFIX), Buffer.from(PREFIX + sortable(nowMs + 1)))) due.push(entry);
+    for await (const entry of this.#records.scan(Buffer.from(PREFIX), Buffer.from(PREFIX + sortable(streamMs + 1)))) due.push(entry);
     for (const [id, { key: bytes, timestamp, record }] of due.sort(([one], [other]) => (one < other ? -1 : 1))) {
       const key = this.#keys.decode(fromLatin1(bytes));
       this.#records.set(id, null);

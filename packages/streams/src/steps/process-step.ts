@@ -156,19 +156,19 @@ class ProcessWorker<V, S, W, K> {
     const { key, value, timestamp } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     const arrivalMs = this.#time.receive(timestamp);
-    if (arrivalMs > this.#time.now && this.#options.wake !== undefined) this.#defer(record, key, arrivalMs);
+    if (arrivalMs > this.#time.streamMs && this.#options.wake !== undefined) this.#defer(record, key, arrivalMs);
     else this.#process(record, key, arrivalMs);
   }
 
   /** Runs the alarms and deferred records that are due, in the order of time. */
   async runDue(): Promise<void> {
-    const { now } = this.#time;
+    const { streamMs } = this.#time;
     for (;;) {
       // The user's functions may set alarms that are already due, so the scan repeats until it finds nothing.
       const due: { readonly at: Windowed<K>; readonly item: Scheduled; readonly dueMs: number }[] = [];
       // Store keys begin with their time, so this range has everything up to and including the stream time.
-      for await (const [at, item] of this.#schedule.scan(null, windowKeyPrefix(now + 1)))
-        if (dueMsOf(at, item) <= now) due.push({ at, item, dueMs: dueMsOf(at, item) });
+      for await (const [at, item] of this.#schedule.scan(null, windowKeyPrefix(streamMs + 1)))
+        if (dueMsOf(at, item) <= streamMs) due.push({ at, item, dueMs: dueMsOf(at, item) });
       if (due.length === 0) return;
       for (const { at, item, dueMs } of due.sort((one, other) => one.dueMs - other.dueMs || one.at.end - other.at.end)) {
         this.#schedule.set(at, null);
@@ -181,7 +181,7 @@ class ProcessWorker<V, S, W, K> {
   /** The stream time at which the first alarm or deferred record is due; Infinity if there is none. */
   async nextDueMs(): Promise<number> {
     if (this.#options.wake === undefined) return Infinity;
-    for await (const [at, item] of this.#schedule.scan()) if (dueMsOf(at, item) > this.#time.now) return dueMsOf(at, item);
+    for await (const [at, item] of this.#schedule.scan()) if (dueMsOf(at, item) > this.#time.streamMs) return dueMsOf(at, item);
     return Infinity;
   }
 
@@ -214,7 +214,7 @@ class ProcessWorker<V, S, W, K> {
       if (entry === null || next === undefined || next > until) return;
       this.#entries.set(key, { ...entry, alarms: later });
       sourceMs = Math.max(sourceMs, next);
-      const times = { timestamp: next, now: Math.max(next, this.#time.now), sourceMs };
+      const times = { timestamp: next, now: Math.max(next, this.#time.streamMs), sourceMs };
       // An alarm that fails must stay removed. Otherwise it would fail again before each later record of its key, and take that record
       // along.
       this.#context.attempt(() => this.#call(key, times, [], (moment) => this.#options.wake?.(moment)));
@@ -248,7 +248,7 @@ class ProcessWorker<V, S, W, K> {
     // Throws if the user's function returns a promise.
     checkedSync(run(moment), `process "${this.#options.name}"`);
     const after = { state: moment.state, alarms: [...alarmTimes].sort((one, other) => one - other) };
-    const hasDeferredRecords = waitsUntil > this.#time.now;
+    const hasDeferredRecords = waitsUntil > this.#time.streamMs;
     if (hasDeferredRecords) this.#entries.set(key, { state: after.state, alarms: after.alarms, waitsUntil });
     else if (after.state === null && after.alarms.length === 0) {
       const wasStored = state !== null || alarms.length > 0 || waitsUntil > 0;

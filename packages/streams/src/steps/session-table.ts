@@ -142,7 +142,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     this.#time = time;
     this.#outOfOrder = outOfOrder;
     this.#sweep = createExpirySweeper(sessionsByKey, (sessions) => {
-      const current = sessions.filter((session) => !this.#isClosed(session, time.now));
+      const current = sessions.filter((session) => !this.#isClosed(session, time.streamMs));
       return current.length === 0 ? null : current.length === sessions.length ? sessions : current;
     });
   }
@@ -151,7 +151,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const { key, value, timestamp } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     const arrivalMs = this.#time.receive(timestamp);
-    if (arrivalMs > this.#time.now && this.#dependsOnSlowerWriters(key, timestamp, arrivalMs))
+    if (arrivalMs > this.#time.streamMs && this.#dependsOnSlowerWriters(key, timestamp, arrivalMs))
       this.#outOfOrder.defer(record, key, arrivalMs);
     else this.#add(record, key, arrivalMs);
   }
@@ -189,7 +189,8 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const [first, ...later] = mutableResults;
     const after = [aggregate(first ?? null, record), ...later].reduce(merge);
     // With `onClose`, closed sessions stay until `expire` has emitted them; otherwise they are deleted here.
-    const isKept = (session: Session): boolean => this.#unemitted !== null || !this.#isClosed(session, Math.min(arrivalMs, this.#time.now));
+    const isKept = (session: Session): boolean =>
+      this.#unemitted !== null || !this.#isClosed(session, Math.min(arrivalMs, this.#time.streamMs));
     const others = all.filter((session) => isKept(session) && !touched.includes(session));
     this.#sessions.set(key, [...others, { start, end, result: toLatin1(values.encode(after)) }]);
     if (this.#unemitted !== null) {
@@ -219,16 +220,16 @@ class SessionWorker<A, V, K> implements StepProcessor {
    */
   get pendingMs(): number {
     const { gapMs, graceMs } = this.#options.windows;
-    return this.#unemitted === null ? Infinity : this.#time.now - gapMs - graceMs;
+    return this.#unemitted === null ? Infinity : this.#time.streamMs - gapMs - graceMs;
   }
 
   /** Adds the deferred records that are due, then deletes closed sessions. With `onClose` it also emits their results. */
   async expire(): Promise<void> {
-    await this.#outOfOrder.resumeUntil(this.#time.now, (record, key, arrivalMs) => this.#add(record, key, arrivalMs));
+    await this.#outOfOrder.resumeUntil(this.#time.streamMs, (record, key, arrivalMs) => this.#add(record, key, arrivalMs));
     if (this.#unemitted === null) return await this.#sweep();
     const { gapMs, graceMs } = this.#options.windows;
     // Scan the index up to the latest end that a closed session can have.
-    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.now - gapMs - graceMs + 1));
+    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.streamMs - gapMs - graceMs + 1));
     const closedEnds: Windowed<K>[] = [];
     for await (const [closed] of this.#unemitted.scan(null, scanEnd)) closedEnds.push(closed);
     // Sorted, so that the order does not depend on where transactions end.

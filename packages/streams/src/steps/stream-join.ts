@@ -173,7 +173,7 @@ class JoinWorker<V, W, R, K> {
   /** Pages whose interval starts before this time have expired. */
   get #expiredBeforeMs(): number {
     const { withinMs, graceMs } = this.#options;
-    return this.#time.now - retentionMs(withinMs, graceMs);
+    return this.#time.streamMs - retentionMs(withinMs, graceMs);
   }
 
   /** Finds the records of the other side that match, and marks them as matched. */

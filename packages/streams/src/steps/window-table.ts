@@ -5,7 +5,7 @@ import type { StreamRecord, Windowed } from "../record.ts";
 import { Step, type Stores, type StepProcessor } from "../program/step.ts";
 import type { WindowedTable, WindowResult } from "../program/table-internals.ts";
 import { Table } from "../dsl/table.ts";
-import { latestRecordTime, streamTimeStore } from "../state/step-time.ts";
+import { storedLatestMs, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
 import { DELETED_UNTIL, OpenWindows, EMITTED_UNTIL, type WindowTimes } from "./open-windows.ts";
@@ -107,7 +107,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
       const [kept, timeStore] = [stores.store(store), stores.store(times)];
       const results: WindowResult<A>[] = [];
       // Search only from the first window that is not deleted, up to the time of the latest record.
-      const [first, last] = [Math.max(fromMs, timeStore.get(DELETED_UNTIL) ?? 0), Math.min(toMs, latestRecordTime(timeStore))];
+      const [first, last] = [Math.max(fromMs, timeStore.get(DELETED_UNTIL) ?? 0), Math.min(toMs, storedLatestMs(timeStore))];
       for (const start of shape.startsOf(stores, key, first, last)) {
         const end = shape.endOf(start);
         const value = kept.get({ key, start, end });

@@ -92,13 +92,13 @@ export class TaskTime {
   }
 
   /** The stream time of the step with this name; 0 if the task has no such step. */
-  nowOf(name: string): number {
-    return [...this.#steps.values()].find(({ options }) => options.name === name)?.time.now ?? 0;
+  streamMsOf(name: string): number {
+    return [...this.#steps.values()].find(({ options }) => options.name === name)?.time.streamMs ?? 0;
   }
 
   /** Advances each step as far as it may, and lets it emit what has become due.
    * @param afterStep called with the new time of a step; resolves once the step's output has reached the steps after it */
-  async runDueWork(afterStep: (nowMs: number) => Promise<void>): Promise<void> {
+  async runDueWork(afterStep: (streamMs: number) => Promise<void>): Promise<void> {
     for (let isOver = false; !isOver;) {
       isOver = true;
       for (const timed of this.#steps.values()) {
@@ -108,12 +108,12 @@ export class TaskTime {
         if (!time.storeIfAdvanced()) continue;
         this.advanceCount++;
         await timed.onAdvance();
-        await afterStep(time.now);
+        await afterStep(time.streamMs);
         isOver = false; // a step may advance the time of one before it, as joined tables do
       }
     }
     // Until the next call of this method, asynchronous calls may be under way for records that later ones have overtaken.
-    for (const { time, timing } of this.#steps.values()) if (timing.hasOvertaking) time.holdAt(time.now);
+    for (const { time, timing } of this.#steps.values()) if (timing.hasOvertaking) time.holdAt(time.streamMs);
   }
 
   /** Whether {@link runDueWork} would advance the time of a step. */
@@ -122,20 +122,20 @@ export class TaskTime {
     const limits = new Map<TimedStep, number>();
     for (const timed of this.#steps.values()) {
       const limitMs = this.#limitOf(timed, limits);
-      if (timed.time.advancesAt(limitMs) || this.#observedMsOf(timed) > timed.time.latest) return true;
+      if (timed.time.advancesAt(limitMs) || this.#observedMsOf(timed) > timed.time.latestMs) return true;
       limits.set(timed, limitMs);
     }
     return false;
   }
 
-  /** Advances the stream time of all steps to `now` without a record. */
-  advanceTo(now: number): void {
-    for (const { time } of this.#steps.values()) time.observe(now);
+  /** Advances the stream time of all steps to `streamMs` without a record. */
+  advanceTo(streamMs: number): void {
+    for (const { time } of this.#steps.values()) time.observe(streamMs);
   }
 
   /** Makes {@link advanceIdleTime} count from the steps' present times. */
   startIdlePeriod(): void {
-    for (const timed of this.#steps.values()) timed.idleTimeMs = Math.max(timed.time.now, timed.time.latest);
+    for (const timed of this.#steps.values()) timed.idleTimeMs = Math.max(timed.time.streamMs, timed.time.latestMs);
   }
 
   /**
@@ -145,8 +145,8 @@ export class TaskTime {
    */
   advanceIdleTime(byMs: number, lagMs: number): void {
     for (const timed of this.#steps.values()) {
-      if (timed.time.now === 0) continue;
-      timed.idleTimeMs = Math.max(timed.idleTimeMs + byMs, timed.time.now - lagMs);
+      if (timed.time.streamMs === 0) continue;
+      timed.idleTimeMs = Math.max(timed.idleTimeMs + byMs, timed.time.streamMs - lagMs);
       timed.time.observe(timed.idleTimeMs);
     }
   }
@@ -164,8 +164,8 @@ export class TaskTime {
     return this.#watermarks.get(topic) ?? Infinity;
   }
 
-  raiseWatermark(topic: string, ms: number): void {
-    if (ms > this.watermarkOf(topic)) this.#watermarks.set(topic, ms);
+  raiseWatermark(topic: string, watermarkMs: number): void {
+    if (watermarkMs > this.watermarkOf(topic)) this.#watermarks.set(topic, watermarkMs);
   }
 
   /**
@@ -177,20 +177,21 @@ export class TaskTime {
     const { sourceSteps, timing } = this.#options.stage;
     // The answers of a foreign-key join can have the time of the other table, which the writers do not follow.
     const carried = timing.outputsByTopic.size > 0 ? (sourceSteps.get(topic) ?? []).map((step) => this.sources.of(step)) : [];
-    return Math.max(0, ...carried, ...readers.map(({ time }) => time.latest));
+    return Math.max(0, ...carried, ...readers.map(({ time }) => time.latestMs));
   }
 
   /** Whether a step has seen records that are later than the time up to which its held topics are complete. */
   get waitsForOthers(): boolean {
-    for (const timed of this.#steps.values()) if (timed.time.latest > Math.max(timed.time.now, this.#topicsLimitOf(timed))) return true;
+    for (const timed of this.#steps.values())
+      if (timed.time.latestMs > Math.max(timed.time.streamMs, this.#topicsLimitOf(timed))) return true;
     return false;
   }
 
   /**
    * The earliest source time of a result that one of these steps may still emit because it holds it; Infinity without such steps.
    */
-  heldOutputMs(outputHolders: readonly Step[]): number {
-    return Math.min(...[...this.#steps.values()].flatMap((timed) => (outputHolders.includes(timed.step) ? [outputMsOf(timed, 0)] : [])));
+  watermarkOfHolders(outputHolders: readonly Step[]): number {
+    return Math.min(...[...this.#steps.values()].flatMap((timed) => (outputHolders.includes(timed.step) ? [limitAfter(timed, 0)] : [])));
   }
 
   /** Reads from the stores which steps hold results. The task must have no uncommitted changes. */
@@ -198,7 +199,7 @@ export class TaskTime {
     const found: HeldResults[] = [];
     for (const { step, time, options } of this.#steps.values()) {
       const until = (await options.nextDueMs?.()) ?? Infinity;
-      if (until < Infinity) found.push({ step: options.name ?? step.kind, time: time.now, until });
+      if (until < Infinity) found.push({ step: options.name ?? step.kind, time: time.streamMs, until });
     }
     return found;
   }
@@ -217,13 +218,13 @@ export class TaskTime {
     let limitMs = this.#topicsLimitOf(timed);
     for (const other of timed.upstream) {
       limitMs = Math.min(limitMs, newLimits?.get(other) ?? other.time.limitMs);
-      if (other.step.time === "holds results") limitMs = Math.min(limitMs, outputMsOf(other, timed.options.graceMs ?? 0));
+      if (other.step.time === "holds results") limitMs = Math.min(limitMs, limitAfter(other, timed.options.graceMs ?? 0));
     }
     return limitMs;
   }
 }
 
 /** How far a step with this grace period can advance without missing a result that `holder` has yet to emit. */
-function outputMsOf(holder: TimedStep, graceMs: number): number {
-  return Math.min(holder.time.now, (holder.options.pendingMs?.() ?? Infinity) + graceMs);
+function limitAfter(holder: TimedStep, graceMs: number): number {
+  return Math.min(holder.time.streamMs, (holder.options.pendingMs?.() ?? Infinity) + graceMs);
 }

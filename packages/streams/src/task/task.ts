@@ -45,7 +45,7 @@ export interface TaskOptions {
   committedEntries(store: string): CommittedEntries;
   onDropped(why: DropReason): void;
   /** Called when a record has set stream time far ahead of the clock. */
-  onFutureTime?(timeMs: number): void;
+  onFutureTime?(streamMs: number): void;
   /** Called when a step has failed and its changes and output are undone.
    * @param record null if the step failed while it handled the advance of stream time, such as the end of a window
    * @returns false if the program has to stop */
@@ -153,7 +153,7 @@ export class Task implements Stores {
   }
 
   /** The source time that a source step has reached, or reaches with its next record. */
-  reachedMs(source: Step, next: ConsumerRecord | null): number {
+  nextSourceMs(source: Step, next: ConsumerRecord | null): number {
     const nextMs = next === null ? -1 : this.#eventTimeOf(source, next);
     return Math.max(this.time.sources.of(source), this.#isFarAhead(nextMs) ? 0 : nextMs);
   }
@@ -162,8 +162,8 @@ export class Task implements Stores {
    * @throws ProcessError */
   async runDueWork(): Promise<void> {
     await this.finishCalls();
-    await this.time.runDueWork((nowMs) => {
-      if (this.#isFarAhead(nowMs)) this.#options.onFutureTime?.(nowMs);
+    await this.time.runDueWork((streamMs) => {
+      if (this.#isFarAhead(streamMs)) this.#options.onFutureTime?.(streamMs);
       return this.finishCalls();
     });
   }
@@ -271,15 +271,15 @@ export class Task implements Stores {
     const timestamp = timeOf === null || isTombstone(record) ? record.timestamp : Math.floor(timeOf(decoded));
     if (!(timestamp >= 0)) return this.#drop(step, "no time");
     const { sources } = this.time;
-    const reachedMs = sources.of(step);
-    const sourceMs = reads.isInternal ? carriedSourceTime(record) : Math.max(timestamp, reachedMs);
+    const previousSourceMs = sources.of(step);
+    const sourceMs = reads.isInternal ? carriedSourceTime(record) : Math.max(timestamp, previousSourceMs);
     // The time of a tombstone is not from the user's function, and may be on another scale.
-    const isLatest = sourceMs > reachedMs && !isImpossibleTime(sourceMs) && (timeOf === null || decoded.value !== null);
+    const isLatest = sourceMs > previousSourceMs && !isImpossibleTime(sourceMs) && (timeOf === null || decoded.value !== null);
     // A time far in the future counts only if the program keeps the record, so that a filter can protect the windows after it from bad
     // timestamps.
     const isDoubtful = isLatest && this.#isFarAhead(sourceMs);
     if (isLatest && !isDoubtful) sources.advance(step, sourceMs);
-    this.#current.sourceMs = timeOf !== null && decoded.value === null ? reachedMs : sourceMs;
+    this.#current.sourceMs = timeOf !== null && decoded.value === null ? previousSourceMs : sourceMs;
     this.#current.hasReachedTimedStep = false;
     const headers = this.#options.spans?.inject(record, decoded.headers) ?? decoded.headers;
     worker.take({ key: decoded.key, value: decoded.value, timestamp, headers }, 0);

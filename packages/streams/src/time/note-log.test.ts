@@ -1,8 +1,21 @@
 import { setImmediate } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { traitsOf } from "@ottla/client/internal";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { NoteLog } from "./note-log.ts";
+
+const layout = { traits: traitsOf("grpc") };
+const logOf = (ottla: Ottla) => new NoteLog({ ottla, id: "p", name: "one", layout, memberId: () => "", onProgress() {}, onFailed() {} });
+
+test("watermarks and source times are both stored as `time`", () => {
+  const sendAll = vi.fn<(topic: unknown, records: unknown) => Promise<void>>(() => Promise.resolve());
+  const log = logOf({ producer: () => ({ sendAll }), consumer: () => ({}) } as unknown as Ottla);
+  const note = { watermarkMs: 1, ends: null, source: { sourceMs: 2, ends: { "in-0": 7 } }, topics: { a: { watermarkMs: 3, ends: null } } };
+  log.publish(new Map([["in/0", note]]));
+  expect(JSON.stringify(sendAll.mock.lastCall?.[1])).toBe(
+    '[{"key":"in/0","value":{"time":1,"ends":null,"source":{"time":2,"ends":{"in-0":7}},"topics":{"a":{"time":3,"ends":null}}}}]',
+  );
+});
 
 test("a program that closes does not wait for notes that no broker accepts", async () => {
   let isClosed = false;
@@ -16,16 +29,8 @@ test("a program that closes does not wait for notes that no broker accepts", asy
     },
   };
   const ottla = { producer: () => producer, consumer: () => ({ close: () => Promise.resolve() }) } as unknown as Ottla;
-  const log = new NoteLog({
-    ottla,
-    id: "p",
-    name: "one",
-    layout: { traits: traitsOf("grpc") },
-    memberId: () => "",
-    onProgress() {},
-    onFailed() {},
-  });
-  log.publish(new Map([["orders/0", { timeMs: 1, ends: null }]]));
+  const log = logOf(ottla);
+  log.publish(new Map([["orders/0", { watermarkMs: 1, ends: null }]]));
   const closed = log[Symbol.asyncDispose]();
   await setImmediate();
   expect(isClosed).toBe(true);

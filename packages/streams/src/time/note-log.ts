@@ -2,7 +2,7 @@ import { type Consumer, type GroupMember, json, type Ottla, type Producer, type 
 import { streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
-import type { Progress, TaskNote } from "./task-notes.ts";
+import type { OutputProgress, TaskNote } from "./task-notes.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the
 // task's name. An announcement shows that a process publishes notes, which processes of older versions do not.
@@ -11,7 +11,7 @@ import type { Progress, TaskNote } from "./task-notes.ts";
 const PROCESS_PREFIX = "@";
 
 interface WrittenProgress {
-  /** The task's watermark: it will write no records with an earlier source time. 0 in an announcement. */
+  /** A watermark, but under `source` a source time. 0 in an announcement. */
   readonly time: number;
   /** The end offsets of the task's input partitions if it has read them all; otherwise null. */
   readonly ends: TaskNote["ends"];
@@ -172,22 +172,21 @@ export class NoteLog implements AsyncDisposable {
   }
 }
 
-function toWritten(note: TaskNote): WrittenNote {
-  return converted(note, ({ timeMs, ends }: Progress) => ({ time: timeMs, ends }));
-}
-
-function fromWritten(note: WrittenNote): TaskNote {
-  return converted(note, ({ time, ends }: WrittenProgress) => ({ timeMs: time, ends }));
-}
-
-type NoteOf<P> = P & { readonly source?: P; readonly topics?: Readonly<Record<string, P>> };
-
-function converted<From, To>(note: NoteOf<From>, convert: (progress: From) => To): NoteOf<To> {
-  const { source, topics } = note;
+function toWritten({ source, topics, ...output }: TaskNote): WrittenNote {
+  const write = ({ watermarkMs, ends }: OutputProgress): WrittenProgress => ({ time: watermarkMs, ends });
   return {
-    ...convert(note),
-    ...(source !== undefined && { source: convert(source) }),
-    ...(topics && { topics: Object.fromEntries(Object.entries(topics).map(([name, progress]) => [name, convert(progress)])) }),
+    ...write(output),
+    ...(source !== undefined && { source: { time: source.sourceMs, ends: source.ends } }),
+    ...(topics && { topics: Object.fromEntries(Object.entries(topics).map(([name, progress]) => [name, write(progress)])) }),
+  };
+}
+
+function fromWritten({ source, topics, ...output }: WrittenNote): TaskNote {
+  const read = ({ time, ends }: WrittenProgress): OutputProgress => ({ watermarkMs: time, ends });
+  return {
+    ...read(output),
+    ...(source !== undefined && { source: { sourceMs: source.time, ends: source.ends } }),
+    ...(topics && { topics: Object.fromEntries(Object.entries(topics).map(([name, progress]) => [name, read(progress)])) }),
   };
 }
 

@@ -8,7 +8,7 @@ import { HeadStartLimiter } from "./head-start.ts";
 import { NoteLog } from "./note-log.ts";
 import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";
 import { QuietPartitions } from "./quiet-partitions.ts";
-import { noteOf, type TaskNote } from "./task-notes.ts";
+import { noteOf, sourceOf, type TaskNote } from "./task-notes.ts";
 import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress } from "./time-limits.ts";
 import { HeldTopicWriters } from "./writers.ts";
 
@@ -220,7 +220,7 @@ export class SharedTime implements AsyncDisposable {
 
   #limitHeadStart({ slowestSourceMs }: TimeLimits): void {
     const first = [...this.#ownNotes].filter(([{ task }]) => this.#writers.firstStages.includes(task.stage));
-    this.#headStart.update(new Map(first.map(([running, note]) => [running, (note.source ?? note).timeMs])), slowestSourceMs);
+    this.#headStart.update(new Map(first.map(([running, note]) => [running, sourceOf(note).sourceMs])), slowestSourceMs);
   }
 
   /** The tasks that cannot run because an input topic was deleted. No task waits for them. */

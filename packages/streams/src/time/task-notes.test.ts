@@ -12,7 +12,7 @@ import { Task } from "../task/task.ts";
 import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
-import { noteOf, type TaskNote } from "./task-notes.ts";
+import { noteOf, sourceOf, type TaskNote } from "./task-notes.ts";
 import { timeLimitsOf } from "./time-limits.ts";
 import { HeldTopicWriters } from "./writers.ts";
 
@@ -35,8 +35,8 @@ function writersOf(program: Program) {
 const counts = byCountry.window(windows("on-update")).count({ name: "by-country" });
 const writers = writersOf(stream(counts).keyBy(String).group().window(windows("on-update")).count({ name: "total" }));
 const [first, second] = ["by-country-input", "total-input"];
-const working = (timeMs: number): TaskNote => ({ timeMs, ends: null });
-const done = (timeMs: number, ends: Readonly<Record<string, number>>): TaskNote => ({ timeMs, ends });
+const working = (watermarkMs: number): TaskNote => ({ watermarkMs, ends: null });
+const done = (watermarkMs: number, ends: Readonly<Record<string, number>>): TaskNote => ({ watermarkMs, ends });
 
 function known(notes: Readonly<Record<string, TaskNote>>, ends: Readonly<Record<string, number>> = {}, stopped: readonly string[] = []) {
   return { notes: new Map(Object.entries(notes)), endOffsets: new Map(Object.entries(ends)), stopped: new Set(stopped) };
@@ -87,12 +87,12 @@ test("a task that holds results is waited for at the end of its partition too, u
   const holding = writersOf(stream(perShop).keyBy(String).group().window(windows("on-update")).count({ name: "total" }));
   const ends = { "orders-0": 4, "orders-1": 10 };
   const [quiet, busy] = [done(2_000, { "orders-0": 4 }), done(90_000, { "orders-1": 10 })];
-  const current = known({ "orders/0": { ...quiet, source: quiet }, "orders/1": { ...busy, source: busy } }, ends);
+  const current = known({ "orders/0": { ...quiet, source: sourceOf(quiet) }, "orders/1": { ...busy, source: sourceOf(busy) } }, ends);
   expect(timeLimitsOf(holding, current).topics.get(second)!).toEqual(until(2_000));
   expect(timeLimitsOf(holding, current).following.get(holding.writerOf(second)!)?.followedMs).toBe(90_000);
-  expect(timeLimitsOf(holding, known({ "orders/0": quiet, "orders/1": { ...busy, source: busy } }, ends)).topics.get(second)!).toEqual(
-    until(90_000),
-  );
+  expect(
+    timeLimitsOf(holding, known({ "orders/0": quiet, "orders/1": { ...busy, source: sourceOf(busy) } }, ends)).topics.get(second)!,
+  ).toEqual(until(90_000));
 });
 
 /** The task of a stage that has read `records` of its only topic and worked on some of them. */
@@ -142,7 +142,7 @@ test("a task that has read everything is done only after it has emitted the wind
   const { task, note } = await taskOf(perHour.to("out"), "counts-input", [10_000, 90_000], 2);
   expect(note().ends).toBeNull();
   task.time.raiseWatermark("counts-input", task.time.latestMsOfReaders("counts-input"));
-  expect(note()).toEqual({ timeMs: 0, ends: null });
+  expect(note()).toEqual({ watermarkMs: 0, ends: null });
   await task.runDueWork();
   expect(note().ends).toEqual({ "counts-input-0": 2 });
 });

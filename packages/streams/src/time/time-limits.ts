@@ -1,6 +1,6 @@
 // The rule for stream time between tasks (ADR 0018), as a pure function of their notes and the end offsets of their inputs.
 import type { Stage } from "../program/plan.ts";
-import type { Progress, TaskNote } from "./task-notes.ts";
+import { type Progress, sourceOf, type SourceProgress, type TaskNote } from "./task-notes.ts";
 import type { HeldTopicWriters } from "./writers.ts";
 
 /** What this process knows about the tasks that downstream tasks may have to wait for. */
@@ -42,22 +42,21 @@ export function timeLimitsOf(writers: HeldTopicWriters, known: KnownTasks): Time
   return {
     topics: new Map(Array.from(writers.heldTopics, (topic) => [topic, progressOfTopic(topic, writers, known)])),
     following: new Map(holders.map((stage) => [stage, followingOf(writers.peersOf(stage), writers, known)])),
-    slowestSourceMs: Math.min(...working.map(({ timeMs }) => timeMs)),
+    slowestSourceMs: Math.min(...working.map(({ sourceMs }) => sourceMs)),
   };
 }
-
-type Writers = Pick<HeldTopicWriters, "writerOf" | "tasksOf" | "peersOfTopic">;
 
 /**
  * Computes the progress of a held topic: that of its slowest writer, or, if all are done, the time that the other partitions have reached.
  */
-function progressOfTopic(topic: string, writers: Writers, known: KnownTasks): TopicProgress {
+function progressOfTopic(topic: string, writers: HeldTopicWriters, known: KnownTasks): TopicProgress {
   const stage = writers.writerOf(topic) as Stage;
   const { outputsByTopic, sources } = stage.timing;
   const { outputTopics, outputHolders } = outputsByTopic.get(topic) ?? stage.timing;
   const upstream = outputTopics.map((input) => progressOfTopic(input, writers, known));
-  const hasCaughtUp = ({ timeMs }: TaskNote): boolean =>
-    upstream.length === 0 || (upstream.every(({ isDone }) => isDone) && upstream.some(({ watermarkMs }) => timeMs >= watermarkMs));
+  const hasCaughtUp = (note: TaskNote): boolean =>
+    upstream.length === 0 ||
+    (upstream.every(({ isDone }) => isDone) && upstream.some(({ watermarkMs }) => note.watermarkMs >= watermarkMs));
   // A task that can hold results is always waited for, and keeps up by following the others' time. That of an earlier version does not
   // follow.
   const isWaitedFor = (note: TaskNote): boolean => outputHolders.length > 0 && (sources.length === 0 || note.source !== undefined);
@@ -66,9 +65,9 @@ function progressOfTopic(topic: string, writers: Writers, known: KnownTasks): To
     outputsByTopic.has(topic) ? { ...note, ...(note?.topics?.[topic] ?? NOT_STARTED) } : (note ?? NOT_STARTED),
   );
   const working = notes.filter((note) => !isDone(note));
-  if (working.length > 0) return { isDone: false, watermarkMs: Math.min(...working.map(({ timeMs }) => timeMs)) };
+  if (working.length > 0) return { isDone: false, watermarkMs: Math.min(...working.map(({ watermarkMs }) => watermarkMs)) };
   const { followedMs } = followingOf(writers.peersOfTopic(topic), writers, known);
-  return { isDone: true, watermarkMs: Math.max(followedMs, ...notes.map(({ timeMs }) => timeMs)) };
+  return { isDone: true, watermarkMs: Math.max(followedMs, ...notes.map(({ watermarkMs }) => watermarkMs)) };
 }
 
 /**
@@ -76,19 +75,19 @@ function progressOfTopic(topic: string, writers: Writers, known: KnownTasks): To
  * latest.
  * @param peers the stages whose external partitions count
  */
-function followingOf(peers: readonly Stage[], writers: Pick<Writers, "tasksOf">, known: KnownTasks): Following {
+function followingOf(peers: readonly Stage[], writers: HeldTopicWriters, known: KnownTasks): Following {
   const all = peers.flatMap((stage) => sourceProgressOf(stage, writers, known));
   const working = all.filter((progress) => !isAtEnd(progress, known));
-  const latestMs = Math.max(0, ...all.map(({ timeMs }) => timeMs));
-  const followedMs = working.length > 0 ? Math.min(...working.map(({ timeMs }) => timeMs)) : latestMs;
-  return { followedMs, waitsForSlowest: latestMs > followedMs };
+  const fastestSourceMs = Math.max(0, ...all.map(({ sourceMs }) => sourceMs));
+  const followedMs = working.length > 0 ? Math.min(...working.map(({ sourceMs }) => sourceMs)) : fastestSourceMs;
+  return { followedMs, waitsForSlowest: fastestSourceMs > followedMs };
 }
 
 /** The progress of a stage's tasks in their external topics. */
-function sourceProgressOf(stage: Stage, writers: Pick<Writers, "tasksOf">, known: KnownTasks): Progress[] {
+function sourceProgressOf(stage: Stage, writers: HeldTopicWriters, known: KnownTasks): SourceProgress[] {
   // Earlier versions publish notes only for tasks that write held topics, so the notes of other tasks may never come.
   const isWriter = stage.timing.outputSources.length > 0;
-  return notesOf(stage, writers, known).flatMap((note) => note?.source ?? (isWriter ? (note ?? NOT_STARTED) : []));
+  return notesOf(stage, writers, known).flatMap((note) => note?.source ?? (isWriter ? sourceOf(note ?? NOT_STARTED) : []));
 }
 
 /** Whether a task had read its inputs to the end, and they have not grown since. */
@@ -97,8 +96,8 @@ export function isAtEnd({ ends }: Progress, { endOffsets }: Pick<KnownTasks, "en
 }
 
 /** Stands for a task without a note. */
-const NOT_STARTED: TaskNote = { timeMs: 0, ends: null };
+const NOT_STARTED: TaskNote = { watermarkMs: 0, ends: null };
 
-function notesOf(stage: Stage, writers: Pick<Writers, "tasksOf">, { notes, stopped }: KnownTasks): (TaskNote | undefined)[] {
+function notesOf(stage: Stage, writers: HeldTopicWriters, { notes, stopped }: KnownTasks): (TaskNote | undefined)[] {
   return writers.tasksOf(stage).flatMap((task) => (stopped.has(task) ? [] : [notes.get(task)]));
 }

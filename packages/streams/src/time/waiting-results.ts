@@ -78,7 +78,7 @@ export class WaitingResults {
   #reportIfOverdue(result: WaitingResult, { sinceMs }: QuietPeriod, tasks: readonly RunningTask[]): void {
     if (this.#onOverdue === null) return;
     const nowMs = this.#clock.monotonicMs();
-    const isPassed = tasks.some(({ task }) => task.time.nowOf(result.step) >= result.until);
+    const isPassed = tasks.some(({ task }) => task.time.streamMsOf(result.step) >= result.until);
     const overdueSinceMs = isPassed ? sinceMs : Math.max(sinceMs, nowMs + result.until - this.#clock.wallMs());
     if (nowMs < overdueSinceMs + WARN_AFTER_MS) return this.#updateAt(Math.min(overdueSinceMs, nowMs) + WARN_AFTER_MS);
     this.#onOverdue(result);
