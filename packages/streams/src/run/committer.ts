@@ -1,7 +1,7 @@
 import type { TopicPartitionOffset } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import type { StorePartitionWrites, LocalState } from "../state/state.ts";
-import type { SharedTime } from "../time/shared-time.ts";
+import type { SharedTime } from "./shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
 import type { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "../task/input.ts";

@@ -9,7 +9,7 @@ interface Idle {
   /** How many records the task had processed when it became idle. */
   readonly recordCount: number;
   /** The monotonic clock time up to which the idle period has been added to the task's stream time. */
-  readonly atMs: number;
+  atMs: number;
 }
 
 /**
@@ -27,39 +27,36 @@ export class IdleTimeAdvancer {
     this.#idleMs = idleMs;
   }
 
-  /** The time until {@link advance} will next advance the stream time of one of the tasks. */
-  waitMs(tasks: readonly RunningTask[]): number {
-    if (this.#idleMs === Infinity) return Infinity;
-    const nowMs = this.#clock.monotonicMs();
-    return Math.min(...tasks.map((task) => this.#idleSince(task).atMs + (1 + INCREMENT_FRACTION) * this.#idleMs - nowMs));
+  /** Restarts the idle period of each task that has processed records since the last call, or has records to process. */
+  update(tasks: readonly RunningTask[]): void {
+    if (this.#idleMs === Infinity) return;
+    for (const running of tasks) {
+      const previous = this.#idle.get(running);
+      if (previous !== undefined && running.isIdleSince(previous)) continue;
+      this.#idle.set(running, { recordCount: running.recordCount, atMs: this.#clock.monotonicMs() });
+      running.task.time.startIdlePeriod();
+    }
+  }
+
+  /** The time until {@link advance} will next advance the stream time of one of the tasks, as of the last {@link update}. */
+  waitMs(tasks: readonly RunningTask[], nowMs: number): number {
+    const earliestMs = Math.min(...tasks.map((task) => this.#idle.get(task)?.atMs ?? Infinity));
+    return earliestMs + (1 + INCREMENT_FRACTION) * this.#idleMs - nowMs;
   }
 
   /** @returns the tasks whose stream time it has advanced */
   advance(tasks: readonly RunningTask[]): ReadonlySet<RunningTask> {
+    const nowMs = this.#clock.monotonicMs(); // before the update, so that a restarted period is never due
+    this.update(tasks);
     const moved = new Set<RunningTask>();
-    for (const task of tasks) {
-      if (this.waitMs([task]) > 0) continue;
-      const { recordCount, atMs } = this.#idleSince(task);
-      const byMs = Math.floor(this.#clock.monotonicMs() - atMs - this.#idleMs);
-      task.task.time.advanceIdleTime(byMs, this.#idleMs);
-      this.#idle.set(task, { recordCount, atMs: atMs + byMs });
-      moved.add(task);
+    for (const running of tasks) {
+      const idle = this.#idle.get(running);
+      if (idle === undefined || this.waitMs([running], nowMs) > 0) continue;
+      const byMs = Math.floor(this.#clock.monotonicMs() - idle.atMs - this.#idleMs);
+      running.task.time.advanceIdleTime(byMs, this.#idleMs);
+      idle.atMs += byMs;
+      moved.add(running);
     }
     return moved;
-  }
-
-  /**
-   * Returns the idle period of a task. The period restarts now if the task has processed records since the last call, or has records to
-   * process.
-   */
-  #idleSince(task: RunningTask): Idle {
-    const { recordCount, isBehind, nextMs } = task;
-    const previous = this.#idle.get(task);
-    // `isBehind`: an input still has records to fetch, or expects some. `nextMs`: the time of the next record that is ready, or Infinity.
-    if (previous?.recordCount === recordCount && !isBehind && nextMs === Infinity) return previous;
-    const idle = { recordCount, atMs: this.#clock.monotonicMs() };
-    this.#idle.set(task, idle);
-    task.task.time.startIdlePeriod();
-    return idle;
   }
 }

@@ -6,7 +6,7 @@ import type { UnreadBatch, Telemetry } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { GlobalValues } from "../program/global-values.ts";
 import type { LocalState } from "../state/state.ts";
-import { SharedTime } from "../time/shared-time.ts";
+import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
 import { classicTaskAssignor } from "./classic-assignor.ts";
@@ -104,8 +104,6 @@ export class Session implements AsyncDisposable {
   readonly #purge: RepartitionPurger;
   readonly #ending = new AbortController();
   #isClosing = false;
-  /** The monotonic time since which at least one input has been behind; null if no input is behind. */
-  #behindSinceMs: number | null = null;
   /** Resolves when the transaction in progress has ended. */
   #transaction: Promise<readonly TopicPartitionOffset[]> = Promise.resolve([]);
 
@@ -371,6 +369,8 @@ export class Session implements AsyncDisposable {
   /** Runs transactions back to back while there is work, and waits otherwise. */
   async #work(): Promise<void> {
     const { clock } = this.#options;
+    /** The monotonic time since which at least one input has been behind; null if no input is behind. */
+    let behindSinceMs: number | null = null;
     // Transactions that begin during `close` would be empty and wait for nothing, so they would keep the event loop from finishing it.
     while (!this.#ending.signal.aborted && !this.#isClosing) {
       if (this.#committer.failure !== null) throw this.#committer.failure.error;
@@ -384,9 +384,13 @@ export class Session implements AsyncDisposable {
       if (tasks !== this.#tasks.all) continue;
       this.#oldRecords.update(tasks);
       const behind = tasks.flatMap((task) => task.laggingInputs);
-      const idleInMs = this.#idle.waitMs(tasks);
+      const nowMs = clock.monotonicMs();
+      this.#idle.update(tasks);
+      const idleInMs = this.#idle.waitMs(tasks, nowMs);
       const isIdleTimeDue = idleInMs <= 0; // the stream time of an idle task must be advanced now
-      if (!this.#isHeldBack(behind) && (isIdleTimeDue || tasks.some(hasWork))) {
+      behindSinceMs = behind.length === 0 ? null : (behindSinceMs ?? nowMs);
+      const isHeldBack = behindSinceMs !== null && nowMs - behindSinceMs < MAX_HELD_BACK_MS;
+      if (!isHeldBack && (isIdleTimeDue || tasks.some(hasWork))) {
         // Normally the transaction pauses whenever an input falls behind. But an input that is behind here has already been waited for
         // MAX_HELD_BACK_MS, so the transaction then runs without pausing.
         const waitsForInputs = behind.length === 0;
@@ -398,13 +402,6 @@ export class Session implements AsyncDisposable {
         if (tasks.some(({ isBehind }) => isBehind)) await this.#tasks.waitForWork(clock, BEHIND_CHECK_MS);
       } else await this.#tasks.waitForWork(clock, Math.min(idleInMs, this.#time.sleepMs, this.#waiting.sleepMs));
     }
-  }
-
-  /** Whether to wait for inputs that are behind, see {@link MAX_HELD_BACK_MS}. */
-  #isHeldBack(behind: readonly Input[]): boolean {
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#behindSinceMs = behind.length === 0 ? null : (this.#behindSinceMs ?? nowMs);
-    return this.#behindSinceMs !== null && nowMs - this.#behindSinceMs < MAX_HELD_BACK_MS;
   }
 
   /** Moves the position of an empty input past offsets that have no records for it, such as transaction markers. */

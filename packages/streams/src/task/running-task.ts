@@ -55,6 +55,11 @@ export class RunningTask {
     return Math.min(...this.#heads.map((head) => (head.from.isReadFirst || head.from.input.isEmpty ? Infinity : head.ms)));
   }
 
+  /** Whether the task has processed nothing since it had this {@link recordCount}, and has no records ready or still to fetch. */
+  isIdleSince({ recordCount }: { readonly recordCount: number }): boolean {
+    return this.nextMs === Infinity && !this.isBehind && this.recordCount === recordCount;
+  }
+
   /** Processes up to `maxRecords` records with times up to `untilMs`, the earliest first.
    * @returns how many it has processed
    * @throws ProcessError */

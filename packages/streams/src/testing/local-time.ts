@@ -3,7 +3,7 @@ import { Input, partitionName } from "../task/input.ts";
 import { RunningTask } from "../task/running-task.ts";
 import type { Task } from "../task/task.ts";
 import { noteOf, type TaskNote } from "../time/task-notes.ts";
-import { timeLimitsOf } from "../time/time-limits.ts";
+import { timeLimitsOf, watermarkForReader } from "../time/time-limits.ts";
 import { HeldTopicWriters } from "../time/writers.ts";
 
 /**
@@ -46,10 +46,10 @@ export class LocalTime {
     let hasChanged = before !== JSON.stringify([...this.#notes]);
     for (const { task, inputs } of this.#tasks) {
       if (task.stage.timing.sources.length > 0) task.time.follow(limits.following.get(task.stage)?.followedMs ?? 0);
-      for (const [name, { watermarkMs, isDone }] of limits.topics) {
+      for (const [name, progress] of limits.topics) {
         if (!inputs.some((input) => input.name === name)) continue;
         const previousMs = task.time.watermarkOf(name);
-        task.time.raiseWatermark(name, isDone ? Math.max(watermarkMs, task.time.latestMsOfReaders(name)) : watermarkMs);
+        task.time.raiseWatermark(name, watermarkForReader(progress, task.time.latestMsOfReaders(name)));
         hasChanged ||= task.time.watermarkOf(name) > previousMs;
       }
     }

@@ -2,20 +2,20 @@ import { expect, test } from "vitest";
 import type { RunningTask } from "../task/running-task.ts";
 import { HeadStartLimiter } from "./head-start.ts";
 
-const taskWith = (recordCount: number): RunningTask => ({ recordCount, isAhead: false }) as RunningTask;
+const taskWith = (recordCount: number): RunningTask => ({ recordCount }) as RunningTask;
 
 test("tasks that are too many records ahead pause until the slowest one has reached their time", () => {
   const start = new HeadStartLimiter(10_000);
   const [fast, slow] = [taskWith(0), taskWith(0)];
   const look = (fastMs: number, slowMs: number, slowestMs: number): boolean[] => {
-    start.update(
+    const ahead = start.update(
       new Map([
         [fast, fastMs],
         [slow, slowMs],
       ]),
       slowestMs,
     );
-    return [fast.isAhead, slow.isAhead];
+    return [ahead.has(fast), ahead.has(slow)];
   };
   look(0, 0, 0);
   fast.recordCount = 10_000;
@@ -31,7 +31,7 @@ test("no task pauses while the others are idle", () => {
   const task = taskWith(0);
   for (const slowestMs of [0, Infinity]) {
     task.recordCount += 100_000;
-    start.update(new Map([[task, 1_000]]), slowestMs);
-    expect(task.isAhead).toBe(slowestMs === 0);
+    const ahead = start.update(new Map([[task, 1_000]]), slowestMs);
+    expect(ahead.has(task)).toBe(slowestMs === 0);
   }
 });

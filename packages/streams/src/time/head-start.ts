@@ -8,7 +8,7 @@ const MAX_AHEAD_RECORDS = 200_000;
 /** The process samples its progress once every this many records. */
 const RECORDS_PER_SAMPLE = 1_000;
 
-/** Limits the head start of this process: pauses its tasks while it is too many records ahead of the slowest process of the program. */
+/** Limits the head start of this process: its tasks pause while it is too many records ahead of the slowest process of the program. */
 export class HeadStartLimiter {
   readonly #maxAheadRecords: number;
   /** Progress samples, the oldest first: how many records this process had processed when it reached a source time. */
@@ -18,10 +18,10 @@ export class HeadStartLimiter {
     this.#maxAheadRecords = maxAheadRecords;
   }
 
-  /** Sets `isAhead` on the tasks that have to pause, and clears it on the others.
+  /** Samples the progress, and returns the tasks that have to pause.
    * @param tasks maps each task to its source time
    * @param slowestSourceMs the source time of the slowest task of all processes; Infinity if all are idle */
-  update(tasks: ReadonlyMap<RunningTask, number>, slowestSourceMs: number): void {
+  update(tasks: ReadonlyMap<RunningTask, number>, slowestSourceMs: number): ReadonlySet<RunningTask> {
     const count = [...tasks.keys()].reduce((sum, { recordCount }) => sum + recordCount, 0);
     const sourceMs = Math.max(...tasks.values());
     if (count < (this.#progress.at(-1)?.count ?? 0)) this.#progress = []; // other processes have taken tasks over
@@ -29,6 +29,6 @@ export class HeadStartLimiter {
     // Drops samples until the first is the last one that the slowest task has reached. The records processed since then are the head start.
     while (this.#progress.length > 1 && (this.#progress[1]?.sourceMs ?? Infinity) <= slowestSourceMs) this.#progress.shift();
     const isTooFarAhead = slowestSourceMs < Infinity && count - (this.#progress[0]?.count ?? 0) > this.#maxAheadRecords;
-    for (const [task, ownSourceMs] of tasks) task.isAhead = isTooFarAhead && ownSourceMs > slowestSourceMs;
+    return new Set([...tasks].flatMap(([task, ownSourceMs]) => (isTooFarAhead && ownSourceMs > slowestSourceMs ? [task] : [])));
   }
 }

@@ -1,4 +1,3 @@
-import type { Clock } from "@ottla/host";
 import type { RunningTask } from "../task/running-task.ts";
 import { type Progress, progressIn } from "./task-notes.ts";
 import { isAtEnd } from "./time-limits.ts";
@@ -22,29 +21,26 @@ interface Offer {
  * which downstream tasks wait.
  */
 export class QuietPartitions {
-  readonly #clock: Clock;
   /** The offers of each task, the oldest first. */
   readonly #offers = new WeakMap<RunningTask, Offer[]>();
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
   /** @param own the task's progress, which was at the end of its partitions after the others had reached `followedMs` */
-  offer(task: RunningTask, own: Progress, followedMs: number): void {
+  offer(task: RunningTask, own: Progress, followedMs: number, nowMs: number): void {
     const offers = this.#offers.get(task) ?? [];
-    this.#offers.set(task, [...offers, { followedMs, own, dueMs: this.#clock.monotonicMs() + FOLLOW_DELAY_MS }]);
+    this.#offers.set(task, [...offers, { followedMs, own, dueMs: nowMs + FOLLOW_DELAY_MS }]);
   }
 
-  advance(tasks: readonly RunningTask[]): void {
-    const nowMs = this.#clock.monotonicMs();
-    for (const running of tasks) {
-      const offers = this.#offers.get(running) ?? [];
-      for (let [next] = offers; next !== undefined && next.dueMs <= nowMs; [next] = offers) {
-        offers.shift();
-        const { ends } = progressIn(running, running.task.stage.timing.sources);
-        if (ends !== null && isAtEnd(next.own, { endOffsets: new Map(Object.entries(ends)) })) running.task.time.follow(next.followedMs);
-      }
+  /** Removes the offers that are due.
+   * @returns the latest of their times that the task may follow, because it has got no records since; 0 if there is none */
+  takeFollowedMs(running: RunningTask, nowMs: number): number {
+    const offers = this.#offers.get(running) ?? [];
+    let followedMs = 0;
+    for (let [next] = offers; next !== undefined && next.dueMs <= nowMs; [next] = offers) {
+      offers.shift();
+      const { ends } = progressIn(running, running.task.stage.timing.sources);
+      if (ends !== null && isAtEnd(next.own, { endOffsets: new Map(Object.entries(ends)) }))
+        followedMs = Math.max(followedMs, next.followedMs);
     }
+    return followedMs;
   }
 }

@@ -46,6 +46,11 @@ export function timeLimitsOf(writers: HeldTopicWriters, known: KnownTasks): Time
   };
 }
 
+/** The watermark of a held topic for a task whose steps had reached `latestMs` before the end offsets were requested. */
+export function watermarkForReader({ isDone, watermarkMs }: TopicProgress, latestMs: number): number {
+  return isDone ? Math.max(watermarkMs, latestMs) : watermarkMs;
+}
+
 /**
  * Computes the progress of a held topic: that of its slowest writer, or, if all are done, the time that the other partitions have reached.
  */

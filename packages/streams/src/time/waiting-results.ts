@@ -52,7 +52,7 @@ export class WaitingResults {
     for (const running of tasks) {
       const { stage, time, partition } = running.task;
       if (!stage.steps.some((step) => step.time === "holds results")) continue;
-      const period = this.#periodOf(running, nowMs);
+      const period = this.#updatePeriod(running, nowMs);
       if (nowMs >= period.sinceMs + QUIET_MS && isRunning(running))
         try {
           period.results ??= (await time.heldResults()).map((held) => ({ ...held, partition }));
@@ -64,13 +64,11 @@ export class WaitingResults {
     }
   }
 
-  #periodOf(running: RunningTask, nowMs: number): QuietPeriod {
-    const { recordCount, isBehind, nextMs } = running;
+  #updatePeriod(running: RunningTask, nowMs: number): QuietPeriod {
     const { advanceCount } = running.task.time;
     const previous = this.#periods.get(running);
-    if (previous?.recordCount === recordCount && previous.advanceCount === advanceCount && !isBehind && nextMs === Infinity)
-      return previous;
-    const period = { recordCount, advanceCount, sinceMs: nowMs, results: null };
+    if (previous?.advanceCount === advanceCount && running.isIdleSince(previous)) return previous;
+    const period = { recordCount: running.recordCount, advanceCount, sinceMs: nowMs, results: null };
     this.#periods.set(running, period);
     return period;
   }

@@ -4,13 +4,14 @@ import type { Plan } from "../program/plan.ts";
 import { type Input, partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import type { RunningTask } from "../task/running-task.ts";
-import { HeadStartLimiter } from "./head-start.ts";
-import { NoteLog } from "./note-log.ts";
-import { findOtherProcesses, type OtherProcesses } from "./other-processes.ts";
-import { QuietPartitions } from "./quiet-partitions.ts";
-import { noteOf, sourceOf, type TaskNote } from "./task-notes.ts";
-import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress } from "./time-limits.ts";
-import { HeldTopicWriters } from "./writers.ts";
+import { HeadStartLimiter } from "../time/head-start.ts";
+import { NoteLog } from "../time/note-log.ts";
+import { findOtherProcesses, type OtherProcesses } from "../time/other-processes.ts";
+import { PendingWatermarks } from "../time/pending-watermarks.ts";
+import { QuietPartitions } from "../time/quiet-partitions.ts";
+import { noteOf, sourceOf, type TaskNote } from "../time/task-notes.ts";
+import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress, watermarkForReader } from "../time/time-limits.ts";
+import { HeldTopicWriters } from "../time/writers.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
 const EXCHANGE_MS = 100;
@@ -39,14 +40,6 @@ export interface SharedTimeOptions {
   onFailed(error: unknown): void;
 }
 
-/** A pending watermark: from `offset` on, an input has no records with a time before `watermarkMs`. */
-interface PendingWatermark {
-  readonly offset: number;
-  readonly watermarkMs: number;
-  /** Whether the writers of the input had nothing more to write. */
-  readonly isDone: boolean;
-}
-
 /**
  * Keeps the stream time of tasks that read internal topics from running ahead of the tasks that write them. Otherwise records of slower
  * processes would be dropped as late. After its transactions, each process publishes the stream time of its tasks in progress notes. A
@@ -59,10 +52,9 @@ export class SharedTime implements AsyncDisposable {
   readonly #writers: HeldTopicWriters;
   /** Publishes and reads the notes; null if the program has no {@link heldTopics}, so that no task has to wait. */
   readonly #log: NoteLog | null;
-  /** Sets `isAhead` on tasks, which pauses them, while this process is too many records ahead of the slowest one. */
   readonly #headStart = new HeadStartLimiter();
-  readonly #quiet: QuietPartitions;
-  readonly #watermarks = new WeakMap<Input, PendingWatermark[]>();
+  readonly #quiet = new QuietPartitions();
+  readonly #watermarks = new PendingWatermarks();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
   #others: OtherProcesses | null = null;
@@ -70,18 +62,14 @@ export class SharedTime implements AsyncDisposable {
   #waitsToFollow = false;
   /** Whether `#updateWatermarks` is running. */
   #isUpdating = false;
-  /**
-   * When end offsets were last requested, for which tasks, and how many batches of notes had been read by then. A count of -1 makes the
-   * next request due at once.
-   */
-  #lastRequest = { batchesRead: -1, atMs: -Infinity, tasks: [] as readonly RunningTask[] };
+  /** When end offsets were last requested, for which tasks, and after how many batches of notes; null if a request is due immediately. */
+  #lastRequest: { readonly batchesRead: number; readonly atMs: number; readonly tasks: readonly RunningTask[] } | null = null;
   /** When stream time began to wait for other processes, or when they were last looked up since then; null while it does not wait. */
   #waitingSinceMs: number | null = null;
 
   constructor(options: SharedTimeOptions) {
     const { plan, layout } = options;
     this.#options = options;
-    this.#quiet = new QuietPartitions(options.clock);
     this.#writers = new HeldTopicWriters(plan, layout);
     this.#log = this.heldTopics.size === 0 ? null : new NoteLog(options);
   }
@@ -133,7 +121,8 @@ export class SharedTime implements AsyncDisposable {
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : null;
     // End offsets are requested when there are new notes or tasks, and every EXCHANGE_MS while a task waits for other processes.
     const last = this.#lastRequest;
-    const isDue = log.batchesRead > last.batchesRead || tasks !== last.tasks || (isWaiting && nowMs >= last.atMs + EXCHANGE_MS);
+    const isDue =
+      last === null || log.batchesRead > last.batchesRead || tasks !== last.tasks || (isWaiting && nowMs >= last.atMs + EXCHANGE_MS);
     if (!isDue || this.#isUpdating) return;
     this.#lastRequest = { batchesRead: log.batchesRead, atMs: nowMs, tasks };
     this.#isUpdating = true;
@@ -144,26 +133,21 @@ export class SharedTime implements AsyncDisposable {
       .finally(() => (this.#isUpdating = false));
   }
 
-  /**
-   * Advances the stream time of tasks that have reached the offset of a {@link PendingWatermark}, and of those that follow other
-   * partitions.
-   */
+  /** Applies the followed times that are due, and the watermarks whose offsets the tasks have reached. */
   advance(tasks: readonly RunningTask[]): void {
-    this.#quiet.advance(tasks);
-    for (const { task, inputs } of tasks)
-      for (const { input, name } of inputs) {
-        const watermarks = this.#watermarks.get(input) ?? [];
-        for (let [next] = watermarks; next !== undefined && next.offset <= input.position; [next] = watermarks) {
-          watermarks.shift();
-          // A watermark that says that the writers are done is outdated if the input has moved past its offset: they have written more
-          // since.
-          const isOutdated = next.isDone && next.offset < input.position;
-          if (!isOutdated) task.time.raiseWatermark(name, next.watermarkMs);
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const running of tasks) {
+      const { time } = running.task;
+      time.follow(this.#quiet.takeFollowedMs(running, nowMs));
+      for (const { input, name } of running.inputs)
+        for (const { offset, watermarkMs, isDone } of this.#watermarks.takeReached(input)) {
+          // Writers that were done have written more since, if the input has moved past the offset.
+          const isOutdated = isDone && offset < input.position;
+          if (!isOutdated) time.raiseWatermark(name, watermarkMs);
           // Writers that are done publish no further notes, so nothing else would make `exchange` request end offsets again.
-          if (isOutdated || (next.isDone && task.time.latestMsOfReaders(name) > task.time.watermarkOf(name)))
-            this.#lastRequest = { ...this.#lastRequest, batchesRead: -1 };
+          if (isOutdated || (isDone && time.latestMsOfReaders(name) > time.watermarkOf(name))) this.#lastRequest = null;
         }
-      }
+    }
   }
 
   /** Computes up to which time the inputs of these tasks are complete, and which tasks are too far ahead. */
@@ -192,14 +176,9 @@ export class SharedTime implements AsyncDisposable {
     const known: KnownTasks = { notes, endOffsets: ends, stopped: this.#stopped };
     const limits = timeLimitsOf(this.#writers, known);
     for (const { input, name, latestMs } of heldInputs) {
-      const { isDone, watermarkMs: writtenMs } = limits.topics.get(name) as TopicProgress;
-      const watermarkMs = isDone ? Math.max(writtenMs, latestMs) : writtenMs;
+      const progress = limits.topics.get(name) as TopicProgress;
       const offset = highWatermarks.get(partitionName(input));
-      if (offset === undefined) continue;
-      // Keep two watermarks: the oldest and the newest. If the newest replaced the oldest too, a slow task would never reach the offset of
-      // any.
-      const [first] = this.#watermarks.get(input) ?? [];
-      this.#watermarks.set(input, first === undefined ? [{ offset, watermarkMs, isDone }] : [first, { offset, watermarkMs, isDone }]);
+      if (offset !== undefined) this.#watermarks.add(input, { ...progress, offset, watermarkMs: watermarkForReader(progress, latestMs) });
     }
     this.#offerFollowedTime(tasks, limits, known);
     this.#limitHeadStart(limits);
@@ -214,13 +193,14 @@ export class SharedTime implements AsyncDisposable {
       const source = following && known.notes.get(this.#writers.nameOf(running.task))?.source;
       if (following === undefined || source === undefined || source.ends === null) continue;
       this.#waitsToFollow ||= following.waitsForSlowest;
-      if (isAtEnd(source, known)) this.#quiet.offer(running, source, following.followedMs);
+      if (isAtEnd(source, known)) this.#quiet.offer(running, source, following.followedMs, this.#options.clock.monotonicMs());
     }
   }
 
   #limitHeadStart({ slowestSourceMs }: TimeLimits): void {
     const first = [...this.#ownNotes].filter(([{ task }]) => this.#writers.firstStages.includes(task.stage));
-    this.#headStart.update(new Map(first.map(([running, note]) => [running, sourceOf(note).sourceMs])), slowestSourceMs);
+    const ahead = this.#headStart.update(new Map(first.map(([running, note]) => [running, sourceOf(note).sourceMs])), slowestSourceMs);
+    for (const [running] of first) running.isAhead = ahead.has(running);
   }
 
   /** The tasks that cannot run because an input topic was deleted. No task waits for them. */
