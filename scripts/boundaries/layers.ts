@@ -18,12 +18,7 @@ const LAYERS: Readonly<Record<string, Layers>> = {
   "@ottla/streams": {
     order: `errors.ts record.ts exact-json.ts state program steps dsl
       query-address.ts run-options.ts topics task time queries run testing index.ts`,
-    exceptions: [
-      "program/step.ts > dsl/table.ts",
-      "program/table-internals.ts > steps/former-values.ts",
-      "steps/session-table.ts > dsl/table.ts",
-      "steps/window-table.ts > dsl/table.ts",
-    ],
+    exceptions: ["program/step.ts > dsl/table.ts"],
   },
   "@ottla/broker": {
     order: `timeouts.ts versions.ts budget.ts ask-broker.ts client-warnings.ts open-log-directory.ts authentication access

@@ -93,9 +93,9 @@ export class GroupedWindows<V, K> extends Computable<V, K, Windowed<K>> {
   protected override tableOf<A>(aggregation: AggregationDefinition<A, V, K>): Table<A, Windowed<K>> {
     const windows = this.#windows;
     const definition = { ...aggregation, ...lateRecords(this.internals, windows) };
-    if (windows.kind === "time") return windowTable(definition, timeWindows(windows));
-    if (windows.kind === "calendar") return windowTable(definition, calendarWindows(windows));
-    return windowTable(definition, slidingWindows(windows, definition.name, definition.keys, this.internals.values));
+    if (windows.kind === "time") return new Table(windowTable(definition, timeWindows(windows)));
+    if (windows.kind === "calendar") return new Table(windowTable(definition, calendarWindows(windows)));
+    return new Table(windowTable(definition, slidingWindows(windows, definition.name, definition.keys, this.internals.values)));
   }
 }
 
@@ -133,7 +133,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
       windows: this.#windows,
       inputValues: this.internals.values,
     };
-    return sessionTable(options);
+    return new Table(sessionTable(options));
   }
 }
 

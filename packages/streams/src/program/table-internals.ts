@@ -1,6 +1,5 @@
 import { type Codec } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
-import type { FormerValues } from "../steps/former-values.ts";
 import type { Step, Stores } from "./step.ts";
 
 /** Reads the present value of a key in one task. */
@@ -39,6 +38,17 @@ export interface TableInternals<V, K> {
    * `read: "by-time"`.
    */
   readonly former?: readonly FormerValues[];
+}
+
+/** Where a table stores its earlier values, for the steps that look them up. */
+interface FormerValues {
+  /** The step that stores them. Steps that look up values depend on it. */
+  readonly step: Step;
+  /**
+   * The store in which that step keeps its stream time. That time follows the timestamps of the records that look up values, not those of
+   * the table.
+   */
+  readonly times: StoreDefinition<number, string>;
 }
 
 /** Describes a table with time windows, for joins with it. */

@@ -40,17 +40,6 @@ interface Page {
   readonly next?: number;
 }
 
-/** Where a table stores its earlier values, for the steps that look them up. */
-export interface FormerValues {
-  /** The step that stores them. Steps that look up values depend on it. */
-  readonly step: Step;
-  /**
-   * The store in which that step keeps its stream time. That time follows the timestamps of the records that look up values, not those of
-   * the table.
-   */
-  readonly times: StoreDefinition<number, string>;
-}
-
 /**
  * Makes a table versioned by storing its former values. Records may reach a join late, because they pass through internal topics; they are
  * joined with the value that the table had at their timestamp.

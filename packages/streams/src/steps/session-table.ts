@@ -4,7 +4,7 @@ import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../prog
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { Change, StreamRecord, Windowed } from "../record.ts";
 import { Step, type StepContext, type Stores, type StepProcessor } from "../program/step.ts";
-import { Table } from "../dsl/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import type { SessionWindows } from "../program/windows.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
@@ -32,7 +32,7 @@ export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V
  * A table with a result for each session of each key. A record within the gap of two sessions merges them. All sessions of a key are stored
  * in one value, so closed sessions are deleted to keep that value small.
  */
-export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Table<A, Windowed<K>> {
+export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): TableInternals<A, Windowed<K>> {
   const { kind, name, input, keys, values, windows, late } = options;
   const { gapMs, onClose } = windows;
   const store: StoreDefinition<readonly Session[], K> = {
@@ -90,7 +90,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     };
   };
   if (late !== undefined) addLateTopic(step, late);
-  return new Table({
+  return {
     name,
     step,
     keys: windowedStoreCodec(keys),
@@ -110,7 +110,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
         .filter(({ start }) => start >= fromMs && start <= toMs)
         .sort((one, other) => one.start - other.start)
         .map((session) => ({ start: session.start, end: session.end, value: resultOf(session) })),
-  });
+  };
 }
 
 class SessionWorker<A, V, K> implements StepProcessor {

@@ -3,8 +3,7 @@ import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../prog
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { StreamRecord, Windowed } from "../record.ts";
 import { Step, type Stores, type StepProcessor } from "../program/step.ts";
-import type { WindowedTable, WindowResult } from "../program/table-internals.ts";
-import { Table } from "../dsl/table.ts";
+import type { TableInternals, WindowedTable, WindowResult } from "../program/table-internals.ts";
 import { storedLatestMs, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
@@ -37,7 +36,10 @@ export interface WindowWorker<V, K> {
 
 /** Creates the table of a windowed aggregation, which has a result for each key and window.
  * @param aggregation its definition: the input, the codecs, how results are computed, and the topic for `late` records, if any */
-export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>, shape: WindowShape<A, V, K>): Table<A, Windowed<K>> {
+export function windowTable<A, V, K>(
+  aggregation: AggregationDefinition<A, V, K>,
+  shape: WindowShape<A, V, K>,
+): TableInternals<A, Windowed<K>> {
   const { kind, name, input, keys, values, late } = aggregation;
   // With `onClose`, each result is emitted only once, when its window closes.
   const { meaning, onClose } = shape;
@@ -87,7 +89,7 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
     },
   });
   if (late !== undefined) addLateTopic(step, late);
-  return new Table({
+  return {
     name,
     step,
     keys: store.key,
@@ -115,5 +117,5 @@ export function windowTable<A, V, K>(aggregation: AggregationDefinition<A, V, K>
       }
       return results;
     },
-  });
+  };
 }
