@@ -1,7 +1,6 @@
-import { type Ottla, ProtocolError } from "@ottla/client";
-import { type Clock, delay, doublingMs, type Host, type Logger, messageOf } from "@ottla/host";
+import { ProtocolError } from "@ottla/client";
+import { type Clock, delay, doublingMs, type Host, messageOf } from "@ottla/host";
 import type { Telemetry } from "@ottla/client/internal";
-import type { Plan } from "../program/plan.ts";
 import type { Windowed } from "../record.ts";
 import type { DropReason, Stores } from "../program/step.ts";
 import type { Table } from "../dsl/table.ts";
@@ -19,7 +18,6 @@ import type { GlobalTables } from "./global-tables.ts";
 import { type TopicLayout, prepareTopics } from "../topics/layout.ts";
 import { findLostTopic } from "../topics/lost-topics.ts";
 import { warnUser } from "./warnings.ts";
-import type { RunSettings } from "../run-options.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { isNameTaken, isRecoverable, isTopicError } from "./recoverable.ts";
 import { markProgramEnded } from "./same-id.ts";
@@ -28,6 +26,7 @@ import { type StalledPartition, StallWatch } from "./stall-watch.ts";
 import { StepCounts } from "../task/step-counts.ts";
 import { CodecWaitError, type TopicCodecs } from "../program/topic-codecs.ts";
 import { WorkStatistics } from "./work-statistics.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 const FIRST_RETRY_MS = 200;
 const MAX_RETRY_MS = 10_000;
@@ -36,17 +35,10 @@ const MAX_SLOW_TRANSACTIONS = 3;
 /** How long to look for a deleted topic after a session has failed. */
 const FIND_TOPIC_TIMEOUT_MS = 5_000;
 
-interface AppDependencies {
-  readonly ottla: Ottla;
+interface AppDependencies extends Pick<ProcessParts, "ottla" | "logger" | "settings" | "plan" | "layout"> {
   readonly host: Host;
   /** Whether `run` has created the host. Its network is then closed with the program. */
   readonly ownsHost: boolean;
-  readonly logger: Logger;
-  readonly settings: RunSettings;
-  /** The program's steps, grouped into stages. A task runs one stage for one partition. */
-  readonly plan: Plan;
-  /** The program's topics as they exist in the cluster. */
-  readonly layout: TopicLayout;
   /** The local copy of the state stores, in LevelDB. */
   readonly state: LevelState;
   readonly globals: GlobalTables;

@@ -1,24 +1,17 @@
-import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
-import { type Clock, delay, type Logger } from "@ottla/host";
+import { type Consumer, GroupError, ProtocolError, type TopicPartition } from "@ottla/client";
+import { delay } from "@ottla/host";
 import { ChangedTopicError, howToCreate, LostTopicError } from "../errors.ts";
 import type { Input } from "../task/input.ts";
-import type { TopicLayout } from "../topics/layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
 import type { OpenableTask, Tasks } from "./tasks.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often to check whether the start offsets of a task's inputs are known yet. */
 const POSITION_POLL_MS = 100;
 /** How long {@link Assignments.firstTasksOpened} waits for tasks whose start offsets are not known yet. */
 const MAX_FIRST_WAIT_MS = 5_000;
 
-export interface AssignmentsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The id of the program. */
-  readonly id: string;
-  /** The program's topics. */
-  readonly layout: TopicLayout;
+export interface AssignmentsOptions extends Pick<ProcessParts, "ottla" | "clock" | "logger" | "id" | "layout"> {
   readonly tasks: Tasks;
   /**
    * The partitions paused for backpressure. `resume` is called after a revocation, so that a partition is not still paused if it is

@@ -4,7 +4,6 @@ import { traitsOf } from "@ottla/client/internal";
 import { expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
-import { GlobalValues } from "../program/global-values.ts";
 import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { Committer } from "./committer.ts";
@@ -14,7 +13,7 @@ import { Input } from "../task/input.ts";
 import { BacklogWait } from "./old-records.ts";
 import { Outbox } from "../task/outbox.ts";
 import { RunningTask } from "../task/running-task.ts";
-import { Task } from "../task/task.ts";
+import { testTask } from "../testing/task.test.kit.ts";
 
 /**
  * A program that counts clicks per second and emits each count when its window closes, at least once. `sent` and `committed` show what it
@@ -67,18 +66,7 @@ function counting(clock: Clock, idleMs = Infinity) {
     },
   });
   const input = new Input({ topic: "clicks", partition: 0 }, 0, 0);
-  const task = new Task({
-    stage: stage!,
-    partition: 0,
-    topicNames: plan.topicNames,
-    clock,
-    globals: new GlobalValues(),
-    outbox,
-    skipsFailed: false,
-    committedEntries: (store) => state.committedEntries({ store, partition: 0 }),
-    onDropped: () => {},
-    onFailed: () => false,
-  });
+  const task = testTask({ stage: stage!, topicNames: plan.topicNames, clock, outbox }, state);
   const running = new RunningTask(task, [{ input, name: "clicks", isReadFirst: true, isInternal: false }]);
   return {
     sent,

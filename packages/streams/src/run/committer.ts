@@ -1,17 +1,18 @@
 import type { TopicPartitionOffset } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
-import type { StorePartitionWrites, LocalState } from "../state/state.ts";
+import { delay } from "@ottla/host";
+import type { StorePartitionWrites } from "../state/state.ts";
 import type { SharedTime } from "./shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
 import type { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "../task/input.ts";
-import { type Changelog, committedPosition, type TopicLayout } from "../topics/layout.ts";
+import { type Changelog, committedPosition } from "../topics/layout.ts";
 import type { BacklogWait } from "./old-records.ts";
 import type { Outbox, Output } from "../task/outbox.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import type { SavedOffsets } from "./saved-offsets.ts";
 import type { Task } from "../task/task.ts";
 import type { TopicCodecs } from "../program/topic-codecs.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** After this many records, processing yields to the event loop so that network I/O can run. */
 const SLICE_RECORDS = 1_000;
@@ -32,14 +33,9 @@ const MAX_CHANGED_BYTES = 8 << 20;
 /** The upper bound for the processing time that {@link WORK_PER_COMMIT} gives a transaction. */
 const MAX_WORK_MS = 2_000;
 
-export interface CommitterOptions {
-  readonly clock: Clock;
+export interface CommitterOptions extends Pick<ProcessParts, "clock" | "layout" | "state"> {
   /** The commit interval. */
   readonly commitMs: number;
-  /** The names of the program's topics, including its changelogs. */
-  readonly layout: TopicLayout;
-  /** The local storage of the state stores. */
-  readonly state: LocalState;
   /** Sends and commits with the program's guarantee: exactly once (`isAtomic`) or at least once. */
   readonly delivery: Delivery;
   /** Gets a copy of each committed offset; null if the offsets of the group do not expire. */

@@ -1,14 +1,12 @@
-import { OptionError, type Ottla } from "@ottla/client";
-import type { Clock, Logger } from "@ottla/host";
+import { OptionError } from "@ottla/client";
 import { isSameTopicId } from "@ottla/client/internal";
-import type { Plan } from "../program/plan.ts";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "../errors.ts";
-import type { TopicLayout } from "../topics/layout.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "../topics/program-topic.ts";
 import { checkSettingsInForce } from "../topics/settings-in-force.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /**
  * The format version of stores. A release of @ottla/streams that changes the format raises this number, and still reads the older formats.
@@ -20,16 +18,7 @@ const OWN_TOPIC_PREFIX = "@topic/";
 /** Prefix of the keys for the ids that the input topics had when the program first read them. */
 const INPUT_TOPIC_PREFIX = "@read/";
 
-export interface CompatibilityOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The program's sub-topologies (stages) with their stores. */
-  readonly plan: Plan;
-  /** The program's topics in the cluster. */
-  readonly layout: TopicLayout;
-  readonly id: string;
-}
+export type CompatibilityOptions = Pick<ProcessParts, "ottla" | "clock" | "logger" | "plan" | "layout" | "id">;
 
 /**
  * Checks that a program is compatible with the state that earlier runs under the same id have left; otherwise new results would be mixed

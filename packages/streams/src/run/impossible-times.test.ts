@@ -1,15 +1,12 @@
 import { type ConsumerRecord, json } from "@ottla/client";
-import { nodeHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf, type Stage } from "../program/plan.ts";
 import { type Stream, stream } from "../dsl/stream.ts";
 import { sessions, tumbling } from "../program/windows.ts";
-import { GlobalValues } from "../program/global-values.ts";
-import { MemoryState } from "../state/memory-state.ts";
 import { deadLetter, fitDeadLetter } from "./dead-letter.ts";
 import { ProcessError } from "../errors.ts";
 import { Outbox } from "../task/outbox.ts";
-import { Task } from "../task/task.ts";
+import { testTask } from "../testing/task.test.kit.ts";
 
 const NANOSECONDS = 1_797_902_498_383_000_000;
 
@@ -32,19 +29,8 @@ const steps: Record<string, (input: Stream<number>) => Stream<number, unknown>> 
 
 test.each(Object.entries(steps))("a timestamp in nanoseconds fails in %s, and later records are in time", async (_, apply) => {
   const { stages, topicNames } = planOf(apply(stream("in", json<number>())).to("out"));
-  const [state, outbox, dropped] = [new MemoryState(), new Outbox(), [] as string[]];
-  const task = new Task({
-    stage: stages[0] as Stage,
-    topicNames,
-    partition: 0,
-    clock: nodeHost().clock,
-    globals: new GlobalValues(),
-    outbox,
-    skipsFailed: true,
-    committedEntries: (store) => state.committedEntries({ store, partition: 0 }),
-    onDropped: (why) => void dropped.push(why),
-    onFailed: () => true,
-  });
+  const [outbox, dropped] = [new Outbox(), [] as string[]];
+  const task = testTask({ stage: stages[0] as Stage, topicNames, outbox, skipsFailed: true, onDropped: (why) => void dropped.push(why) });
   for (const [offset, timestamp] of [1_000, NANOSECONDS, 2_000].entries()) {
     task.process("in", recordAt(timestamp, offset));
     await task.runDueWork();

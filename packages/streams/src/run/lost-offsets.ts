@@ -1,17 +1,11 @@
 import { type Admin, OptionError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
-import type { Clock } from "@ottla/host";
 import { ottlaCommand, streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { dateText } from "../program/dates.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
-export interface OffsetsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The topics of the stream-processing program: its inputs, and the changelogs of its state stores. */
-  readonly layout: TopicLayout;
-  /** The id of the program, which is also that of its group. */
-  readonly id: string;
+export interface OffsetsOptions extends Pick<ProcessParts, "ottla" | "clock" | "layout" | "id"> {
   /** Whether the program has never read this topic: it was added to the program, or deleted and created again. */
   isNew(topic: string): boolean;
 }

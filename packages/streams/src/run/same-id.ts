@@ -1,11 +1,11 @@
-import { OptionError, type Ottla, ProtocolError } from "@ottla/client";
-import { type Clock, delay, type Logger } from "@ottla/host";
-import type { Plan } from "../program/plan.ts";
+import { OptionError, ProtocolError } from "@ottla/client";
+import { delay } from "@ottla/host";
 import { type ListedStep, listSteps } from "../program/step-list.ts";
 import { areSameProgram, programNamesOf, type ProgramNames } from "../program/versions.ts";
 import { membersOf } from "../topics/members.ts";
 import { warnUser } from "./warnings.ts";
 import { createProgramTopic, programTopic } from "../topics/program-topic.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /**
  * Key prefix of the notes in the {@link programTopic}. A note is the record that a process writes at startup to say which program it runs.
@@ -32,14 +32,7 @@ const NOTE_RETENTION_MS = 86_400_000;
  */
 const startedHere = new Map<string, boolean>();
 
-export interface SameIdOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly plan: Plan;
-  readonly id: string;
-  /** The name of this process in the program's consumer group: its group instance id. */
-  readonly name: string;
+export interface SameIdOptions extends Pick<ProcessParts, "ottla" | "clock" | "logger" | "plan" | "id" | "name"> {
   readonly sessionTimeoutMs: number | null;
   readonly signal: AbortSignal | undefined;
 }

@@ -1,5 +1,5 @@
-import { json, OptionError, type Ottla, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
-import { type Clock, delay, type Logger } from "@ottla/host";
+import { json, OptionError, type OutgoingRecord, topic, type TopicPartition, type TopicPartitionOffset } from "@ottla/client";
+import { delay, type Logger } from "@ottla/host";
 import { streamTopic } from "@ottla/protocol";
 import { isSameTopicId } from "@ottla/client/internal";
 import { partitionName } from "../task/input.ts";
@@ -7,6 +7,7 @@ import type { TopicLayout } from "../topics/layout.ts";
 import { warnUser } from "./warnings.ts";
 import { createOwnTopics, type OwnTopic, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
 import { checkSettingsInForce } from "../topics/settings-in-force.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** The delay before reading on, while an open transaction hides the last records. */
 const RETRY_MS = 50;
@@ -24,11 +25,7 @@ interface FoundOffset extends SavedOffset {
   readonly savedMs: number;
 }
 
-export interface SavedOffsetsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The id of the program. */
-  readonly id: string;
+export interface SavedOffsetsOptions extends Pick<ProcessParts, "ottla" | "clock" | "id"> {
   readonly layout: Pick<TopicLayout, "externalTopicIds" | "ownTopicIds">;
 }
 

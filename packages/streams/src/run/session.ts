@@ -1,42 +1,34 @@
 import { setMaxListeners } from "node:events";
-import type { Consumer, Ottla, TopicPartitionOffset } from "@ottla/client";
-import type { Clock, Logger } from "@ottla/host";
+import type { Consumer, TopicPartitionOffset } from "@ottla/client";
 import type { pb } from "@ottla/protocol";
-import type { UnreadBatch, Telemetry } from "@ottla/client/internal";
-import type { Plan, Stage } from "../program/plan.ts";
-import type { GlobalValues } from "../program/global-values.ts";
-import type { LocalState } from "../state/state.ts";
+import type { UnreadBatch } from "@ottla/client/internal";
+import type { Stage } from "../program/plan.ts";
 import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
 import { classicTaskAssignor } from "./classic-assignor.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
-import type { DroppedRecords } from "./dropped.ts";
 import { ChangedTopicError } from "../errors.ts";
 import { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "../task/input.ts";
-import type { TopicLayout } from "../topics/layout.ts";
 import { watchOwnTopics } from "../topics/lost-topics.ts";
 import { BacklogWait } from "./old-records.ts";
-import type { RunSettings } from "../run-options.ts";
 import { Outbox } from "../task/outbox.ts";
 import { PausedInputs } from "./paused-inputs.ts";
 import { type PendingInput, pendingInputs } from "./pending-inputs.ts";
 import { RepartitionPurger } from "./purge.ts";
-import type { RecordLimits } from "./record-limits.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
 import { Standbys } from "./standbys.ts";
-import type { StepCounts } from "../task/step-counts.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 import { awaitTableCopy } from "./table-copy.ts";
 import type { Task } from "../task/task.ts";
-import { TaskOpener } from "./task-opener.ts";
+import { TaskOpener, type TaskOpenerOptions } from "./task-opener.ts";
 import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
-import type { TopicCodecs } from "../program/topic-codecs.ts";
 import { warnOfSavedOffsets, warnUser } from "./warnings.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /**
  * How often to check whether records have arrived for inputs that are behind: their buffer is empty, but more records are to be fetched.
@@ -53,25 +45,8 @@ const MAX_HELD_BACK_MS = 1_000;
  */
 const DISCONNECT_TIMEOUT_MS = 1_000;
 
-export interface SessionOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly settings: RunSettings;
-  /** The program's steps, divided into stages (sub-topologies in Kafka Streams). A task runs one stage for one partition. */
-  readonly plan: Plan;
-  /** The program's topics. */
-  readonly layout: TopicLayout;
-  /** This process's local copy of the state stores. */
-  readonly state: LocalState;
-  /** The contents of the global tables. */
-  readonly globals: GlobalValues;
-  readonly codecs: TopicCodecs;
-  readonly dropped: DroppedRecords;
-  readonly counts: StepCounts;
-  readonly limits: RecordLimits;
-  readonly telemetry: Telemetry | null;
-}
+/** What the tasks need, without the parts that each session creates for itself. */
+export type SessionOptions = Omit<TaskOpenerOptions, "standbys" | "outbox" | "heldTopics" | "signal"> & Pick<ProcessParts, "logger">;
 
 /**
  * One membership of this process in the consumer group of a streams program. It reads the assigned partitions, processes their records in

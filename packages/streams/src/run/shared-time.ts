@@ -1,8 +1,5 @@
-import { type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
-import type { Clock } from "@ottla/host";
-import type { Plan } from "../program/plan.ts";
+import { ProtocolError, type TopicPartition } from "@ottla/client";
 import { type Input, partitionName } from "../task/input.ts";
-import type { TopicLayout } from "../topics/layout.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import { HeadStartLimiter } from "../time/head-start.ts";
 import { NoteLog } from "../time/note-log.ts";
@@ -12,25 +9,16 @@ import { QuietPartitions } from "../time/quiet-partitions.ts";
 import { noteOf, sourceOf, type TaskNote } from "../time/task-notes.ts";
 import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress, watermarkForReader } from "../time/time-limits.ts";
 import { HeldTopicWriters } from "../time/writers.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
 const EXCHANGE_MS = 100;
 /** How often to look up the other processes, while stream time waits for them or one of them runs an earlier version. */
 const FIND_OTHERS_INTERVAL_MS = 2_000;
 
-export interface SharedTimeOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The program's id. */
-  readonly id: string;
-  /** This process's name in the group. */
-  readonly name: string;
+export interface SharedTimeOptions extends Pick<ProcessParts, "ottla" | "clock" | "id" | "name" | "plan" | "layout"> {
   /** This process's member id in the group. */
   memberId(): string;
-  /** The program's steps, grouped into stages (sub-topologies in Kafka Streams). */
-  readonly plan: Plan;
-  /** The topics and partitions of the program in the cluster. */
-  readonly layout: TopicLayout;
   /** Aborts when this process stops running its tasks. */
   readonly signal: AbortSignal;
   /** Moves the position of an input with no buffered records past offsets that have none, such as transaction markers. */

@@ -1,29 +1,17 @@
-import type { Consumer, Ottla, ReceivedRecord } from "@ottla/client";
-import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
-import type { LocalState } from "../state/state.ts";
+import type { Consumer, ReceivedRecord } from "@ottla/client";
+import { delay, messageOf } from "@ottla/host";
 import { StoreRestorer } from "./store-restorer.ts";
 import { partitionName } from "../task/input.ts";
-import type { TopicLayout } from "../topics/layout.ts";
-import type { RunSettings } from "../run-options.ts";
 import { chooseStandbys, type TaskId } from "../topics/placement.ts";
 import { forEachPipelined } from "./restore.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often this process checks which tasks it should keep standby copies of, and measures their lag. */
 const CHECK_MS = 1_000;
 /** A standby is ready once its lag is below this many records, which take only a moment to read when this process takes the task over. */
 const READY_LAG = 10_000;
 
-export interface StandbysOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly settings: RunSettings;
-  /** The topics of the program, with the changelog of each store. */
-  readonly layout: TopicLayout;
-  /** The local state stores of this process, into which the copies are written. */
-  readonly state: LocalState;
-  /** The name of this process in the group. */
-  readonly name: string;
+export interface StandbysOptions extends Pick<ProcessParts, "ottla" | "clock" | "logger" | "settings" | "layout" | "state" | "name"> {
   /** Whether the task is assigned to this process. */
   isOwn(task: TaskId): boolean;
   /** Called when the set of ready standbys changes, that is, the tasks that this process could take over at once.

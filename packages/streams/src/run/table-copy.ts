@@ -1,16 +1,13 @@
 import type { Ottla, TopicPartitionOffset } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
+import { delay } from "@ottla/host";
 import type { Input } from "../task/input.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 const POLL_MS = 100;
 /** After this long without progress, checks whether only markers and aborted records are left, whose offsets may never be committed. */
 const STALLED_MS = 3_000;
 
-export interface TableCopyOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The id of the program. */
-  readonly id: string;
+export interface TableCopyOptions extends Pick<ProcessParts, "ottla" | "clock" | "id"> {
   /** The table's topic. */
   readonly source: { readonly topic: string; readonly partitions: number };
   /** A partition of the internal topic to which the program copies the table's records. */

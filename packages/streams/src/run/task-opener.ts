@@ -1,14 +1,9 @@
-import type { ConsumerRecord, Ottla } from "@ottla/client";
-import type { Clock } from "@ottla/host";
+import type { ConsumerRecord } from "@ottla/client";
 import type { Telemetry } from "@ottla/client/internal";
-import type { Plan } from "../program/plan.ts";
 import type { GlobalValues } from "../program/global-values.ts";
-import type { LocalState } from "../state/state.ts";
 import { deadLetter, fitDeadLetter } from "./dead-letter.ts";
 import type { DroppedRecords } from "./dropped.ts";
 import type { ProcessError } from "../errors.ts";
-import type { TopicLayout } from "../topics/layout.ts";
-import type { RunSettings } from "../run-options.ts";
 import type { Outbox } from "../task/outbox.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { RecordSpans } from "../task/record-spans.ts";
@@ -18,17 +13,9 @@ import type { Standbys } from "./standbys.ts";
 import { StoreRestorer } from "./store-restorer.ts";
 import { Task } from "../task/task.ts";
 import type { TopicCodecs } from "../program/topic-codecs.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
-export interface TaskOpenerOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly settings: RunSettings;
-  /** The program's steps, divided into stages (Kafka Streams' sub-topologies). A task runs one stage for one partition. */
-  readonly plan: Plan;
-  /** The program's topics, including the changelog of each store. */
-  readonly layout: TopicLayout;
-  /** This process's local copy of the stores. */
-  readonly state: LocalState;
+export interface TaskOpenerOptions extends Pick<ProcessParts, "ottla" | "clock" | "settings" | "plan" | "layout" | "state"> {
   /** The contents of the global tables. */
   readonly globals: GlobalValues;
   readonly codecs: TopicCodecs;

@@ -1,4 +1,4 @@
-import type { Ottla, TopicPartition } from "@ottla/client";
+import type { TopicPartition } from "@ottla/client";
 import { errorLogger, type Logger } from "@ottla/host";
 import { streamTopic } from "@ottla/protocol";
 import type { Plan } from "../program/plan.ts";
@@ -6,6 +6,7 @@ import { programNamesOf } from "../program/versions.ts";
 import { partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import type { RunSettings } from "../run-options.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
 const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;
@@ -60,13 +61,7 @@ export function warnOfSavedOffsets(partitions: readonly TopicPartition[], id: st
   warnUser(logger, id, {}, text);
 }
 
-export interface RemovedRecordsOptions {
-  readonly ottla: Ottla;
-  readonly layout: TopicLayout;
-  readonly logger: Logger;
-  /** The id of the program. */
-  readonly id: string;
-}
+export type RemovedRecordsOptions = Pick<ProcessParts, "ottla" | "layout" | "logger" | "id">;
 
 /**
  * Warns of records that were removed before the program had read them, for example by the topic's retention while the program was stopped.

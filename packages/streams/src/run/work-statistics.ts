@@ -1,12 +1,11 @@
-import type { Ottla, Producer } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
-import type { Plan } from "../program/plan.ts";
-import type { LocalState, StorePartition } from "../state/state.ts";
+import type { Producer } from "@ottla/client";
+import { delay } from "@ottla/host";
+import type { StorePartition } from "../state/state.ts";
 import { StoreSizes } from "../state/store-sizes.ts";
 import { createNoteTopic, noteTopic } from "../time/note-log.ts";
-import type { RunSettings } from "../run-options.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import type { StepCounts } from "../task/step-counts.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** Prefix of the keys of the statistics, in the topic in which the processes of a program publish their progress ({@link noteTopic}). */
 const WORK_PREFIX = "@work/";
@@ -25,14 +24,8 @@ interface Statistics {
   readonly stores: Readonly<Record<string, number>>;
 }
 
-export interface WorkStatisticsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly settings: RunSettings;
-  readonly plan: Plan;
+export interface WorkStatisticsOptions extends Pick<ProcessParts, "ottla" | "clock" | "settings" | "plan" | "state"> {
   readonly counts: StepCounts;
-  /** The local stores of this process. Its `name` identifies the process. */
-  readonly state: LocalState;
   /** The tasks that this process has now. */
   tasks(): readonly RunningTask[];
 }

@@ -1,13 +1,9 @@
 import { json } from "@ottla/client";
-import { nodeHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { planOf } from "../program/plan.ts";
 import { stream } from "../dsl/stream.ts";
-import { GlobalValues } from "../program/global-values.ts";
-import { MemoryState } from "../state/memory-state.ts";
-import { Outbox } from "./outbox.ts";
 import { StepCounts } from "./step-counts.ts";
-import { Task } from "./task.ts";
+import { testTask } from "../testing/task.test.kit.ts";
 
 test("each step counts what it passes on, and a record that fails counts for the step that has thrown", () => {
   const numbers = json<number>();
@@ -22,24 +18,9 @@ test("each step counts what it passes on, and a record that fails counts for the
       .to("out"),
   );
   const counts = new StepCounts();
-  const state = new MemoryState();
   const [stage] = plan.stages;
   if (stage === undefined) throw new Error("the program has no stage");
-  const task = new Task({
-    ...{
-      stage,
-      counts,
-      topicNames: plan.topicNames,
-      partition: 0,
-      clock: nodeHost().clock,
-      globals: new GlobalValues(),
-      outbox: new Outbox(),
-    },
-    skipsFailed: true,
-    committedEntries: (store) => state.committedEntries({ store, partition: 0 }),
-    onDropped: () => {},
-    onFailed: () => true,
-  });
+  const task = testTask({ stage, counts, topicNames: plan.topicNames, skipsFailed: true });
   const place = { topic: "in", partition: 0, leaderEpoch: 0, timestamp: 0, headers: [], key: null };
   for (const [offset, text] of ["1", "2", "3", "4", "no JSON"].entries())
     task.process("in", { ...place, offset, value: Buffer.from(text) });

@@ -3,6 +3,7 @@ import { streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { createOwnTopics, PROGRESS_TOPIC_CONFIGS } from "../topics/own-topics.ts";
 import type { OutputProgress, TaskNote } from "./task-notes.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 // The processes of a streams program share a topic with two kinds of records. A note gives the progress of a task, and its key is the
 // task's name. An announcement shows that a process publishes notes, which processes of older versions do not.
@@ -43,12 +44,7 @@ export async function createNoteTopic(ottla: Ottla, id: string): Promise<void> {
   await createOwnTopics(ottla, [{ name: noteTopic(id).name, partitions: 1, configs: PROGRESS_TOPIC_CONFIGS }]);
 }
 
-export interface NoteLogOptions {
-  readonly ottla: Ottla;
-  /** The id of the program. */
-  readonly id: string;
-  /** The name of this process in the group. */
-  readonly name: string;
+export interface NoteLogOptions extends Pick<ProcessParts, "ottla" | "id" | "name"> {
   readonly layout: Pick<TopicLayout, "traits">;
   /** This process's member id in the group, which may change. */
   memberId(): string;

@@ -1,10 +1,9 @@
-import type { Ottla } from "@ottla/client";
-import { type Clock, delay } from "@ottla/host";
-import type { TopicLayout } from "../topics/layout.ts";
+import { delay } from "@ottla/host";
 import { membersOf } from "../topics/members.ts";
 import { ownedTasks } from "../topics/placement.ts";
 import type { NoteLog } from "./note-log.ts";
 import type { HeldTopicWriters } from "./writers.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /**
  * Each process announces itself in the note topic, where processes publish the progress of their tasks. If the announcement of a group
@@ -25,22 +24,17 @@ export interface OtherProcesses {
   readonly stopped: ReadonlySet<string>;
 }
 
-/** Looks up the other processes of the program. If the brokers cannot list them, they are assumed to run an earlier version.
- * @throws ProtocolError */
-export async function findOtherProcesses(o: {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The id of the program, which is also the name of its consumer group. */
-  readonly id: string;
-  /** The program's topics. */
-  readonly layout: TopicLayout;
+interface LookupOptions extends Pick<ProcessParts, "ottla" | "clock" | "id" | "layout"> {
   /** Knows the topics that each stage (sub-topology) reads, and the names of its tasks. */
   readonly writers: HeldTopicWriters;
   /** Reads the note topic, and knows which group members have announced themselves. */
   readonly log: NoteLog;
   readonly signal: AbortSignal;
-}): Promise<OtherProcesses> {
-  const { ottla, clock, id, layout, writers, log, signal } = o;
+}
+
+/** Looks up the other processes of the program. If the brokers cannot list them, they are assumed to run an earlier version.
+ * @throws ProtocolError */
+export async function findOtherProcesses({ ottla, clock, id, layout, writers, log, signal }: LookupOptions): Promise<OtherProcesses> {
   // Where no earlier version can run, an announcement that is read late must not turn the waiting off.
   const listingMembers = layout.traits.mayHaveStreamsWithoutWatermarks ? membersOf(ottla, id, signal) : [];
   const [members, topics] = await Promise.all([listingMembers, ottla.admin().listTopics({ signal })]);

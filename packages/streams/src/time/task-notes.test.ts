@@ -1,20 +1,16 @@
 import { json } from "@ottla/client";
-import { nodeHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { heldTopics } from "../program/held-topics.ts";
 import { planOf, type Program } from "../program/plan.ts";
 import { stream } from "../dsl/stream.ts";
 import { tumbling } from "../program/windows.ts";
 import { Input } from "../task/input.ts";
-import { Outbox } from "../task/outbox.ts";
 import { RunningTask } from "../task/running-task.ts";
-import { Task } from "../task/task.ts";
-import { GlobalValues } from "../program/global-values.ts";
-import { MemoryState } from "../state/memory-state.ts";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
 import { noteOf, sourceOf, type TaskNote } from "./task-notes.ts";
 import { timeLimitsOf } from "./time-limits.ts";
 import { HeldTopicWriters } from "./writers.ts";
+import { testTask } from "../testing/task.test.kit.ts";
 
 const orders = stream("orders", json<number>());
 const byCountry = orders.keyBy(String).group();
@@ -100,20 +96,7 @@ async function taskOf(program: Program, topic: string, records: readonly number[
   const plan = planOf(program);
   const held = new Set(heldTopics(plan).keys());
   const stage = plan.stages.find(({ sourceSteps }) => sourceSteps.has(topic))!;
-  const state = new MemoryState();
-  const task = new Task({
-    stage,
-    topicNames: plan.topicNames,
-    partition: 0,
-    clock: nodeHost().clock,
-    globals: new GlobalValues(),
-    outbox: new Outbox(),
-    skipsFailed: false,
-    heldTopics: held,
-    onDropped: () => {},
-    onFailed: () => false,
-    committedEntries: (store) => state.committedEntries({ store, partition: 0 }),
-  });
+  const task = testTask({ stage, topicNames: plan.topicNames, heldTopics: held });
   const input = new Input({ topic, partition: 0 }, 0, 0);
   const running = new RunningTask(task, [{ input, name: topic, isReadFirst: false, isInternal: held.has(topic) }]);
   const batch = records.map((timestamp, offset) => ({
