@@ -1,4 +1,4 @@
-import { forwardAbort, NetworkError, type Session } from "@ottla/host";
+import { forwardAbort, NetworkError, type Session, splitBySize } from "@ottla/host";
 import { type OutgoingRecord, SendAllError } from "@ottla/client";
 import { limits, pb, ProtocolError, type RecordView, services } from "@ottla/protocol";
 import type { ConnectedClient } from "./callers.ts";
@@ -57,7 +57,8 @@ async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Sess
     signal,
   );
   for await (const { records } of readBatches(ottla, plan, signal))
-    for (const part of splitBySize(records)) await session.send([encodeRecords(part)]);
+    // A batch can be large once decompressed.
+    for (const part of splitBySize(records, MAX_MESSAGE_BYTES, bytesOf)) await session.send([encodeRecords(part)]);
 }
 
 function encodeRecords(records: readonly RecordView[]): Uint8Array {
@@ -106,25 +107,6 @@ function rangesOf(numbers: readonly number[]): string {
     else ranges.push([number, number]);
   }
   return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(", ");
-}
-
-/**
- * Splits a batch, which can be large once decompressed, into parts of at most MAX_MESSAGE_BYTES. A record above that size is a part of its
- * own.
- */
-function* splitBySize(records: readonly RecordView[]): Generator<RecordView[]> {
-  let part: RecordView[] = [];
-  let bytes = 0;
-  for (const record of records) {
-    const size = bytesOf(record);
-    if (part.length > 0 && bytes + size > MAX_MESSAGE_BYTES) {
-      yield part;
-      [part, bytes] = [[], 0];
-    }
-    part.push(record);
-    bytes += size;
-  }
-  if (part.length > 0) yield part;
 }
 
 /** An upper bound for the encoded size of a record. */

@@ -20,6 +20,7 @@ export {
   type FactHandler,
   type FactHandlers,
   Facts,
+  putNested,
   setOrDelete,
   sortableNumber,
 } from "./facts/facts.ts";

@@ -1,4 +1,5 @@
 import type { Broker } from "@ottla/broker";
+import { getOrCreate } from "@ottla/host";
 import type { Cluster } from "./cluster/cluster.ts";
 import type { ObservedNode, QuorumInspection, ReplicaInspection } from "./invariants/inspection.ts";
 import type { ObservedCluster } from "./invariants/ledger.ts";
@@ -85,9 +86,7 @@ class Observation implements ObservedNode {
 
   /** Returns the same object as long as the broker has the replica, because the invariants remember its earlier state by this object. */
   #replicaOf(partition: Partition): Replica {
-    let replica = this.#replicaByPartition.get(partition);
-    if (replica === undefined) this.#replicaByPartition.set(partition, (replica = new Replica(partition)));
-    return replica;
+    return getOrCreate(this.#replicaByPartition, partition, () => new Replica(partition));
   }
 }
 

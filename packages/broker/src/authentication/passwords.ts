@@ -1,4 +1,4 @@
-import { BoundedMap, type DeriveKey, hmacOf, Limiter, type Random, sameSecret } from "@ottla/host";
+import { BoundedMap, type DeriveKey, getOrCreate, hmacOf, Limiter, type Random, sameSecret } from "@ottla/host";
 import { scramKeys, scramMechanisms } from "@ottla/protocol";
 import { AuthenticationFailed, wrongPassword } from "./failure.ts";
 import type { StoredCredential, KnownCredentials } from "./known-credentials.ts";
@@ -33,12 +33,9 @@ export class PasswordVerifier {
     const credential = this.#verified.get(key);
     if (credential !== undefined && this.isCurrent(user, credential)) return credential;
     this.#verified.delete(key);
-    let check = this.#checks.get(key);
-    if (check === undefined) {
-      check = this.#limiter.run(() => this.#compare(user, password, key)).finally(() => this.#checks.delete(key));
-      this.#checks.set(key, check);
-    }
-    return check;
+    return getOrCreate(this.#checks, key, () =>
+      this.#limiter.run(() => this.#compare(user, password, key)).finally(() => this.#checks.delete(key)),
+    );
   }
 
   /** Whether the user still has this credential. If not, the password that belonged to it is no longer correct. */

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { PrincipalRule } from "@ottla/settings";
 import { RE2JS } from "re2js";
 
@@ -16,12 +17,7 @@ const patterns = new WeakMap<PrincipalRule, RE2JS | UnusablePattern>();
  * long subject.
  */
 export function compileRulePattern(rule: PrincipalRule): RE2JS | UnusablePattern {
-  let pattern = patterns.get(rule);
-  if (pattern === undefined) {
-    pattern = compile(rule.pattern);
-    patterns.set(rule, pattern);
-  }
-  return pattern;
+  return getOrCreate(patterns, rule, () => compile(rule.pattern));
 }
 
 function compile(pattern: string): RE2JS | UnusablePattern {

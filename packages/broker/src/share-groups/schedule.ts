@@ -1,3 +1,5 @@
+import { pushTo } from "@ottla/host";
+
 /** Times are rounded up to a multiple of this, so that items with neighbouring times share an entry. */
 const RESOLUTION_MS = 100;
 
@@ -14,9 +16,7 @@ export class Schedule<Item> {
 
   add(item: Item, atMs: number): void {
     const time = Math.ceil(atMs / RESOLUTION_MS) * RESOLUTION_MS;
-    const items = this.#byTime.get(time);
-    if (items) items.push(item);
-    else this.#byTime.set(time, [item]);
+    pushTo(this.#byTime, time, item);
     this.#earliestMs = Math.min(this.#earliestMs, time);
     this.#size++;
   }

@@ -1,4 +1,4 @@
-import { type Clock, delay, type Logger, type Timer } from "@ottla/host";
+import { type Clock, delay, type Logger, pushTo, type Timer } from "@ottla/host";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
@@ -77,9 +77,7 @@ export class MarkerWriter {
     await new Promise<void>((resolve) => {
       const timer = this.#options.clock.after(timeoutMs, resolve);
       const done = (): void => (timer.cancel(), resolve());
-      const waiting = this.#waiting.get(producerId);
-      if (waiting) waiting.push(done);
-      else this.#waiting.set(producerId, [done]);
+      pushTo(this.#waiting, producerId, done);
     });
   }
 

@@ -1,3 +1,4 @@
+import { pushTo } from "@ottla/host";
 import type { BrokerSession } from "../server/broker-session.ts";
 
 /**
@@ -56,9 +57,7 @@ export class WaitingCommands {
   /** @returns the callback that sends the answer `waiting`; call it once the state on which the command has to wait is committed */
   add(awaited: string, session: BrokerSession, sequence: number, nowMs: number): () => void {
     const waiting = new WaitingCommand(session, sequence, nowMs);
-    const others = this.#byAwaited.get(awaited);
-    if (others) others.push(waiting);
-    else this.#byAwaited.set(awaited, [waiting]);
+    pushTo(this.#byAwaited, awaited, waiting);
     return () => waiting.answer();
   }
 

@@ -1,3 +1,4 @@
+import { groupBy } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -36,13 +37,8 @@ export function writeLeaderEvents(entry: PendingEntry, changes: readonly Partiti
 }
 
 function byLeader(changes: readonly PartitionChange[]): ReadonlyMap<number, pb.PartitionRecord[]> {
-  const partitionsByLeader = new Map<number, pb.PartitionRecord[]>();
-  for (const { after } of changes) {
-    const partitions = partitionsByLeader.get(after.leader);
-    if (partitions) partitions.push(after);
-    else partitionsByLeader.set(after.leader, [after]);
-  }
-  return partitionsByLeader;
+  const partitions = changes.map(({ after }) => after);
+  return groupBy(partitions, ({ leader }) => leader);
 }
 
 /** Describes what the changes did to a broker's partitions, to be appended to a sentence about the broker. */

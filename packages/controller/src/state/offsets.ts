@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactHandlers, sortableNumber } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, putNested, sortableNumber } from "@ottla/metadata";
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
 import { blockOf, changeBlock, changedBlock, offsetAt } from "./offset-blocks.ts";
 import type { State } from "./state.ts";
@@ -75,18 +75,6 @@ function* offsetsIn(facts: Iterable<OffsetsFact>): Iterable<pb.OffsetRecord> {
   for (const fact of facts) {
     if ("partitions" in fact) for (let at = 0; at < fact.partitions.length; at++) yield offsetAt(fact, at);
     else yield fact;
-  }
-}
-
-/** Adds a record to an index with two levels, or removes the entry if `record` is null. */
-export function putNested<Outer, Value>(index: Map<Outer, Map<FactKey, Value>>, outer: Outer, key: FactKey, record: Value | null): void {
-  let inner = index.get(outer);
-  if (record) {
-    if (!inner) index.set(outer, (inner = new Map()));
-    inner.set(key, record);
-  } else if (inner) {
-    inner.delete(key);
-    if (inner.size === 0) index.delete(outer);
   }
 }
 

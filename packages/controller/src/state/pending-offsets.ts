@@ -1,6 +1,6 @@
-import { type FactChange, type FactKey, type FactHandlers, sortableNumber } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, putNested, sortableNumber } from "@ottla/metadata";
 import { assert, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { offsetKey, putNested } from "./offsets.ts";
+import { offsetKey } from "./offsets.ts";
 import type { State } from "./state.ts";
 
 /** A pending offset record whose `offset` field is set. The generated type makes it optional, but every such record has it. */

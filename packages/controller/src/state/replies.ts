@@ -1,4 +1,4 @@
-import { type FactChange, type FactKey, type FactHandlers, setOrDelete } from "@ottla/metadata";
+import { type FactChange, type FactKey, type FactHandlers, putNested } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -20,10 +20,7 @@ export class ReplyCache {
 
   /** Adds, replaces or removes a reply when a record is applied. */
   applyChange({ value: { nodeId, sequence }, after }: FactChange<pb.ReplyRecord>): void {
-    let replies = this.#byNode.get(nodeId);
-    if (!replies) this.#byNode.set(nodeId, (replies = new Map()));
-    setOrDelete(replies, sequence, after);
-    if (replies.size === 0) this.#byNode.delete(nodeId);
+    putNested(this.#byNode, nodeId, sequence, after);
   }
 }
 

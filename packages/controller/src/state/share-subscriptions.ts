@@ -1,4 +1,4 @@
-import type { FactChange, FactHandlers, FactKey } from "@ottla/metadata";
+import { type FactChange, type FactHandlers, type FactKey, putNested } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
@@ -14,11 +14,7 @@ export class ShareSubscriptions {
   }
 
   applyChange({ value: { group, topic }, after }: FactChange<pb.ShareSubscriptionRecord>): void {
-    const topics = this.#byGroup.get(group) ?? new Map<string, pb.ShareSubscriptionRecord>();
-    if (after) topics.set(topic, after);
-    else topics.delete(topic);
-    if (topics.size > 0) this.#byGroup.set(group, topics);
-    else this.#byGroup.delete(group);
+    putNested(this.#byGroup, group, topic, after);
   }
 }
 

@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import type { ListedObject } from "@ottla/runtime";
+import { type ListedObject, lowerBound } from "@ottla/runtime";
 
 /** The objects of one simulated store. Tests use it to inspect and change them, without requests and faults. */
 export class MemoryBucket {
@@ -71,12 +71,6 @@ export class MemoryBucket {
 
   /** The index of the first key that is not less than `key`. */
   #indexOf(key: string): number {
-    let [low, high] = [0, this.#sortedKeys.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#sortedKeys[middle] ?? "") < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(this.#sortedKeys.length, (at) => (this.#sortedKeys[at] ?? "") < key);
   }
 }

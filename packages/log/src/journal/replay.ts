@@ -1,4 +1,4 @@
-import { forEachConcurrently, readWhole } from "@ottla/host";
+import { forEachConcurrently, pushTo, readWhole } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { isDiskFull } from "../errors.ts";
 import { backUpDamagedFile } from "../log/damaged-file.ts";
@@ -85,9 +85,7 @@ function neededEntries({ states, marks }: DirectoryResources, entries: readonly 
     // segment before the first one was deleted.
     const owner = owners.get(entry.journalId);
     if (owner === undefined || entry.endOffset <= owner.syncedOffset || entry.segmentBase < owner.firstBase) continue;
-    const own = logs.get(owner.name);
-    if (own === undefined) logs.set(owner.name, [entry]);
-    else own.push(entry);
+    pushTo(logs, owner.name, entry);
   }
   return logs;
 }

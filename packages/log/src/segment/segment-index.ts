@@ -1,3 +1,5 @@
+import { lowerBound } from "@ottla/host";
+
 /**
  * A sparse in-memory index of the offsets and timestamps of one segment. Missing entries do no harm: a lookup then scans a little further.
  */
@@ -44,26 +46,12 @@ export class SegmentIndex {
 
   /** The last entry at or below the offset; null if the search must start at the beginning of the segment. */
   floor(relativeOffset: number): IndexEntry | null {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#offsetAt(middle) <= relativeOffset) low = middle + 1;
-      else high = middle;
-    }
-    return this.entry(low - 1);
+    return this.entry(lowerBound(this.#count, (at) => this.#offsetAt(at) <= relativeOffset) - 1);
   }
 
   /** The last entry before which all batches are older than `timestamp`; null if the search must start at the beginning of the segment. */
   floorByTimestamp(timestamp: number): IndexEntry | null {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#timestamps[middle] ?? 0) < timestamp) low = middle + 1;
-      else high = middle;
-    }
-    return this.entry(low - 1);
+    return this.entry(lowerBound(this.#count, (at) => (this.#timestamps[at] ?? 0) < timestamp) - 1);
   }
 
   entry(at: number): IndexEntry | null {

@@ -1,4 +1,5 @@
 import { ALL_OPERATIONS, accessOperations, WILDCARD_PRINCIPAL, WILDCARD, type pb } from "@ottla/protocol";
+import { pushTo } from "@ottla/runtime";
 import { contains, parseAddress, parseNetwork, type Network } from "./hosts.ts";
 import { exactAcl, matchesFilter } from "./filter.ts";
 import { ResourcePatternMap } from "./patterns.ts";
@@ -53,9 +54,7 @@ export class Acls {
     const byPrincipal = patterns.get(acl.resource, acl.prefixed) ?? new Map<string, Rule[]>();
     patterns.set(acl.resource, acl.prefixed, byPrincipal);
     const rule = { acl, network: acl.host === WILDCARD ? null : parseNetwork(acl.host) };
-    const rules = byPrincipal.get(acl.principal);
-    if (rules === undefined) byPrincipal.set(acl.principal, [rule]);
-    else rules.push(rule);
+    pushTo(byPrincipal, acl.principal, rule);
   }
 
   delete(acl: pb.Acl): void {

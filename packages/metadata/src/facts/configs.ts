@@ -1,6 +1,6 @@
 import { assert, pb, type Uuid } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
-import type { FactKey, FactHandlers } from "./facts.ts";
+import { type FactKey, type FactHandlers, putNested } from "./facts.ts";
 
 const noConfigs: ReadonlyMap<string, string> = new Map();
 
@@ -23,11 +23,7 @@ export class ResourceConfigs {
   }
 
   set(resource: string, name: string, value: string | undefined): void {
-    const configs = this.#byResource.get(resource) ?? new Map<string, string>();
-    if (value === undefined) configs.delete(name);
-    else configs.set(name, value);
-    if (configs.size === 0) this.#byResource.delete(resource);
-    else this.#byResource.set(resource, configs);
+    putNested(this.#byResource, resource, name, value ?? null);
   }
 }
 

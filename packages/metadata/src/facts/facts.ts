@@ -130,3 +130,15 @@ function detachedCopy<Value extends object>(value: Value, topics: Topics): Value
 export function sortableNumber(number: number): string {
   return number.toString(16).padStart(8, "0");
 }
+
+/** Adds a value to an index with two levels, or removes the entry if `value` is null. */
+export function putNested<Outer, Key, Value>(index: Map<Outer, Map<Key, Value>>, outer: Outer, key: Key, value: Value | null): void {
+  let inner = index.get(outer);
+  if (value !== null) {
+    if (!inner) index.set(outer, (inner = new Map()));
+    inner.set(key, value);
+  } else if (inner) {
+    inner.delete(key);
+    if (inner.size === 0) index.delete(outer);
+  }
+}

@@ -1,6 +1,6 @@
 import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { ClusterTables } from "../cluster-tables.ts";
-import { type FactHandlers, type FactKey, setOrDelete, sortableNumber } from "./facts.ts";
+import { type FactHandlers, type FactKey, putNested, sortableNumber } from "./facts.ts";
 
 const remoteLogKey = (id: Uuid, partition: number): FactKey => `4/remote-log/${id}/${sortableNumber(partition)}`;
 
@@ -22,9 +22,7 @@ export class RemoteLogs {
 
   /** @param record null removes the partition's record */
   set(topicId: Uuid, partition: number, record: pb.RemoteLogRecord | null): void {
-    const partitions = this.#byTopic.get(topicId) ?? new Map<number, pb.RemoteLogRecord>();
-    setOrDelete(partitions, partition, record);
-    setOrDelete(this.#byTopic, topicId, partitions.size === 0 ? null : partitions);
+    putNested(this.#byTopic, topicId, partition, record);
   }
 }
 

@@ -1,6 +1,6 @@
 // The object store of a restored cluster, which gets a copy of the tiered partitions' objects.
 
-import { forEachConcurrently, type ObjectStore } from "@ottla/host";
+import { forEachConcurrently, type ObjectStore, pushTo } from "@ottla/host";
 import { crc32c, type pb } from "@ottla/protocol";
 import { BackupError, blobReader, blobsOfUpload, DamagedObjectError, listOwnership } from "@ottla/remote";
 import { overlapOf } from "./overlap.ts";
@@ -37,9 +37,7 @@ export async function objectsOf(
   const objects = new Map<string, pb.BlobRef[]>();
   const add = (blob: pb.BlobRef): void => {
     if (blob.length === 0) return;
-    const blobs = objects.get(blob.key);
-    if (blobs === undefined) objects.set(blob.key, [blob]);
-    else blobs.push(blob);
+    pushTo(objects, blob.key, blob);
   };
   await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ cut, upload }) => {
     for await (const blob of blobsOfUpload(read, upload, cut.startOffset)) add(blob);

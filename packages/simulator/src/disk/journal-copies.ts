@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import { readBatchHeader } from "@ottla/protocol";
 import type { ReplicaLog, WrittenBatch } from "./replica-log.ts";
 
@@ -125,8 +126,6 @@ export class JournalCopies {
   }
 
   #file(path: string): JournalFile {
-    let file = this.#files.get(path);
-    if (file === undefined) this.#files.set(path, (file = { frames: [], syncedCount: 0, countAtSync: new WeakMap() }));
-    return file;
+    return getOrCreate(this.#files, path, () => ({ frames: [], syncedCount: 0, countAtSync: new WeakMap() }));
   }
 }

@@ -1,3 +1,4 @@
+import { lowerBound } from "@ottla/host";
 import { batchCrcMatches, type BatchHeader, readBatchHeader, readEndMarker } from "@ottla/protocol";
 import { type KeyedRecord, keyedRecords } from "./keyed-records.ts";
 
@@ -33,14 +34,7 @@ function isSyncedInSegment({ durable, isOnlyInJournal }: WrittenBatch): boolean 
 
 /** The index of the first batch that ends at or after the offset; the number of batches if there is none. */
 export function batchIndexOf(batches: readonly { readonly lastOffset: number }[], offset: number): number {
-  let low = 0;
-  let high = batches.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((batches[middle]?.lastOffset ?? 0) < offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return lowerBound(batches.length, (at) => (batches[at]?.lastOffset ?? 0) < offset);
 }
 
 /** The batches in the files of one replica, as observed at its disk, and which of them were synced. */

@@ -1,4 +1,4 @@
-import type { Disk } from "@ottla/host";
+import { type Disk, getOrCreate } from "@ottla/host";
 import type { DiskObserver } from "../machine/machine-disk.ts";
 import { CompactedFiles } from "./compacted-files.ts";
 import { isJournalFile, JournalCopies } from "./journal-copies.ts";
@@ -278,11 +278,7 @@ export class ReplicaLogs implements DiskObserver {
   }
 
   #log(name: string): ReplicaLog {
-    const known = this.logs.get(name);
-    if (known !== undefined) return known;
-    const log = new ReplicaLog();
-    this.logs.set(name, log);
-    return log;
+    return getOrCreate(this.logs, name, () => new ReplicaLog());
   }
 }
 

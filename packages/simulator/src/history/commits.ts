@@ -1,3 +1,4 @@
+import { groupBy, lowerBound } from "@ottla/host";
 import type { Anomaly, Commit } from "./history.ts";
 
 /**
@@ -5,13 +6,7 @@ import type { Anomaly, Commit } from "./history.ts";
  * unknown outcome.
  */
 export function commitAnomalies(events: readonly Commit[]): Anomaly[] {
-  const byKey = new Map<string, Commit[]>();
-  for (const event of events) {
-    const key = `${event.group}, ${event.partition}@`;
-    const list = byKey.get(key);
-    if (list) list.push(event);
-    else byKey.set(key, [event]);
-  }
+  const byKey = groupBy(events, ({ group, partition }) => `${group}, ${partition}@`);
   return [...byKey].flatMap(([key, list]) => anomaliesOf(key, list));
 }
 
@@ -64,13 +59,7 @@ class CommitsOfOffset {
    * `newestInvokedMs`.
    */
   mayBeLast(newestInvokedMs: number, beforeMs: number): boolean {
-    let low = 0;
-    let high = this.#invokedMs.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#invokedMs[middle] ?? 0) < beforeMs) low = middle + 1;
-      else high = middle;
-    }
-    return low > 0 && (this.#untilMs[low - 1] ?? -1) >= newestInvokedMs;
+    const count = lowerBound(this.#invokedMs.length, (at) => (this.#invokedMs[at] ?? 0) < beforeMs);
+    return count > 0 && (this.#untilMs[count - 1] ?? -1) >= newestInvokedMs;
   }
 }

@@ -1,3 +1,4 @@
+import { groupBy } from "@ottla/host";
 import type { Anomaly, FinalRead, Read, Send } from "./history.ts";
 
 // These checks compare the sends and reads during a run with the "drains": all records of each partition, as read at the end of the run.
@@ -106,7 +107,7 @@ export function findReordered(sends: readonly Send[]): Anomaly[] {
   }
   // Second rule, across producers: go through the sends in the order in which they began. Each must be above all offsets acknowledged
   // before it began.
-  for (const [partition, partitionSends] of byPartition(ok)) {
+  for (const [partition, partitionSends] of groupBy(ok, (send) => send.partition)) {
     const completed = [...partitionSends].sort((a, b) => a.completedMs - b.completedMs);
     let at = 0;
     let highestAcked = -1;
@@ -124,14 +125,4 @@ export function findReordered(sends: readonly Send[]): Anomaly[] {
     }
   }
   return anomalies;
-}
-
-function byPartition(sends: readonly Send[]): Map<number, Send[]> {
-  const groups = new Map<number, Send[]>();
-  for (const send of sends) {
-    const members = groups.get(send.partition);
-    if (members) members.push(send);
-    else groups.set(send.partition, [send]);
-  }
-  return groups;
 }

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { WrittenBatch } from "../disk/replica-log.ts";
 import type { ReplicaInspection } from "./inspection.ts";
 import type { Ledger } from "./ledger.ts";
@@ -115,11 +116,7 @@ export class AppendChecks {
   }
 
   #crcsOf(log: string): Map<string, number> {
-    const known = this.#crcs.get(log);
-    if (known !== undefined) return known;
-    const created = new Map<string, number>();
-    this.#crcs.set(log, created);
-    return created;
+    return getOrCreate(this.#crcs, log, () => new Map<string, number>());
   }
 }
 

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { ReplicaLog } from "../disk/replica-log.ts";
 import { CommittedLog } from "./committed-log.ts";
@@ -47,11 +48,7 @@ export class Ledger {
   }
 
   committedLog(log: string): CommittedLog {
-    const known = this.committed.get(log);
-    if (known !== undefined) return known;
-    const created = new CommittedLog(this.nameOf(log));
-    this.committed.set(log, created);
-    return created;
+    return getOrCreate(this.committed, log, () => new CommittedLog(this.nameOf(log)));
   }
 
   /** Called with the local start offset of a replica. In a tiered partition, the records below it must be in the object store (B6). */

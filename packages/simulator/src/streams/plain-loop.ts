@@ -1,4 +1,5 @@
 // Computes the expected results of streams programs with plain loops over the whole input, without the engine of `@ottla/streams`.
+import { groupBy, pushTo } from "@ottla/host";
 import type { TimeWindows } from "@ottla/streams";
 import type { Event, Row } from "./input.ts";
 
@@ -7,14 +8,12 @@ export type Values = ReadonlyMap<string, readonly string[]>;
 
 export function valuesOf(entries: Iterable<readonly [key: string, value: unknown]>): Values {
   const values = new Map<string, string[]>();
-  for (const [key, value] of entries) push(values, key, JSON.stringify(value));
+  for (const [key, value] of entries) pushTo(values, key, JSON.stringify(value));
   return values;
 }
 
 export function byKey(rows: readonly Row<Event>[]): ReadonlyMap<string, readonly Row<Event>[]> {
-  const found = new Map<string, Row<Event>[]>();
-  for (const row of rows) push(found, row.key, row);
-  return found;
+  return groupBy(rows, (row) => row.key);
 }
 
 export interface Window {
@@ -81,10 +80,4 @@ export function sessionsOf(rows: readonly Row<Event>[], gapMs: number): (readonl
 /** The key of a window, as `@ottla/streams` writes it to topics. */
 function windowKey(key: string, start: number, end: number): string {
   return JSON.stringify({ key, start: new Date(start).toISOString(), end: new Date(end).toISOString() });
-}
-
-function push<T>(lists: Map<string, T[]>, key: string, value: T): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }

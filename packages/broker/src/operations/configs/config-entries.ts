@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import { majority, replicationFactor, requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import {
@@ -202,10 +203,5 @@ const inheritedCache = new WeakMap<NodeConfig, ReadonlyMap<string, pb.DescribedC
 
 /** The settings that a topic without settings of its own gets from a node with this configuration, by name. */
 function inheritedTopicConfigs(config: NodeConfig): ReadonlyMap<string, pb.DescribedConfig> {
-  let rows = inheritedCache.get(config);
-  if (rows === undefined) {
-    rows = new Map(describeTopicConfig(config, new Map()).map((row) => [row.name, row]));
-    inheritedCache.set(config, rows);
-  }
-  return rows;
+  return getOrCreate(inheritedCache, config, () => new Map(describeTopicConfig(config, new Map()).map((row) => [row.name, row])));
 }

@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import { type Clock, getOrCreate } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { brokerSettings, type BrokerSettings } from "@ottla/settings";
 import type { Leader } from "../../partition/leader/leader.ts";
@@ -76,12 +76,7 @@ export class ThrottledRates {
       this.#settings.clear();
       this.#leaderCounts.clear();
     }
-    let settings = this.#settings.get(nodeId);
-    if (settings === undefined) {
-      settings = brokerSettings(new Map([...image.brokerDefaults(), ...image.brokerConfigs(nodeId)]));
-      this.#settings.set(nodeId, settings);
-    }
-    return settings;
+    return getOrCreate(this.#settings, nodeId, () => brokerSettings(new Map([...image.brokerDefaults(), ...image.brokerConfigs(nodeId)])));
   }
 
   /**

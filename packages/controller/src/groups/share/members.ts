@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import { type Clock, getOrCreate } from "@ottla/host";
 
 /** A member of a share group, as its heartbeats describe it. */
 export interface ShareMember {
@@ -150,12 +150,7 @@ export class ShareMembers {
   }
 
   #groupOf(group: string): ShareGroup {
-    let shareGroup = this.#groups.get(group);
-    if (!shareGroup) {
-      shareGroup = { members: new Map(), subscribers: new Map(), epoch: 0, topicChanges: -1 };
-      this.#groups.set(group, shareGroup);
-    }
-    return shareGroup;
+    return getOrCreate(this.#groups, group, () => ({ members: new Map(), subscribers: new Map(), epoch: 0, topicChanges: -1 }));
   }
 }
 

@@ -1,4 +1,4 @@
-import { asBuffer } from "@ottla/runtime";
+import { asBuffer, groupBy } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
 import { Misfit } from "../misfit.ts";
 import { branchChooser, type ChooseBranch, isScalar } from "./branch-choice.ts";
@@ -155,12 +155,7 @@ class Compiler {
 
   #record(reader: RecordType, writer: RecordType): Read {
     const sources = this.#shared.resolution.sources(reader, writer);
-    const targets = new Map<Field | undefined, Field[]>();
-    for (const [at, field] of reader.fields.entries()) {
-      const list = targets.get(sources[at]) ?? [];
-      list.push(field);
-      targets.set(sources[at], list);
-    }
+    const targets = groupBy(reader.fields, (_, at) => sources[at]);
     const steps: { name: string; target: Field | null; compile: () => Read }[] = [];
     for (const written of writer.fields) {
       const fields = targets.get(written) ?? [];

@@ -1,5 +1,6 @@
 import { constants } from "node:crypto";
 import tls from "node:tls";
+import { getOrCreate } from "../../../collections.ts";
 import type { TlsKeys } from "../../../network.ts";
 
 const contexts = new WeakMap<TlsKeys, tls.SecureContext>();
@@ -24,10 +25,5 @@ export function contextOptions(keys: TlsKeys): tls.SecureContextOptions {
 /** The context for dialling, cached per `keys` object.
  * @throws the error of OpenSSL if the keys cannot be used */
 export function secureContext(keys: TlsKeys): tls.SecureContext {
-  let context = contexts.get(keys);
-  if (context === undefined) {
-    context = tls.createSecureContext(contextOptions(keys));
-    contexts.set(keys, context);
-  }
-  return context;
+  return getOrCreate(contexts, keys, () => tls.createSecureContext(contextOptions(keys)));
 }

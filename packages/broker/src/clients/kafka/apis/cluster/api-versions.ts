@@ -1,4 +1,4 @@
-import type { Frame } from "@ottla/host";
+import { type Frame, getOrCreate } from "@ottla/host";
 import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { errors, kafka } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
@@ -84,12 +84,9 @@ const cachedRanges = new WeakMap<ReadonlyMap<number, Api>, ApiRanges>();
 
 /** The versions of each API. Cached, because every client asks for them on every connection. */
 function rangesOf(apis: ReadonlyMap<number, Api>): ApiRanges {
-  let ranges = cachedRanges.get(apis);
-  if (ranges === undefined) {
-    ranges = [...apis.values()]
+  return getOrCreate(cachedRanges, apis, () =>
+    [...apis.values()]
       .map(({ key, minVersion, maxVersion }) => ({ apiKey: key, minVersion, maxVersion }))
-      .sort((one, other) => one.apiKey - other.apiKey);
-    cachedRanges.set(apis, ranges);
-  }
-  return ranges;
+      .sort((one, other) => one.apiKey - other.apiKey),
+  );
 }

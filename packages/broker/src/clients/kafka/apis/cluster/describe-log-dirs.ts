@@ -1,3 +1,4 @@
+import { pushTo } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, uuidFromBytes } from "@ottla/protocol";
 import { clusterAuthorizationError } from "../../../../access/checks.ts";
@@ -54,9 +55,7 @@ function byTopic({ components: { image } }: KafkaComponents, partitions: readonl
     if (name === undefined) continue;
     const offsetLag = Math.max(0, highWatermark - logEndOffset);
     const entry = { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: false };
-    const listed = topics.get(name);
-    if (listed === undefined) topics.set(name, [entry]);
-    else listed.push(entry);
+    pushTo(topics, name, entry);
   }
   return [...topics].map(([name, entries]) => ({ name, partitions: entries }));
 }

@@ -1,3 +1,4 @@
+import { splitBySize } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { Topic } from "@ottla/metadata";
@@ -119,19 +120,7 @@ export async function commitTopics<T extends TopicToCommit>(
 }
 
 /** Splits the offsets into commands that are small enough for the controllers. */
-function* splitIntoCommands(toCommit: readonly OffsetToCommit[], group: string): Iterable<OffsetToCommit[]> {
-  let chunk: OffsetToCommit[] = [];
-  let bytes = 0;
-  for (const entry of toCommit) {
-    // A UTF-16 code unit takes at most 3 bytes in UTF-8.
-    const entryBytes = OFFSET_BYTES + 3 * (group.length + entry.offset.metadata.length);
-    if (chunk.length > 0 && bytes + entryBytes > COMMAND_BYTES) {
-      yield chunk;
-      chunk = [];
-      bytes = 0;
-    }
-    chunk.push(entry);
-    bytes += entryBytes;
-  }
-  if (chunk.length > 0) yield chunk;
+function splitIntoCommands(toCommit: readonly OffsetToCommit[], group: string): Iterable<OffsetToCommit[]> {
+  // A UTF-16 code unit takes at most 3 bytes in UTF-8.
+  return splitBySize(toCommit, COMMAND_BYTES, ({ offset }) => OFFSET_BYTES + 3 * (group.length + offset.metadata.length));
 }

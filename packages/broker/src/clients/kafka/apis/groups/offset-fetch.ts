@@ -1,3 +1,4 @@
+import { pushTo } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
@@ -111,12 +112,7 @@ class OffsetFetchAnswers {
     const call = { group: group.groupId, partitions: [], member: memberOfRequest(group) };
     const { offsets } = await operations.call("fetchOffsets", this.#context, call);
     const byTopic = new Map<Uuid, Partition[]>();
-    for (const offset of offsets) {
-      const id = uuidFromBytes(offset.topicId);
-      const partitions = byTopic.get(id);
-      if (partitions === undefined) byTopic.set(id, [this.#committed(offset)]);
-      else partitions.push(this.#committed(offset));
-    }
+    for (const offset of offsets) pushTo(byTopic, uuidFromBytes(offset.topicId), this.#committed(offset));
     return [...byTopic].flatMap(([topicId, partitions]) => {
       const name = components.image.topic(topicId)?.name;
       return name === undefined ? [] : [{ name, topicId, partitions }];

@@ -1,9 +1,10 @@
-import { kafka, ProtocolError, type Uuid } from "@ottla/protocol";
+import { groupBy } from "@ottla/host";
+import { kafka, ProtocolError } from "@ottla/protocol";
 import type { KafkaComponents, KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 import { CurrentLeaders } from "../topic-names.ts";
-import { acknowledge, type AcknowledgementResult } from "./acknowledgements.ts";
+import { acknowledge } from "./acknowledgements.ts";
 import { shareError } from "./share-errors.ts";
 import { checkMember, endSession, lockDurationMs } from "./share-members.ts";
 import { INITIAL_EPOCH, FINAL_EPOCH, type ShareSessions } from "./share-sessions.ts";
@@ -32,7 +33,7 @@ export async function handleShareAcknowledge(
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, components, group, member);
     // Supplies the hints that tell a client which broker leads a partition now (KIP-951).
     const leaders = new CurrentLeaders(components);
-    const responses = byTopic(acknowledged).map(([topicId, ofTopic]) => ({
+    const responses = [...groupBy(acknowledged, (each) => each.topicId)].map(([topicId, ofTopic]) => ({
       topicId,
       partitions: ofTopic.map(({ partition: partitionIndex, error }) => ({
         partitionIndex,
@@ -49,14 +50,4 @@ export async function handleShareAcknowledge(
   } catch (error) {
     return { ...errors.fromCaught(error), responses: [], nodeEndpoints: [] };
   }
-}
-
-function byTopic(acknowledged: readonly AcknowledgementResult[]): [Uuid, AcknowledgementResult[]][] {
-  const topics = new Map<Uuid, AcknowledgementResult[]>();
-  for (const each of acknowledged) {
-    const ofTopic = topics.get(each.topicId);
-    if (ofTopic) ofTopic.push(each);
-    else topics.set(each.topicId, [each]);
-  }
-  return [...topics];
 }

@@ -1,6 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { messageOf } from "@ottla/host";
+import { messageOf, pushTo } from "@ottla/host";
 import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { groupContext, groupErrorName } from "../groups/group-errors.ts";
@@ -45,9 +45,7 @@ async function describeGroup(
 ): Promise<DescribedGroup> {
   const topics = new Map<string, DescribedPartition[]>();
   const add = (name: string, partition: DescribedPartition): void => {
-    const partitions = topics.get(name);
-    if (partitions) partitions.push(partition);
-    else topics.set(name, [partition]);
+    pushTo(topics, name, partition);
   };
   const wanted: pb.TopicPartition[] = [];
   // The topics that the client may not describe. The response must not reveal their ids.

@@ -1,3 +1,4 @@
+import { groupBy } from "@ottla/host";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { KafkaComponents } from "../../api.ts";
 import { duplicatePartitionError } from "../topic-names.ts";
@@ -55,12 +56,6 @@ export class PartitionResults {
   }
 
   byTopic(): Map<string, PartitionResult[]> {
-    const topics = new Map<string, PartitionResult[]>();
-    for (const outcome of this.#results) {
-      const listed = topics.get(outcome.topic);
-      if (listed === undefined) topics.set(outcome.topic, [outcome]);
-      else listed.push(outcome);
-    }
-    return topics;
+    return groupBy(this.#results, ({ topic }) => topic);
   }
 }
