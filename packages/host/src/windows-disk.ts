@@ -6,6 +6,7 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
+  doublingMs,
   type OpenMode,
   type OpenOptions,
 } from "@ottla/runtime";
@@ -163,7 +164,8 @@ export class WindowsDisk implements Disk {
   /** Retries an operation with exponential backoff while it fails because the file is held open. */
   async #retryWhileHeld<T>(run: () => Promise<T>, retriableCodes = HELD_CODES): Promise<T> {
     const endMs = this.#clock.monotonicMs() + HELD_MAX_MS;
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
+    for (let attempt = 1; ; attempt++) {
+      const pauseMs = doublingMs(attempt, { firstMs: FIRST_PAUSE_MS, maxMs: Infinity });
       try {
         return await run();
       } catch (error) {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, delay, Limiter, type Random } from "@ottla/host";
+import { type Clock, delay, doublingMs, Limiter, type Random } from "@ottla/host";
 import { AuthenticationFailed } from "./failure.ts";
 
 /** Limit on the attempts from one address that are checked at the same time. */
@@ -118,9 +118,10 @@ export class AttemptThrottle {
     const nowMs = this.#clock.monotonicMs();
     source.failures = nowMs - source.failedMs > FORGET_MS ? 1 : source.failures + 1;
     source.failedMs = nowMs;
-    const backoffMs = this.#delayMs * 2 ** Math.min(10, Math.max(0, source.failures - FAILURES_BEFORE_BACKOFF));
+    const doublings = Math.min(10, Math.max(0, source.failures - FAILURES_BEFORE_BACKOFF));
+    const backoffMs = doublingMs(1 + doublings, { firstMs: this.#delayMs, maxMs: DELAY_MAX_MS });
     // The delay is extended by a random 0 to 50%, so that its length does not reveal why the attempt failed.
-    const delayMs = Math.min(DELAY_MAX_MS, backoffMs) * (1 + this.#random.below(1000) / 2000);
+    const delayMs = backoffMs * (1 + this.#random.below(1000) / 2000);
     await delay(this.#clock, Math.max(0, startedMs + delayMs - nowMs), this.#signal).catch(() => {});
   }
 }

@@ -1,11 +1,10 @@
-import { delay } from "@ottla/runtime";
+import { delay, doublingMs } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 
 /** The change has been made, so a broker that is down or lags for longer only ends the wait. */
 const MAX_WAIT_MS = 5_000;
-const FIRST_PAUSE_MS = 5;
-const MAX_PAUSE_MS = 250;
+const BACKOFF = { firstMs: 5, maxMs: 250 };
 
 /**
  * Waits until every live broker shows a change, so that the next call does not find the state before it.
@@ -24,9 +23,9 @@ export async function waitForBrokers(
     if (!(error instanceof ProtocolError) || signal?.aborted) throw error;
   };
   const waitFor = async (node: number): Promise<void> => {
-    for (let pauseMs = FIRST_PAUSE_MS; leftMs() > pauseMs; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+    for (let attempt = 1; leftMs() > doublingMs(attempt, BACKOFF); attempt++) {
       if (await isShown({ node, once: true, timeoutMs: leftMs(), signal })) return;
-      await delay(clock, pauseMs, signal);
+      await delay(clock, doublingMs(attempt, BACKOFF), signal);
     }
   };
   const answer = await cluster

@@ -1,8 +1,7 @@
-import type { Timer } from "@ottla/host";
+import { doublingMs, type Timer } from "@ottla/host";
 import type { Replica } from "../replica.ts";
 
-const FIRST_PAUSE_MS = 300;
-const LONGEST_PAUSE_MS = 10_000;
+const BACKOFF = { firstMs: 300, maxMs: 10_000 };
 /** A follower counts as stuck once its backoff has grown to this. */
 const STUCK_FROM_PAUSE_MS = 2_000;
 
@@ -15,7 +14,7 @@ export class AttachRetry {
   readonly #leader: number;
   readonly #run: () => void;
   #timer: Timer | null = null;
-  #pauseMs = 0;
+  #failures = 0;
   /** The reason of the last warning. */
   #lastWarnedReason = "";
   /** Why the last attempt failed. */
@@ -33,7 +32,7 @@ export class AttachRetry {
 
   /** Why the follower is stuck, once the backoff has reached STUCK_FROM_PAUSE_MS; null before that, and while no retry is pending. */
   get whyStuck(): string | null {
-    return this.waiting && this.#pauseMs >= STUCK_FROM_PAUSE_MS ? this.#why : null;
+    return this.waiting && doublingMs(this.#failures, BACKOFF) >= STUCK_FROM_PAUSE_MS ? this.#why : null;
   }
 
   /** Schedules the next attempt.
@@ -41,16 +40,16 @@ export class AttachRetry {
   schedule(why: string): void {
     this.#why = why;
     const { environment, name } = this.#replica;
-    this.#pauseMs = Math.min(LONGEST_PAUSE_MS, Math.max(FIRST_PAUSE_MS, this.#pauseMs * 2));
+    const pauseMs = doublingMs(++this.#failures, BACKOFF);
     // The first refusals are logged at debug level, because a leader that was just elected refuses some requests.
-    const shouldWarn = this.#pauseMs === LONGEST_PAUSE_MS && this.#lastWarnedReason !== why;
+    const shouldWarn = pauseMs === BACKOFF.maxMs && this.#lastWarnedReason !== why;
     if (shouldWarn) this.#lastWarnedReason = why;
     environment.logger[shouldWarn ? "warn" : "debug"](
       { partition: name, leader: this.#leader, reason: why },
       `${name} cannot follow broker ${this.#leader}, trying again: ${why}`,
     );
     this.cancel();
-    this.#timer = environment.clock.after(this.#pauseMs, () => {
+    this.#timer = environment.clock.after(pauseMs, () => {
       this.#timer = null;
       this.#run();
     });
@@ -58,7 +57,7 @@ export class AttachRetry {
 
   /** Call this when the follower has made progress. */
   resetBackoff(): void {
-    this.#pauseMs = 0;
+    this.#failures = 0;
     this.#lastWarnedReason = "";
   }
 
