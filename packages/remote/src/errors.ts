@@ -9,7 +9,8 @@ export type BackupErrorCode =
   | "UNUSABLE_TARGET"
   | "NOT_ENOUGH_SPACE"
   | "UNFINISHED_RESTORE"
-  | "PARTITION_FAILED";
+  | "PARTITION_FAILED"
+  | "INTERRUPTED";
 
 /** A backup cannot be written, read or restored. Failed requests to the store are ObjectStoreErrors. */
 export class BackupError extends Error {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, BackupDescription } from "@ottla/client";
 import { escapeControlCharacters } from "@ottla/protocol";
+import { BackupError } from "@ottla/remote";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -69,7 +70,10 @@ function repair(flags: ClusterFlags, context: CommandContext): Promise<void> {
     await admin.repairBackup({ signal });
     const { verifiedMs } = await showOutcome(admin, flags, context);
     if (verifiedMs === null || verifiedMs === before.verifiedMs)
-      throw new Error("Not all objects were checked, because the store failed or another controller became active; run the command again");
+      throw new BackupError(
+        "INTERRUPTED",
+        "Not all objects were checked, because the store failed or another controller became active; run the command again",
+      );
   });
 }
 

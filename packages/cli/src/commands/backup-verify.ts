@@ -1,4 +1,4 @@
-import { type VerificationProblem, type PointName, type Verification, verify } from "@ottla/remote";
+import { BackupError, type VerificationProblem, type PointName, type Verification, verify } from "@ottla/remote";
 import { Command, Option } from "commander";
 import { openSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
@@ -41,7 +41,10 @@ export function backupVerifyCommand(context: CommandContext): Command {
         if (result.damagedPoints > 0) throw new ExitWithCode(exitCodes.failed);
         return;
       }
-      throw new Error(`Cannot verify ${store.url}: its restore points expire before they are read; raise remote.backup.retention.ms`);
+      throw new BackupError(
+        "NO_RESTORE_POINT",
+        `Cannot verify ${store.url}: its restore points expire before they are read; raise remote.backup.retention.ms`,
+      );
     });
 }
 

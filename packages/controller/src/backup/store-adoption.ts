@@ -3,6 +3,7 @@ import { pb, uuidFromBytes } from "@ottla/protocol";
 import {
   audit,
   type AuditFinding,
+  BackupError,
   listOwnership,
   listPoints,
   LOGS,
@@ -158,7 +159,10 @@ export class StoreAdoption {
     this.rejectClaimOfOther(listed);
     const claim = listed.claims.find((each) => each.storeId === storeId);
     if (claim === undefined)
-      throw new Error(`Cannot use ${store.url}: it does not list an object that was just written; use a store that does`);
+      throw new BackupError(
+        "UNUSABLE_STORE",
+        `Cannot use ${store.url}: it does not list an object that was just written; use a store that does`,
+      );
     return claim;
   }
 

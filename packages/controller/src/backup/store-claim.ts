@@ -1,6 +1,6 @@
 import { type Host, Limiter, type Logger, type ObjectStore } from "@ottla/host";
 import { assert, pb, uuidFromBytes } from "@ottla/protocol";
-import { listOwnership, listPoints, type Ownership, placeOf, writeOwner, writeRival } from "@ottla/remote";
+import { BackupError, listOwnership, listPoints, type Ownership, placeOf, writeOwner, writeRival } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
 import type { Replica } from "../replica.ts";
@@ -137,7 +137,7 @@ export class StoreClaim {
 
   /** Writes a new owner object, which proves that no copy of the cluster has written one.
    * @returns the time by the store's clock, if it has one
-   * @throws Error if the store must be acquired again; ObjectStoreError */
+   * @throws BackupError if the store must be acquired again; ObjectStoreError */
   renew(): Promise<number | undefined> {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
@@ -237,8 +237,8 @@ export class StoreClaim {
     return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }
 
-  #noLongerOwned(): Error {
-    return new Error(`The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
+  #noLongerOwned(): BackupError {
+    return new BackupError("INTERRUPTED", `The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
   }
 }
 
