@@ -80,5 +80,5 @@ test("on Kafka, a broker that only partitions name is fenced, and what Kafka doe
     isKafka: true,
   };
   const text = statusText(summarizeCluster(view, Date.now()), view);
-  expect(text).toMatch(/^Unhealthy: 1 partition has no leader, broker 2 is fenced\nCluster c, 1 topics, 1 partitions\n/);
+  expect(text).toMatch(/^Unhealthy: 1 partition has no leader, broker 2 is fenced\nCluster c, 1 topic, 1 partition\n/);
 });

@@ -1,7 +1,7 @@
 import type { ClusterSummary } from "@ottla/client";
 import { type ClusterView, troubleOf } from "@ottla/client/internal";
 import { describeReassignment } from "../output/partition-trouble.ts";
-import { formatAge, formatBytes } from "../output/size.ts";
+import { counted, formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
 import { backupNotice } from "./backup-status.ts";
 import { nodeState } from "./broker.ts";
@@ -41,7 +41,7 @@ export function statusText(status: ClusterSummary, view: ClusterView): string {
     ...longTransactionNotice(status),
     ...backupNotice(status.backup),
     ...certificateNotices(status),
-    `Cluster ${cluster.clusterId}, ${status.topics} topics, ${status.partitions} partitions${view.isKafka ? "" : `, metadata index ${cluster.metadataIndex}`}\n\n`,
+    `Cluster ${cluster.clusterId}, ${counted(status.topics, "topic")}, ${counted(status.partitions, "partition")}${view.isKafka ? "" : `, metadata index ${cluster.metadataIndex}`}\n\n`,
     nodeTable({ ...view, silent: status.silent }),
     "\n",
     quorum === null

@@ -2,6 +2,7 @@ import type { ClusterDescription, Ottla, PartitionDescription, SecurityOptions }
 import { countTroubles, troubleTexts } from "@ottla/client/internal";
 import { authorizationOf, type HttpPage, fetchHttpPage } from "../http-page.ts";
 import { tlsOptions } from "../open-socket.ts";
+import { counted } from "../output/size.ts";
 import type { NodePlan } from "./plan.ts";
 
 /** The status of a node, as the cluster and the node itself report it; null where they did not answer. */
@@ -148,6 +149,6 @@ function healthOf({ cluster, topics, partitions }: ClusterState): string {
     ...troubleTexts(countTroubles(partitions)),
     ...(fenced.length > 0 ? [`fenced: ${fenced.join(", ")}`] : []),
   ];
-  const size = `${topics} topics, ${partitions.length} partitions`;
+  const size = `${counted(topics, "topic")}, ${counted(partitions.length, "partition")}`;
   return troubles.length === 0 ? `Healthy: ${size}` : `Unhealthy: ${troubles.join(", ")} (${size})`;
 }
