@@ -10,6 +10,7 @@ export { asBuffer } from "./as-buffer.ts";
 export { backoffMs, doublingMs, withJitter } from "./backoff.ts";
 export { BoundedMap } from "./bounded-map.ts";
 export { getOrCreate, groupBy, lowerBound, pushTo, splitBySize } from "./collections.ts";
+export { CoalescedJob } from "./coalesced-job.ts";
 export { parseDurationMs } from "./duration.ts";
 export { Fifo } from "./fifo.ts";
 export { forEachConcurrently, Limiter } from "./limiter.ts";

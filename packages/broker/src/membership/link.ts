@@ -1,6 +1,7 @@
 import {
   type Attributes,
   type Clock,
+  CoalescedJob,
   type Logger,
   type NetworkError,
   type Debounced,
@@ -13,7 +14,6 @@ import type { Timeouts } from "../timeouts.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import { type CommandKind, type CommandOf, type CommandOptions, CommandQueue, type ReplyOf } from "./commands.ts";
 import type { DialTarget } from "./controllers.ts";
-import { SharedQuery } from "./shared-query.ts";
 import { ControllerContact } from "./contact.ts";
 import { ControllerConnector } from "./controller-connector.ts";
 import { duplicateNodeIdDebouncer, Registration } from "./registration.ts";
@@ -65,7 +65,7 @@ export class ControllerLink {
   readonly #connector: ControllerConnector;
   /** Delays the report that another process uses this node's id until that has lasted for a while. */
   readonly #duplicateNodeId: Debounced;
-  readonly #catchUp = new SharedQuery(() => this.#catchUpOnce());
+  readonly #catchUp = new CoalescedJob(() => this.#catchUpOnce());
   #session: Session | null = null;
   readonly #watchdog: ResponseWatchdog;
   #sendTimer: Timer | null = null;
@@ -134,7 +134,7 @@ export class ControllerLink {
   /** Waits until this broker has applied everything that the controllers had committed at the time of this call.
    * @returns false if the controllers cannot be reached, or on a timeout */
   waitUntilCaughtUp(): Promise<boolean> {
-    return this.#session === null || this.brokerEpoch === null ? Promise.resolve(false) : this.#catchUp.freshResult();
+    return this.#session === null || this.brokerEpoch === null ? Promise.resolve(false) : this.#catchUp.run();
   }
 
   /** Reports the applied index to the controllers, which answer some commands only when brokers have applied them. */

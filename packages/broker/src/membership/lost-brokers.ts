@@ -1,6 +1,5 @@
-import { deadline, type Host, NetworkError } from "@ottla/host";
+import { CoalescedJob, deadline, type Host, NetworkError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
-import { SharedQuery } from "./shared-query.ts";
 
 /** Time limit for probing a broker. A machine that does not answer may just be slow. */
 const PROBE_MS = 500;
@@ -28,7 +27,7 @@ export interface LostBrokersOptions {
  */
 export class LostBrokers {
   readonly #options: LostBrokersOptions;
-  readonly #probes = new Map<number, SharedQuery>();
+  readonly #probes = new Map<number, CoalescedJob<boolean>>();
   /** When a probe found that a broker's process had died. */
   readonly #diedAtMs = new Map<number, number>();
   /** When a broker last did not answer a probe. */
@@ -101,8 +100,8 @@ export class LostBrokers {
    */
   #sharedProbe(nodeId: number): Promise<boolean> {
     let probe = this.#probes.get(nodeId);
-    if (probe === undefined) this.#probes.set(nodeId, (probe = new SharedQuery(() => this.#probe(nodeId))));
-    return probe.freshResult();
+    if (probe === undefined) this.#probes.set(nodeId, (probe = new CoalescedJob(() => this.#probe(nodeId))));
+    return probe.run();
   }
 
   /**

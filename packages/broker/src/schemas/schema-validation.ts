@@ -1,9 +1,8 @@
-import type { Clock } from "@ottla/host";
+import { type Clock, CoalescedJob } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { type AcceptsSchema, ProtocolError, type RecordWithoutSchema, SchemaIdScan } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { ControllerLink } from "../membership/link.ts";
-import { SharedQuery } from "../membership/shared-query.ts";
 
 /** However many records have unknown ids, a broker asks the controllers no more often than this. */
 const CATCH_UP_EVERY_MS = 10;
@@ -24,7 +23,7 @@ export class SchemaValidation {
   readonly #clock: Clock;
   readonly #image: ClusterImage;
   readonly #controllerLink: Pick<ControllerLink, "waitUntilCaughtUp">;
-  readonly #catchUp = new SharedQuery(() => this.#catchUpOnce());
+  readonly #catchUp = new CoalescedJob(() => this.#catchUpOnce());
   #nextCatchUpMs = -Infinity;
   #begun = 0;
   #lastEnded = 0;
@@ -61,7 +60,7 @@ export class SchemaValidation {
   /** Batches that waited behind another one share its catch-up, even a failed one.
    * @returns the same as {@link isCaughtUp} afterwards */
   async catchUp(arrival: number): Promise<boolean> {
-    if (this.#lastEnded <= arrival) await this.#catchUp.freshResult();
+    if (this.#lastEnded <= arrival) await this.#catchUp.run();
     return this.isCaughtUp(arrival);
   }
 

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { SharedQuery } from "./shared-query.ts";
+import { CoalescedJob } from "./coalesced-job.ts";
 
 test("callers that come while a query runs share the next one", async () => {
   const answers: ((caughtUp: boolean) => void)[] = [];
-  const catchUp = new SharedQuery(() => new Promise((resolve) => answers.push(resolve)));
-  const first = catchUp.freshResult();
-  const [second, third] = [catchUp.freshResult(), catchUp.freshResult()];
+  const catchUp = new CoalescedJob(() => new Promise((resolve) => answers.push(resolve)));
+  const first = catchUp.run();
+  const [second, third] = [catchUp.run(), catchUp.run()];
   expect(answers.length).toBe(1);
   answers[0]?.(false);
   expect(await first).toBe(false);
@@ -13,7 +13,7 @@ test("callers that come while a query runs share the next one", async () => {
   expect(answers.length).toBe(2);
   answers[1]?.(true);
   expect([await second, await third]).toEqual([true, true]);
-  const later = catchUp.freshResult();
+  const later = catchUp.run();
   expect(answers.length).toBe(3);
   answers[2]?.(true);
   expect(await later).toBe(true);
