@@ -1,20 +1,27 @@
-import { type Disk, DiskError } from "@ottla/runtime";
+import { type Disk, DiskError, type DiskFile, type OpenMode } from "@ottla/runtime";
 
 export function isMissing(error: unknown): boolean {
   return error instanceof DiskError && error.code === "ENOENT";
 }
 
+/** Keeps a file open while `use` runs. */
+export async function withFile<T>(disk: Disk, path: string, mode: OpenMode, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await disk.open(path, mode);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
 /** Reads a small file. Returns null if it does not exist. */
 export async function readWhole(disk: Disk, path: string): Promise<Uint8Array | null> {
   try {
-    const file = await disk.open(path, "read");
-    try {
+    return await withFile(disk, path, "read", async (file) => {
       const bytes = new Uint8Array(await file.size());
       const read = await file.read(bytes, 0);
       return bytes.subarray(0, read);
-    } finally {
-      await file.close();
-    }
+    });
   } catch (error) {
     if (isMissing(error)) return null;
     throw error;
@@ -23,13 +30,10 @@ export async function readWhole(disk: Disk, path: string): Promise<Uint8Array | 
 
 /** Overwrites a file without syncing it. Only for files that have a checksum and can be rebuilt. */
 export async function writeWhole(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
-  const file = await disk.open(path, "create");
-  try {
+  await withFile(disk, path, "create", async (file) => {
     await file.write([bytes], 0);
     await file.truncate(bytes.length);
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /**
@@ -37,14 +41,11 @@ export async function writeWhole(disk: Disk, path: string, bytes: Uint8Array): P
  */
 export async function replaceFile(disk: Disk, directory: string, name: string, bytes: Uint8Array): Promise<void> {
   const path = `${directory}/${name}`;
-  const file = await disk.open(`${path}.tmp`, "create");
-  try {
+  await withFile(disk, `${path}.tmp`, "create", async (file) => {
     await file.truncate(0);
     await file.write([bytes], 0);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
   await disk.rename(`${path}.tmp`, path);
   await disk.syncDirectory(directory);
 }

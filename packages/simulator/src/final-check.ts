@@ -36,43 +36,35 @@ export interface FinalCheckOptions {
 /** Reads all records at the end of a run and checks them against the history of what clients sent and read. */
 export async function checkHistory(options: FinalCheckOptions): Promise<{ history: CheckedHistory; anomalies: Anomaly[] }> {
   const { recorder, invariants, acknowledgesUnsynced } = options;
-  const ottla = connect(options.cluster, options.trace, "judge"); // "judge" is the client id
-  try {
-    const drains = await drain(ottla, options);
-    // The invariants identify a partition by `log`, which is `topicId-index`. The history identifies it by a number that `recorder` assigns
-    // across all topics.
-    const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
-      ...rest,
-      partition: recorder.partitionNumber(invariants.nameOf(log)),
-    });
-    // Clients may have seen records that the run was allowed to lose or has damaged. The events are adjusted so that these do not count as
-    // anomalies.
-    const lost = acknowledgesUnsynced ? invariants.electionLosses.map(withPartitionNumber) : [];
-    const damaged = options.damagedRanges.map(withPartitionNumber);
-    const events = withoutDamaged(withoutLostRecords(recorder.events, lost), damaged);
-    const history = { events, drains, dumps: dumpsOf(options) };
-    // The checks write a position as partition number and offset, such as 3@17. The report shows the partition's name instead: orders-2@17.
-    const withPartitionNames = (text: string): string =>
-      text.replaceAll(/\b(\d+)@/g, (_, number: string) => `${recorder.nameOf(Number(number))}@`);
-    const anomalies = [...check(events, drains, history.dumps), ...refusalAnomalies(drains, damaged)];
-    return { history, anomalies: anomalies.map(({ kind, text }) => ({ kind, text: withPartitionNames(text) })) };
-  } finally {
-    await ottla.close();
-  }
+  await using ottla = connect(options.cluster, options.trace, "judge"); // "judge" is the client id
+  const drains = await drain(ottla, options);
+  // The invariants identify a partition by `log`, which is `topicId-index`. The history identifies it by a number that `recorder` assigns
+  // across all topics.
+  const withPartitionNumber = <T extends { readonly log: string }>({ log, ...rest }: T) => ({
+    ...rest,
+    partition: recorder.partitionNumber(invariants.nameOf(log)),
+  });
+  // Clients may have seen records that the run was allowed to lose or has damaged. The events are adjusted so that these do not count as
+  // anomalies.
+  const lost = acknowledgesUnsynced ? invariants.electionLosses.map(withPartitionNumber) : [];
+  const damaged = options.damagedRanges.map(withPartitionNumber);
+  const events = withoutDamaged(withoutLostRecords(recorder.events, lost), damaged);
+  const history = { events, drains, dumps: dumpsOf(options) };
+  // The checks write a position as partition number and offset, such as 3@17. The report shows the partition's name instead: orders-2@17.
+  const withPartitionNames = (text: string): string =>
+    text.replaceAll(/\b(\d+)@/g, (_, number: string) => `${recorder.nameOf(Number(number))}@`);
+  const anomalies = [...check(events, drains, history.dumps), ...refusalAnomalies(drains, damaged)];
+  return { history, anomalies: anomalies.map(({ kind, text }) => ({ kind, text: withPartitionNames(text) })) };
 }
 
 /** Reads the committed values of a topic, in order, by partition. */
 export async function readResults(cluster: Cluster, trace: Trace, topic: string): Promise<string[][]> {
-  const ottla = connect(cluster, trace, "judge-of-results");
-  try {
-    const results: string[][] = [];
-    await using consumer = ottla.consumer({ assign: [{ topic, offset: "beginning" }], until: "end" });
-    for await (const { partition, records } of consumer.batches())
-      (results[partition] ??= []).push(...records.map(({ value }) => Buffer.from(value ?? "").toString()));
-    return Array.from(results, (values) => values ?? []);
-  } finally {
-    await ottla.close();
-  }
+  await using ottla = connect(cluster, trace, "judge-of-results");
+  const results: string[][] = [];
+  await using consumer = ottla.consumer({ assign: [{ topic, offset: "beginning" }], until: "end" });
+  for await (const { partition, records } of consumer.batches())
+    (results[partition] ??= []).push(...records.map(({ value }) => Buffer.from(value ?? "").toString()));
+  return Array.from(results, (values) => values ?? []);
 }
 
 /**

@@ -395,17 +395,13 @@ class Simulation {
 
   async #createTopics(partitions: number): Promise<void> {
     const clientId = "judge";
-    const ottla = connect(this.#cluster, this.#trace, clientId);
-    try {
-      await ottla.admin().createTopic({ name: TOPIC, partitions });
-      await ottla.admin().createTopic({ name: TABLE_TOPIC, partitions: 1, configs: tableSettings });
-      await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: fastCleanerSettings }]);
-      if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
-      if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
-      if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = connect(this.#cluster, this.#trace, clientId);
+    await ottla.admin().createTopic({ name: TOPIC, partitions });
+    await ottla.admin().createTopic({ name: TABLE_TOPIC, partitions: 1, configs: tableSettings });
+    await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: fastCleanerSettings }]);
+    if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
+    if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
+    if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
   }
 
   /** Reads everything and checks the whole history. */
@@ -453,12 +449,8 @@ class Simulation {
 
   async #checkTable(): Promise<void> {
     const clientId = "judge-of-table";
-    const ottla = connect(this.#cluster, this.#trace, clientId);
-    try {
-      this.#findings.push(...(await this.#table.check(ottla)));
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = connect(this.#cluster, this.#trace, clientId);
+    this.#findings.push(...(await this.#table.check(ottla)));
   }
 
   #addFinding(error: unknown): void {

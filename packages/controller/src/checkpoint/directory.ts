@@ -1,6 +1,6 @@
 import type { FactKey, Fact } from "@ottla/metadata";
 import { join } from "node:path";
-import type { Disk, Host, Store, StoreOperation } from "@ottla/host";
+import { type Disk, type Host, type Store, type StoreOperation, withFile } from "@ottla/host";
 import { encodeFact } from "../state/facts.ts";
 import { encodeHeader, HEADER_KEY, type CheckpointHeader } from "./header.ts";
 import { loadCheckpoint, readHeader, type Loaded } from "./load.ts";
@@ -160,12 +160,9 @@ async function checkReadable(disk: Disk, directory: string): Promise<void> {
   const into = new Uint8Array(READ_BYTES);
   for (const name of await disk.list(directory)) {
     if (name === LOCK_FILE) continue;
-    const file = await disk.open(join(directory, name), "read");
-    try {
+    await withFile(disk, join(directory, name), "read", async (file) => {
       // The bytes are discarded. A read that does not fill the buffer has reached the end of the file.
       for (let at = 0, read = READ_BYTES; read === READ_BYTES; at += read) read = await file.read(into, at);
-    } finally {
-      await file.close();
-    }
+    });
   }
 }

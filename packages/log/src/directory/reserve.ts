@@ -1,4 +1,4 @@
-import { type Disk, type DiskFile, isMissing } from "@ottla/host";
+import { type Disk, isMissing, withFile } from "@ottla/host";
 import { isDiskFull } from "../errors.ts";
 
 const NAME = "reserve.space";
@@ -27,12 +27,7 @@ export class Reserve {
   static async open(disk: Disk, directory: string): Promise<Reserve> {
     const path = `${directory}/${NAME}`;
     try {
-      const file = await disk.open(path, "read");
-      try {
-        return new Reserve(disk, path, await file.size());
-      } finally {
-        await file.close();
-      }
+      return new Reserve(disk, path, await withFile(disk, path, "read", (file) => file.size()));
     } catch (error) {
       if (isMissing(error)) return new Reserve(disk, path, 0);
       throw error;
@@ -49,7 +44,7 @@ export class Reserve {
     return this.#exclusive(async () => {
       if (this.#bytes === 0) return false;
       const left = Math.max(0, this.#bytes - PART_BYTES);
-      await this.#change(async (file) => {
+      await withFile(this.#disk, this.#path, "create", async (file) => {
         await file.truncate(left);
         this.#bytes = left;
       });
@@ -61,7 +56,7 @@ export class Reserve {
   fill(): Promise<void> {
     return this.#exclusive(async () => {
       try {
-        await this.#change(async (file) => {
+        await withFile(this.#disk, this.#path, "create", async (file) => {
           const part = new Uint8Array(PART_BYTES);
           for (; this.#bytes < RESERVE_BYTES; this.#bytes += PART_BYTES) await file.write([part], this.#bytes);
         });
@@ -69,15 +64,6 @@ export class Reserve {
         if (!isDiskFull(error)) throw error;
       }
     });
-  }
-
-  async #change(work: (file: DiskFile) => Promise<void>): Promise<void> {
-    const file = await this.#disk.open(this.#path, "create");
-    try {
-      await work(file);
-    } finally {
-      await file.close();
-    }
   }
 
   #exclusive<T>(work: () => Promise<T>): Promise<T> {

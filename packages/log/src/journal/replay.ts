@@ -1,4 +1,4 @@
-import { forEachConcurrently, pushTo, readWhole } from "@ottla/host";
+import { forEachConcurrently, pushTo, readWhole, withFile } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { isDiskFull } from "../errors.ts";
 import { backUpDamagedFile } from "../log/damaged-file.ts";
@@ -43,13 +43,10 @@ export async function replayJournal(resources: DirectoryResources): Promise<void
   }
 
   for (const { name, isDamaged } of files) {
-    const file = await disk.open(`${path}/${name}`, "create");
-    try {
+    await withFile(disk, `${path}/${name}`, "create", async (file) => {
       if (isDamaged || states.damaged) await backUpDamagedFile(resources, file, file.path, await file.size());
       await emptyJournalFile(name, file, marks);
-    } finally {
-      await file.close();
-    }
+    });
   }
 }
 

@@ -1,4 +1,4 @@
-import type { DiskFile } from "@ottla/host";
+import { type DiskFile, withFile } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 
 const CHUNK_BYTES = 1 << 20;
@@ -8,8 +8,7 @@ export async function backUpDamagedFile(resources: DirectoryResources, from: Dis
   const copy = `${path}.damaged`;
   try {
     if (await resources.disk.exists(copy)) return;
-    const to = await resources.disk.open(copy, "create-new");
-    try {
+    await withFile(resources.disk, copy, "create-new", async (to) => {
       const chunk = new Uint8Array(Math.min(CHUNK_BYTES, sizeBytes));
       for (let at = 0; at < sizeBytes;) {
         const read = await from.read(chunk.subarray(0, Math.min(chunk.length, sizeBytes - at)), at);
@@ -18,9 +17,7 @@ export async function backUpDamagedFile(resources: DirectoryResources, from: Dis
         at += read;
       }
       await to.sync();
-    } finally {
-      await to.close();
-    }
+    });
   } catch (error) {
     resources.logger.warn(
       { err: error, path: copy },

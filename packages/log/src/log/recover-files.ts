@@ -1,4 +1,4 @@
-import { isMissing, removeIfExists } from "@ottla/host";
+import { isMissing, removeIfExists, withFile } from "@ottla/host";
 import type { Mark } from "../directory/mark.ts";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
@@ -29,12 +29,7 @@ export async function measureSegment(
   base: number,
 ): Promise<{ path: string; bytes: number }> {
   const path = `${directory}/${segmentName(base)}`;
-  const file = await resources.disk.open(path, "read");
-  try {
-    return { path, bytes: await file.size() };
-  } finally {
-    await file.close();
-  }
+  return { path, bytes: await withFile(resources.disk, path, "read", (file) => file.size()) };
 }
 
 export async function removeSegments(resources: DirectoryResources, directory: string, bases: readonly number[]): Promise<void> {

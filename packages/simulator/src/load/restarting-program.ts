@@ -71,12 +71,8 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
 
   protected async connect(clientId: string, use: (ottla: Ottla) => Promise<void>): Promise<void> {
     const { host, access, trace, requestTimeoutMs = 10_000 } = this.options;
-    const ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs });
-    try {
-      await use(ottla);
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs });
+    await use(ottla);
   }
 
   /** Counts an error and waits a moment. */

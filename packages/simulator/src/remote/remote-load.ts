@@ -240,12 +240,8 @@ export class RemoteLoad {
   }
 
   async #withClient<T>(work: (ottla: Ottla) => Promise<T>): Promise<T> {
-    const ottla = connect(this.#options.cluster, this.#options.trace, "judge-of-remote");
-    try {
-      return await work(ottla);
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = connect(this.#options.cluster, this.#options.trace, "judge-of-remote");
+    return await work(ottla);
   }
 }
 

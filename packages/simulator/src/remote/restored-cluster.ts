@@ -117,16 +117,12 @@ export class RestoredCluster {
     await this.#restore();
     for (const { nodeId } of cluster.machines) await cluster.start(nodeId);
     await this.#untilWhole();
-    const ottla = connect(cluster, trace, "judge");
-    try {
-      await this.#checkRecords(ottla);
-      await this.#checkGroups(ottla);
-      const findings = [...(await this.#checkHistory(ottla))];
-      if (scenario.streams > 0 && streams !== null) findings.push(...(await streams.continueIn(cluster, this.#driver.clock)));
-      return findings.map(({ kind, text }) => ({ kind: "B13", text: `B13: after the restore, ${kind}: ${text}` }));
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = connect(cluster, trace, "judge");
+    await this.#checkRecords(ottla);
+    await this.#checkGroups(ottla);
+    const findings = [...(await this.#checkHistory(ottla))];
+    if (scenario.streams > 0 && streams !== null) findings.push(...(await streams.continueIn(cluster, this.#driver.clock)));
+    return findings.map(({ kind, text }) => ({ kind: "B13", text: `B13: after the restore, ${kind}: ${text}` }));
   }
 
   /** Restores onto a random node. A power failure may interrupt the first attempt, and one follows the last. */

@@ -139,12 +139,8 @@ export class StreamsLoad {
   }
 
   async #withClient<T>(work: (ottla: Ottla) => Promise<T>): Promise<T> {
-    const ottla = connect(this.#options.cluster, this.#options.trace, "judge-of-streams");
-    try {
-      return await work(ottla);
-    } finally {
-      await ottla.close();
-    }
+    await using ottla = connect(this.#options.cluster, this.#options.trace, "judge-of-streams");
+    return await work(ottla);
   }
 }
 

@@ -1,4 +1,4 @@
-import { DiskError, type Disk, type Logger } from "@ottla/host";
+import { DiskError, type Disk, type Logger, replaceFile, withFile } from "@ottla/host";
 import { type Log, LogDamagedError, type LogDirectory } from "@ottla/log";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
@@ -86,32 +86,17 @@ export class ProducerSnapshotFiles {
       throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
     await this.#disk.makeDirectory(log.directory);
     // `withReserve` lets the write use reserved space if the disk is full.
-    await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
+    await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
   }
 
   async #write(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await log.whenWritten(offset);
     // On a full disk, batches must be deleted to free space, but only those that a snapshot covers may be. So this write may use the
     // reserved space.
-    await this.#directory.withReserve(() => this.#writeFile(log.directory, offset, bytes));
+    await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
     this.#newestOffset = offset;
     const offsets = offsetsOf(await this.#names(log.directory));
     for (const old of offsets.slice(SNAPSHOTS_KEPT)) await this.#disk.remove(snapshotPath(log.directory, old));
-  }
-
-  async #writeFile(directory: string, offset: number, bytes: Uint8Array): Promise<void> {
-    const path = snapshotPath(directory, offset);
-    const temporary = `${path}${TEMPORARY}`;
-    const file = await this.#disk.open(temporary, "create");
-    try {
-      await file.truncate(0);
-      await file.write([bytes], 0);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await this.#disk.rename(temporary, path);
-    await this.#disk.syncDirectory(directory);
   }
 
   async #newestSnapshot(log: Log): Promise<{ producers: Producers; offset: number }> {
@@ -163,17 +148,18 @@ function offsetsOf(names: readonly string[]): number[] {
 }
 
 function snapshotPath(directory: string, offset: number): string {
-  return `${directory}/${String(offset).padStart(20, "0")}${SUFFIX}`;
+  return `${directory}/${snapshotName(offset)}`;
+}
+
+function snapshotName(offset: number): string {
+  return `${String(offset).padStart(20, "0")}${SUFFIX}`;
 }
 
 async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {
-  const file = await disk.open(path, "read");
-  try {
+  return await withFile(disk, path, "read", async (file) => {
     const bytes = new Uint8Array(await file.size());
     const read = await file.read(bytes, 0);
     if (read < bytes.length) throw new DiskError("read", path, "EIO");
     return bytes;
-  } finally {
-    await file.close();
-  }
+  });
 }
