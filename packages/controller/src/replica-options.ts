@@ -1,28 +1,16 @@
-import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
 import type { Change, MetadataVersions } from "@ottla/metadata";
 import type { pb, Uuid } from "@ottla/protocol";
-import type { NodeConfig } from "@ottla/settings";
-import type { Peer, Suspension } from "@ottla/quorum";
+import type { Suspension } from "@ottla/quorum";
+import type { ControllerOptions } from "./controller-options.ts";
 import type { DigestMismatch } from "./state/digest.ts";
 
 /** The options of `Replica.open`. A replica is one controller's Raft node together with its copy of the replicated state. */
-export interface ReplicaOptions {
-  readonly host: Host;
-  readonly config: NodeConfig;
-  readonly nodeId: number;
-  readonly directory: string;
+export interface ReplicaOptions extends Omit<ControllerOptions, "version"> {
   readonly directoryId: Uuid;
   /** The cluster id that is stored in the data directory; null if there is none yet. */
   readonly clusterId: string | null;
   /** The range of metadata.version that this node supports. */
   readonly metadataVersions: MetadataVersions;
-  readonly logger: Logger;
-  /** Called for errors after which the process must exit, such as a failed sync. */
-  onFatal(error: Error): void;
-  /** The address at which other nodes reach this node. */
-  nodeAddress(): Address;
-  /** Opens a session (a two-way stream) to a service of another controller. */
-  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** The directory of a checkpoint that led to a wrong state and must not be used, or null. */
   readonly badCheckpoint: string | null;
 }

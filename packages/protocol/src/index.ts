@@ -15,6 +15,7 @@ export {
   correctMaxTimestamp,
   countRecords,
   readBatchHeader,
+  tryReadBatchHeader,
   setBaseOffset,
   setLeaderEpoch,
   stampAppendTime,

@@ -55,6 +55,11 @@ export class NetworkError extends Error {
   }
 }
 
+/** The error with which a service refuses to open a session. */
+export function sessionRejection(code: string, message: string): NetworkError {
+  return new NetworkError({ kind: "rejected", code, message });
+}
+
 /** The certificate and key of one side of a TLS connection, and the authorities that it trusts. */
 export interface TlsKeys {
   /** Certificate chain and private key in PEM. */

@@ -28,3 +28,4 @@ export { testConfig } from "./test-config.ts";
 export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./topic-name.ts";
 export type { TopicSettings } from "./topic-settings.ts";
 export { checkTopicConfig, initialClusterSettings, mergeTopicSettings, topicSettings } from "./topic.ts";
+export { splitList } from "./setting-types.ts";

@@ -1,25 +1,15 @@
-import type { Address, Attributes, Clock, Logger, Service, Session, Timer } from "@ottla/host";
+import type { Clock, Service, Timer } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { Follower } from "../partition/follower/follower.ts";
 import type { InSyncProposal } from "../partition/leader/in-sync.ts";
-import type { Partition } from "../partition/partition.ts";
 import type { PartitionPeers } from "../partition/environment.ts";
-import { LeaderLinks } from "./follower/leaders.ts";
+import { LeaderLinks, type LeaderLinksOptions } from "./follower/leaders.ts";
 import { TruncationReporter } from "./follower/truncations.ts";
-import { FollowerSessions } from "./leader/followers.ts";
+import { FollowerSessions, type FollowerSessionsOptions } from "./leader/followers.ts";
 import { InSyncChanges } from "./leader/in-sync-changes.ts";
 
-export interface ReplicationOptions {
-  readonly nodeId: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly image: ClusterImage;
-  /** Looks up this broker's replica of a partition. */
-  find(topicId: Uuid, index: number): Partition | undefined;
-  /** The attributes with which this broker identifies itself to other nodes. */
-  attributes(): Attributes;
-  dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+export interface ReplicationOptions extends FollowerSessionsOptions, LeaderLinksOptions {
   /** Whether the controllers have been silent for so long that this broker may have been fenced. */
   controllersLost(): boolean;
   /** Sends proposed ISR changes to the controllers. */

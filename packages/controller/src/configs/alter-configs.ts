@@ -1,4 +1,5 @@
 import { pb, ProtocolError } from "@ottla/protocol";
+import { splitList } from "@ottla/settings";
 import { type ConfigTarget, findTarget } from "./config-target.ts";
 import type { Context } from "../commands/context.ts";
 import { updateEligibleReplicas } from "../partitions/elections.ts";
@@ -95,11 +96,4 @@ function settingOf(target: ConfigTarget, name: string): pb.DescribedConfig {
   if (setting === undefined) target.check(name, "");
   if (setting === undefined) throw new ProtocolError("INVALID_CONFIG", `This resource has no setting "${name}"`);
   return setting;
-}
-
-function splitList(text: string): string[] {
-  return text
-    .split(",")
-    .map((item) => item.trim())
-    .filter((item) => item !== "");
 }

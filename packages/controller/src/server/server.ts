@@ -1,18 +1,9 @@
-import {
-  NetworkError,
-  type Attributes,
-  type Host,
-  type Logger,
-  type Metric,
-  type ObjectStore,
-  type Session,
-  type Timer,
-} from "@ottla/host";
+import { type Attributes, type Metric, type Session, sessionRejection, type Timer } from "@ottla/host";
 import { type Change, type MetadataVersions, isClusterRecord } from "@ottla/metadata";
 import { type pb, services } from "@ottla/protocol";
-import { groupConfig, initialUsers, type NodeConfig } from "@ottla/settings";
+import { groupConfig, initialUsers } from "@ottla/settings";
 import { InitialUsers } from "../access/initial-users.ts";
-import { Backup } from "../backup/backup.ts";
+import { Backup, type BackupOptions } from "../backup/backup.ts";
 import type { Replica } from "../replica.ts";
 import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
@@ -45,14 +36,8 @@ const IDLE_TICK_MS = 500;
  */
 const PUBLISH_INDEX_MS = 100;
 
-export interface ServerOptions {
-  readonly host: Host;
-  readonly logger: Logger;
-  readonly config: NodeConfig;
-  readonly nodeId: number;
+export interface ServerOptions extends BackupOptions {
   readonly metadataVersions: MetadataVersions;
-  /** Null without remote.storage.url. */
-  readonly store: ObjectStore | null;
 }
 
 /**
@@ -178,7 +163,7 @@ export class Server {
     if (session.service === services.session) void this.#serveBroker(session, brokerId);
     else if (session.service === services.metadata)
       void this.#publisher.serve(session, brokerId, (index) => this.#recordAppliedIndex(brokerId, index));
-    else throw new NetworkError({ kind: "rejected", code: "INVALID_REQUEST", message: `Controllers have no service ${session.service}` });
+    else throw sessionRejection("INVALID_REQUEST", `Controllers have no service ${session.service}`);
     return {};
   }
 
@@ -326,10 +311,6 @@ function brokerIdOf(attributes: Attributes): number {
   const text = attributes["ottla-node-id"] ?? "";
   const nodeId = Number(text);
   if (text === "" || !Number.isSafeInteger(nodeId) || nodeId < 0)
-    throw new NetworkError({
-      kind: "rejected",
-      code: "INVALID_REQUEST",
-      message: `A session needs ottla-node-id, the dialling node's id, not "${text}"`,
-    });
+    throw sessionRejection("INVALID_REQUEST", `A session needs ottla-node-id, the dialling node's id, not "${text}"`);
   return nodeId;
 }

@@ -1,5 +1,5 @@
 import { type Disk, type DiskFile, isMissing } from "@ottla/host";
-import { type BatchHeader, emptyBatch, ProtocolError, readBatchHeader } from "@ottla/protocol";
+import { type BatchHeader, emptyBatch, readBatchHeader, tryReadBatchHeader } from "@ottla/protocol";
 import type { DamageRange } from "../log/damage.ts";
 import type { EpochCache } from "../log/epoch-cache.ts";
 import { claimedSize, verifyBatch } from "../segment/verify.ts";
@@ -92,7 +92,7 @@ export class SegmentSource {
       // The header of a batch has 61 bytes.
       const head = await this.#window.readAt(this.#position, 61);
       if (head === null) return;
-      const header = headerOf(head);
+      const header = tryReadBatchHeader(head);
       if (header === null || header.baseOffset !== this.#offset || header.lastOffset >= offset) return;
       this.#offset = header.lastOffset + 1;
       this.#position += header.sizeBytes;
@@ -136,14 +136,5 @@ export class SegmentSource {
 
   #unreadable(why: string): UnreadableSegmentError {
     return new UnreadableSegmentError(`Byte ${this.#position} of ${this.#file.path}, offset ${this.#offset}: ${why}`);
-  }
-}
-
-function headerOf(bytes: Uint8Array): BatchHeader | null {
-  try {
-    return readBatchHeader(bytes);
-  } catch (error) {
-    if (error instanceof ProtocolError) return null;
-    throw error;
   }
 }

@@ -7,6 +7,7 @@ import {
   type Network,
   NetworkError,
   type Session,
+  sessionRejection,
 } from "@ottla/host";
 import { formatAddress, services } from "@ottla/protocol";
 import { NODE_FRAME_BYTES } from "../listeners/node-listeners.ts";
@@ -94,7 +95,7 @@ async function dialWithTls(network: Network, address: Address, service: string, 
     return session;
   }
   session.close({ code: "CLUSTER_AUTHORIZATION_FAILED", message: text });
-  throw new NetworkError({ kind: "rejected", code: "CLUSTER_AUTHORIZATION_FAILED", message: text });
+  throw sessionRejection("CLUSTER_AUTHORIZATION_FAILED", text);
 }
 
 function warnOfRefusal({ warn, required }: NodeTls, address: Address, why: string): void {
@@ -115,5 +116,5 @@ function explainWrongListener(error: unknown, address: Address, expected: number
   if (code !== "UNIMPLEMENTED" && !message.includes("Protocol error")) return error;
   const whose = expected === null ? "a node" : `node ${expected}`;
   const text = `${formatAddress(address)} is not a listener for nodes; use the node.listeners address of ${whose}, port 9095 by default`;
-  return new NetworkError({ kind: "rejected", code: "UNSUPPORTED_ENDPOINT_TYPE", message: text });
+  return sessionRejection("UNSUPPORTED_ENDPOINT_TYPE", text);
 }

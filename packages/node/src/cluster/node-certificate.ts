@@ -1,4 +1,4 @@
-import { NetworkError, type PeerCertificate } from "@ottla/host";
+import { type PeerCertificate, sessionRejection } from "@ottla/host";
 import { services } from "@ottla/protocol";
 
 /**
@@ -32,9 +32,5 @@ export function checkNodeCertificate(certificate: PeerCertificate | null, nodeId
   // Only controllers dial the Raft service. Any other service may be dialled by a broker.
   const why = certificateProblem(certificate, nodeId, service === services.raft);
   if (why === null) return;
-  throw new NetworkError({
-    kind: "rejected",
-    code: "CLUSTER_AUTHORIZATION_FAILED",
-    message: `The peer claims to be node ${nodeId}, but ${why}`,
-  });
+  throw sessionRejection("CLUSTER_AUTHORIZATION_FAILED", `The peer claims to be node ${nodeId}, but ${why}`);
 }

@@ -1,4 +1,4 @@
-import { NetworkError, type Service, type Session } from "@ottla/host";
+import { type Service, type Session, sessionRejection } from "@ottla/host";
 
 /**
  * Services for a listener that opens before the broker or controller that implements them exists. They refuse with BROKER_NOT_AVAILABLE
@@ -18,8 +18,7 @@ export class LateServices {
 
   #accept(name: string, session: Session): ReturnType<Service["accept"]> {
     const service = this.#real.get(name);
-    if (!service)
-      throw new NetworkError({ kind: "rejected", code: "BROKER_NOT_AVAILABLE", message: "This node is still starting; try again" });
+    if (!service) throw sessionRejection("BROKER_NOT_AVAILABLE", "This node is still starting; try again");
     return service.accept(session);
   }
 }
@@ -29,7 +28,7 @@ export function rejectMisdirected(names: readonly string[], message: () => strin
   return names.map((name) => ({
     name,
     accept() {
-      throw new NetworkError({ kind: "rejected", code: "UNSUPPORTED_ENDPOINT_TYPE", message: message() });
+      throw sessionRejection("UNSUPPORTED_ENDPOINT_TYPE", message());
     },
   }));
 }

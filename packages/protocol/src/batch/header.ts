@@ -47,6 +47,16 @@ export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   return readHeader(dataView(bytes), at);
 }
 
+/** The header of a batch; null if it cannot be read. */
+export function tryReadBatchHeader(bytes: Uint8Array): BatchHeader | null {
+  try {
+    return readBatchHeader(bytes);
+  } catch (error) {
+    if (error instanceof ProtocolError) return null;
+    throw error;
+  }
+}
+
 /** The same as {@link readBatchHeader} when the 61 bytes are known to be present. */
 export function readHeader(view: DataView, at: number): BatchHeader {
   const magic = view.getInt8(at + field.magic);

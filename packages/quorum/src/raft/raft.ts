@@ -65,12 +65,7 @@ export class Raft {
   /** The voters and learners that this leader sends entries to; empty on other nodes. */
   get followers(): readonly FollowerStatus[] {
     const followers = this.#core.leadership?.followers.values() ?? [];
-    return Array.from(followers, ({ peer, matchIndex, silentTicks, state }) => ({
-      peer,
-      matchIndex,
-      silentTicks,
-      awaitsSnapshot: state === "snapshot",
-    }));
+    return Array.from(followers, ({ peer, matchIndex, silentTicks }) => ({ peer, matchIndex, silentTicks }));
   }
 
   /**

@@ -201,8 +201,6 @@ export interface FollowerStatus {
   readonly matchIndex: number;
   /** Ticks since the follower last answered. */
   readonly silentTicks: number;
-  /** Whether the follower waits for a snapshot. */
-  readonly awaitsSnapshot: boolean;
 }
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";

@@ -1,5 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { NetworkError, type Attributes, type DialTls, type Listener, type ListenTls, type Network, type Session } from "../network.ts";
+import {
+  NetworkError,
+  type Attributes,
+  type DialTls,
+  type Listener,
+  type ListenTls,
+  type Network,
+  type Session,
+  sessionRejection,
+} from "../network.ts";
 
 const MIB = 1 << 20;
 const SERVICE = "test.v1.Test/Stream";
@@ -158,7 +167,7 @@ export function networkContract(name: string, open: () => Machines): void {
     test("a service that refuses a session says why", async () => {
       await using fixture = await startListener({
         accept: () => {
-          throw new NetworkError({ kind: "rejected", code: "WRONG_NODE", message: "this is node 7" });
+          throw sessionRejection("WRONG_NODE", "this is node 7");
         },
       });
       await expect(fixture.dial()).rejects.toMatchObject({ reason: { kind: "rejected", code: "WRONG_NODE", message: "this is node 7" } });

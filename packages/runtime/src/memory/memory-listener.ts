@@ -58,10 +58,6 @@ export function addressText({ host, port }: Address): string {
   return `${host}:${port}`;
 }
 
-export function rejection(code: string, message: string): NetworkError {
-  return new NetworkError({ kind: "rejected", code, message });
-}
-
 export function cannotListen(at: Address, kind: "refused" | "unreachable", code: string, why: string): NetworkError {
   return new NetworkError({ kind, code, message: `Cannot listen on ${addressText(at)}: ${why} (${code})` });
 }

@@ -15,12 +15,13 @@ import {
   NetworkError,
   type Service,
   type Session,
+  sessionRejection,
   speaksHttp2Error,
 } from "../network.ts";
 import type { ManualClock } from "./manual-clock.ts";
 import { BYTE_STREAM_SERVICE, MemoryFramedConnection } from "./memory-framed.ts";
 import { MemoryLink } from "./memory-link.ts";
-import { addressText, cannotListen, ListenerRegistry, MemoryListener, rejection } from "./memory-listener.ts";
+import { addressText, cannotListen, ListenerRegistry, MemoryListener } from "./memory-listener.ts";
 import { MemoryWire, type NetworkFault } from "./memory-wire.ts";
 
 /** How long peers take to notice that a machine has gone silent. It stands for the timeout of real keepalives. */
@@ -73,10 +74,10 @@ export class MemoryNetwork implements Network {
     const listener = await this.#findListener(peer, signal);
     const { machine, options } = listener;
     const offered = listener.services.get(service);
-    if (offered === undefined) throw rejection("UNIMPLEMENTED", `there is no ${service} here`);
+    if (offered === undefined) throw sessionRejection("UNIMPLEMENTED", `there is no ${service} here`);
     // Health checks (`forProbes`) are exempt from the limit.
     if (listener.links.size >= options.maxSessions && !offered.forProbes) {
-      throw rejection(
+      throw sessionRejection(
         "RESOURCE_EXHAUSTED",
         `${name} has ${options.maxSessions} sessions, which is its limit; close some or raise max.connections`,
       );
@@ -93,7 +94,7 @@ export class MemoryNetwork implements Network {
     const answer = accepted instanceof Promise ? await accepted : accepted;
     if ("refused" in answer) {
       serverSession.end({ kind: "closed-here", message: answer.refused.message });
-      throw rejection(answer.refused.code, answer.refused.message);
+      throw sessionRejection(answer.refused.code, answer.refused.message);
     }
     link.dialling.session.attributes = answer.attributes;
     listener.links.add(link);
@@ -141,7 +142,7 @@ export class MemoryNetwork implements Network {
       accept: (session) => {
         if (connections === options.maxConnections) {
           options.onConnectionLimit(session.peer);
-          throw rejection("RESOURCE_EXHAUSTED", `the limit of ${connections} connections is reached`);
+          throw sessionRejection("RESOURCE_EXHAUSTED", `the limit of ${connections} connections is reached`);
         }
         connections++;
         void session.closed.then(() => connections--);

@@ -1,5 +1,6 @@
 import type { DialledConnection, Frame, FramedConnection, Reason, Session } from "@ottla/host";
 import type { MessageFlow } from "./message-flow.ts";
+import { intercepted } from "./request-frames.ts";
 
 /** Sends the messages of one connection in order, holding each back while `flow` is interrupted or delayed. */
 class Outbox {
@@ -66,21 +67,11 @@ export function heldSession(session: Session, flow: MessageFlow): Session {
 /** Wraps the connection of a Kafka client, so that its messages are held back while `flow` is interrupted or delayed. */
 export function heldConnection(connection: FramedConnection, flow: MessageFlow): FramedConnection {
   const outbox = new Outbox(flow, (frame) => connection.send(frame));
-  const { peer, local, remote, certificate } = connection;
-  return {
-    peer,
-    local,
-    remote,
-    certificate,
-    get arriving() {
-      return connection.arriving;
-    },
+  return intercepted(connection, {
     frames: heldFrames(connection.frames, flow),
     closed: heldClose(connection.closed, flow),
     send: (frame) => outbox.send(frame),
-    limitFrames: (bytes) => connection.limitFrames(bytes),
-    close: (reason) => connection.close(reason),
-  };
+  });
 }
 
 /** The same for the client's side of the connection. */

@@ -37,8 +37,12 @@ export function correlationIdOf([head]: Frame): number {
 }
 
 /** The same connection, with other requests for the broker and another way for its responses. */
-export function intercepted(connection: FramedConnection, { frames, send }: Pick<FramedConnection, "frames" | "send">): FramedConnection {
-  const { peer, local, remote, certificate, closed } = connection;
+export function intercepted(
+  connection: FramedConnection,
+  replaced: Partial<Pick<FramedConnection, "closed">> & Pick<FramedConnection, "frames" | "send">,
+): FramedConnection {
+  const { frames, send, closed = connection.closed } = replaced;
+  const { peer, local, remote, certificate } = connection;
   return {
     peer,
     local,

@@ -7,10 +7,10 @@ import {
   NetworkError,
   type Service,
   type Session,
+  sessionRejection,
 } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { services } from "@ottla/protocol";
-import { sessionRejection } from "./handshake.ts";
 import { type RelayedClient, relayedAttributes } from "./relayed-client.ts";
 
 /**

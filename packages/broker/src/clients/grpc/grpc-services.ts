@@ -1,4 +1,4 @@
-import type { Attributes, Clock, Service } from "@ottla/host";
+import { type Attributes, type Clock, type Service, sessionRejection } from "@ottla/host";
 import { ProtocolError, services } from "@ottla/protocol";
 import { configOfListener } from "@ottla/settings";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
@@ -7,7 +7,7 @@ import type { Identity } from "../../authentication/identity.ts";
 import type { AuthSession, ClientIdentity, ClientProtocol, HandlerComponents, Transport } from "../client-protocol.ts";
 import { call } from "./call.ts";
 import { fetch } from "./fetch.ts";
-import { dialledAddress, negotiateVersion, sessionRejection, requireNode } from "./handshake.ts";
+import { dialledAddress, negotiateVersion, requireNode } from "./handshake.ts";
 import { identify } from "./identify.ts";
 import { produce } from "./produce.ts";
 import { parseRelayedClient, relayedTransport } from "./relayed-client.ts";

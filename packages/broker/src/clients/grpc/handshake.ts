@@ -1,4 +1,4 @@
-import { type Address, type Attributes, NetworkError } from "@ottla/host";
+import { type Address, type Attributes, sessionRejection } from "@ottla/host";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
 
 /** Picks the highest protocol version that both sides speak.
@@ -36,9 +36,4 @@ export function dialledAddress(attributes: Attributes): Address | null {
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(attributes[":authority"] ?? "");
   const host = match?.[1] ?? match?.[2];
   return match === null || host === undefined ? null : { host, port: Number(match[3]) };
-}
-
-/** The error with which a broker refuses to open a session. */
-export function sessionRejection(code: string, message: string): NetworkError {
-  return new NetworkError({ kind: "rejected", code, message });
 }

@@ -1,9 +1,8 @@
-import type { Session } from "@ottla/host";
+import { type Session, sessionRejection } from "@ottla/host";
 import { hostOf } from "../../operations/context.ts";
 import type { Authentication } from "../../authentication/authentication.ts";
 import { AuthenticationFailed } from "../../authentication/failure.ts";
 import type { Identity } from "../../authentication/identity.ts";
-import { sessionRejection } from "./handshake.ts";
 
 /**
  * Authenticates the client of a session. Returns a promise only if the client sends a password or a token, because those take time to

@@ -1,7 +1,6 @@
-import type { Attributes, Session } from "@ottla/host";
+import { type Attributes, type Session, sessionRejection } from "@ottla/host";
 import type { Identity } from "../../authentication/identity.ts";
 import type { Transport } from "../client-protocol.ts";
-import { sessionRejection } from "./handshake.ts";
 
 /** A client that is connected to another broker, over HTTP for example, and whose requests that broker relays after authenticating it. */
 export interface RelayedClient {

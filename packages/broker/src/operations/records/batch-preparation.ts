@@ -11,6 +11,7 @@ import {
   RecordCheck,
   type RecordTimes,
   type SchemaIdScan,
+  tryReadBatchHeader,
   validateBatch,
 } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
@@ -114,7 +115,7 @@ export class BatchPreparation {
   /** @returns null if the batch needs `#prepare` */
   #tryPrepareInline(partition: Partition, batch: Uint8Array, arrival: number): Preparation | null {
     const { settings } = partition;
-    const header = headerOf(batch);
+    const header = tryReadBatchHeader(batch);
     if (header !== null && compressionFor(header.codec, settings) !== null) return null;
     const scan = this.#schemas.newScan(partition);
     const isCaughtUp = this.#schemas.isCaughtUp(arrival);
@@ -219,16 +220,6 @@ function frameError(batch: Uint8Array, { maxMessageBytes }: TopicSettings): Prot
     return null;
   } catch (error) {
     if (error instanceof ProtocolError) return error;
-    throw error;
-  }
-}
-
-/** The header of a batch; null if it cannot be read. */
-function headerOf(batch: Uint8Array): BatchHeader | null {
-  try {
-    return readBatchHeader(batch);
-  } catch (error) {
-    if (error instanceof ProtocolError) return null;
     throw error;
   }
 }

@@ -1,4 +1,4 @@
-import { type pb, ProtocolError, readBatchHeader, uuidToBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, readBatchHeader, tryReadBatchHeader, uuidToBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -78,13 +78,7 @@ export function isTransactional(batch: Uint8Array): boolean {
 
 /** The header of a transactional batch; null if the batch is not transactional or its header cannot be read. */
 function transactionalHeader(batch: Uint8Array): Header | null {
-  if (!isTransactional(batch)) return null;
-  try {
-    return readBatchHeader(batch);
-  } catch (error) {
-    if (error instanceof ProtocolError) return null;
-    throw error;
-  }
+  return isTransactional(batch) ? tryReadBatchHeader(batch) : null;
 }
 
 /** Asks the controllers for the producer's open transaction, and adds the partition to it if `addsPartitions` is set. */

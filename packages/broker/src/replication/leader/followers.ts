@@ -1,4 +1,4 @@
-import { type Attributes, type Clock, type Logger, NetworkError, type Service, type Session } from "@ottla/host";
+import { type Attributes, type Clock, type Logger, type Service, type Session, sessionRejection } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { services, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
@@ -56,9 +56,9 @@ export class FollowerSessions {
   #accept(session: Session): Attributes {
     const nodeId = Number(session.attributes["ottla-node-id"]);
     const incarnation = session.attributes["ottla-incarnation"] ?? "";
-    if (this.#closed) throw rejection("UNAVAILABLE", "This broker is shutting down");
+    if (this.#closed) throw sessionRejection("UNAVAILABLE", "This broker is shutting down");
     if (!Number.isSafeInteger(nodeId) || incarnation === "" || this.#incarnationOf(nodeId) !== incarnation)
-      throw rejection(
+      throw sessionRejection(
         "STALE_BROKER_EPOCH",
         `Incarnation "${incarnation}" of broker ${nodeId} is not the one that is registered, or not known here yet`,
       );
@@ -89,8 +89,4 @@ export class FollowerSessions {
     this.#sessions.get(nodeId)?.followerSession.end();
     this.#sessions.delete(nodeId);
   }
-}
-
-function rejection(code: string, message: string): NetworkError {
-  return new NetworkError({ kind: "rejected", code, message });
 }

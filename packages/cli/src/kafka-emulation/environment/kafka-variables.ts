@@ -1,3 +1,4 @@
+import { splitList } from "@ottla/settings";
 import type { CommandContext } from "../../invocation.ts";
 
 export type Environment = CommandContext["env"];
@@ -77,10 +78,7 @@ export class KafkaVariables {
   }
 
   list(name: string): string[] {
-    return (this.get(name) ?? "")
-      .split(",")
-      .map((entry) => entry.trim())
-      .filter((entry) => entry !== "");
+    return splitList(this.get(name) ?? "");
   }
 
   /** Returns the value, and hides the variable from the node. */
