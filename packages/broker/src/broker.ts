@@ -151,13 +151,11 @@ export class Broker implements AsyncDisposable {
       onRolesTaken: () => this.#remoteStorage?.onImageChanged(),
       onFatal: (error) => this.fail(error),
     });
-    this.schemas = new SchemaStore({ clock, image, controllerLink: this.#membership.controllerLink });
+    const { controllerLink } = this.#membership;
+    const taskOptions = { nodeId, clock, logger, image, partitions: this.#partitions };
+    this.schemas = new SchemaStore({ clock, image, controllerLink });
     this.#catchingUp = new CatchingUp({
-      clock,
-      logger,
-      nodeId,
-      image,
-      partitions: this.#partitions,
+      ...taskOptions,
       // The controller in this process has caught up once it has applied an entry that was committed after the process started. This
       // broker's registration is such an entry, and the broker epoch is its index in the controllers' log.
       whyControllerBehind: () => options.whyControllerBehind?.(this.#membership.controllerLink.brokerEpoch ?? 0) ?? null,
@@ -169,19 +167,11 @@ export class Broker implements AsyncDisposable {
       for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
         logger.warn({}, text);
     });
-    this.#groupLag = new GroupLag({
-      clock,
-      logger,
-      nodeId,
-      image,
-      codecs,
-      partitions: this.#partitions,
-      controllerLink: this.#membership.controllerLink,
-    });
+    this.#groupLag = new GroupLag({ ...taskOptions, codecs, controllerLink });
     this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, (partitions) =>
       this.#shareGroups.onRecordsExpired(partitions),
     );
-    this.#compactor = new Compactor({ nodeId, clock, random: host.random, codecs, logger, image, partitions: this.#partitions });
+    this.#compactor = new Compactor({ ...taskOptions, random: host.random, codecs });
     this.authentication = new Authentication({
       config,
       clock,
@@ -203,16 +193,7 @@ export class Broker implements AsyncDisposable {
       records: new ShareRecordReader({ clock, codecs }),
       askBroker: this.#askBroker,
     });
-    this.#lagSampler = new LagSampler({
-      clock,
-      logger,
-      nodeId,
-      image,
-      partitions: this.#partitions,
-      controllerLink: this.#membership.controllerLink,
-      askBroker: this.#askBroker,
-    });
-    const { controllerLink } = this.#membership;
+    this.#lagSampler = new LagSampler({ ...taskOptions, controllerLink, askBroker: this.#askBroker });
     this.#batchPreparation = new BatchPreparation({ clock, codecs: options.host.codecs, logger, image, controllerLink });
     // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
     this.#clients = new ClientConnections(this.#operationComponents(), options.kafka, () =>

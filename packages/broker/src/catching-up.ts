@@ -1,7 +1,6 @@
-import { type Clock, coalescedTimer, type Logger, type Timer } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
+import { coalescedTimer, type Timer } from "@ottla/host";
 import type { pb, Uuid } from "@ottla/protocol";
-import type { Partitions } from "./partition/partitions.ts";
+import type { PartitionTaskOptions } from "./partition/partitions.ts";
 
 const CHECK_EVERY_MS = 250;
 const LOG_EVERY_MS = 60_000;
@@ -13,12 +12,7 @@ const LEADERLESS_MAX_MS = 30_000;
 /** Limit on the partitions that are named in one message. */
 const NAMED_MAX = 3;
 
-export interface CatchingUpOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly nodeId: number;
-  readonly image: ClusterImage;
-  readonly partitions: Partitions;
+export interface CatchingUpOptions extends PartitionTaskOptions {
   /** Why the controller in this process has not caught up with the quorum; null once it has, or if the process has no controller. */
   whyControllerBehind(): string | null;
   /** After this long the broker counts as ready even if it has not caught up. */

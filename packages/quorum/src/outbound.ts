@@ -1,27 +1,20 @@
-import type { Address, Attributes, Host, Logger, Session } from "@ottla/host";
+import type { Address } from "@ottla/host";
 import type { Voter, Voters } from "./raft/index.ts";
 import type { Handshake } from "./handshake.ts";
-import { Link } from "./link.ts";
+import { Link, type LinkOptions } from "./link.ts";
 import { UNKNOWN_NODE, type Peer } from "./options.ts";
 
 /** After the stream from a controller broke, this node still tries to reach it for this long, even if it is neither a voter nor in
  * controller.quorum.voters: it may be about to return. */
 const RECONNECT_GRACE_MS = 10_000;
 
-export interface OutboundOptions {
-  readonly host: Host;
+export interface OutboundOptions extends Pick<LinkOptions, "host" | "logger" | "handshake" | "dial" | "onHandshake"> {
   readonly nodeId: number;
-  readonly logger: Logger;
   /** The controllers in the setting controller.quorum.voters. */
   readonly listed: readonly Peer[];
   readonly bootstrap: readonly Address[];
   /** The addresses of the voters according to the replicated state. */
   addresses(): readonly Peer[];
-  /** What this node says about itself when it opens a stream. */
-  handshake(): Attributes;
-  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
-  /** @throws NetworkError that says why the two controllers do not belong together */
-  onHandshake(theirs: Handshake): void;
   /** The connection to this controller broke, so the last messages may be lost. */
   onBroken(nodeId: number): void;
   /** The connection to this controller broke, and the first attempt to reconnect failed. */

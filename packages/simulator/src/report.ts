@@ -1,38 +1,15 @@
-import type { Fault } from "./faults/fault.ts";
 import type { CheckedHistory } from "./final-check.ts";
 import type { RecoveryTime } from "./measurements/liveness.ts";
-import type { Scenario } from "./scenario.ts";
+import { type Scenario, type ScenarioOptions } from "./scenario.ts";
 
 /** The options of one run of the cluster simulator. */
-export interface SimulationOptions {
-  readonly seed: number;
-  readonly nodes?: number;
-  /** What the programs speak; `grpc` by default. With `kafka`, the seed chooses the release that the brokers imitate. */
-  readonly transport?: "grpc" | "kafka";
-  /** How many programs read as members of one consumer group; none by default. */
-  readonly workers?: number;
-  /** How many programs write a result for each record, exactly once; none by default. */
-  readonly processors?: number;
-  /** How many processes run a program of `@ottla/streams`; none by default. */
-  readonly streams?: number;
-  /** Whether the nodes run on Windows; on Linux by default. */
-  readonly windows?: boolean;
-  /** How many programs read as members of a share group; none by default. */
-  readonly sharers?: number;
+export interface SimulationOptions extends ScenarioOptions {
   /** How many programs change the schema registry; none by default. */
   readonly registrars?: number;
-  /** Whether the cluster backs up and tiers to an object store; false by default. */
-  readonly remote?: boolean;
   /** Whether to run only the incidents, with which a run with an object store ends; false by default. */
   readonly incidents?: boolean;
-  /** The size of the write journal, 0 for none; drawn from the seed by default. */
-  readonly journalBytes?: number;
-  /** How long faults are injected, in virtual time. */
-  readonly faultsMs?: number;
   /** The indexes in `scenario.faults` of the faults to skip. */
   readonly without?: ReadonlySet<number>;
-  /** The kinds of faults to draw from; all when absent. */
-  readonly only?: readonly Fault["kind"][];
   readonly keepHistory?: boolean;
   /** Whether to keep the log lines of all nodes and the events of the scenario. */
   readonly listen?: boolean;

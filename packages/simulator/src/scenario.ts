@@ -66,15 +66,23 @@ export interface Scenario {
 export interface ScenarioOptions {
   readonly seed: number;
   readonly nodes?: number;
+  /** What the programs speak; `grpc` by default. With `kafka`, the seed chooses the release that the brokers imitate. */
   readonly transport?: "grpc" | "kafka";
+  /** How many programs read as members of one consumer group; none by default. */
   readonly workers?: number;
+  /** How many programs write a result for each record, exactly once; none by default. */
   readonly processors?: number;
+  /** How many processes run a program of `@ottla/streams`; none by default. */
   readonly streams?: number;
+  /** Whether the nodes run on Windows; on Linux by default. */
   readonly windows?: boolean;
+  /** How many programs read as members of a share group; none by default. */
   readonly sharers?: number;
+  /** Whether the cluster backs up and tiers to an object store; false by default. */
   readonly remote?: boolean;
-  /** The size of the write journal, 0 for none; drawn when absent. */
+  /** The size of the write journal, 0 for none; drawn from the seed by default. */
   readonly journalBytes?: number;
+  /** How long faults are injected, in virtual time. */
   readonly faultsMs?: number;
   /** The kinds of faults to draw from; all when absent. */
   readonly only?: readonly FaultKind[];

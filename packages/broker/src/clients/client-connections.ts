@@ -1,6 +1,7 @@
 import { type FramedConnection, type Metric, type Service, type Timer, coalescedTimer } from "@ottla/host";
 import { configOfListener } from "@ottla/settings";
 import { RequestMetrics } from "../metrics/requests.ts";
+import type { ClientLoad } from "../metrics/samples.ts";
 import type { BrokerComponents } from "../operations/components.ts";
 import { Operations } from "../operations.ts";
 import { AuthenticationFailed } from "../authentication/failure.ts";
@@ -22,17 +23,6 @@ import type { SharedByClients } from "./shared-by-clients.ts";
 
 /** How often connections are checked for clients that are idle or have stopped reading or sending. */
 const CHECK_EVERY_MS = 1000;
-
-/** The number of connections and the memory that clients use at present. */
-export interface ClientLoad {
-  /** The number of gRPC sessions. */
-  readonly sessions: number;
-  readonly kafkaConnections: number;
-  /** The memory of requests in flight. */
-  readonly requestBytes: number;
-  /** The memory of responses that clients have not read yet. */
-  readonly answerBytes: number;
-}
 
 /** The budgets, metrics and quotas that all connections of a broker have in common. */
 function sharedByClients({ config, clock, logger, image }: Omit<BrokerComponents, "answerBytes">): SharedByClients {

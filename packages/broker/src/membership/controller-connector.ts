@@ -13,7 +13,9 @@ export interface ControllerConnectorOptions {
   readonly logger: Logger;
   /** The name of the controller's service to open sessions with. */
   readonly service: string;
+  /** The controllers that this broker may dial. */
   candidates(): DialTarget[];
+  /** What this broker sends to a controller when it opens a session, like request headers. */
   attributes(): Attributes;
   /**
    * Uses the session until it ends or another controller should be tried. The session is closed afterwards, even if this rejects.

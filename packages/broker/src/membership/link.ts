@@ -1,22 +1,11 @@
-import {
-  type Attributes,
-  type Clock,
-  CoalescedJob,
-  type Logger,
-  type NetworkError,
-  type Debounced,
-  type Session,
-  type Timer,
-  coalescedTimer,
-} from "@ottla/host";
+import { CoalescedJob, type Debounced, type Session, type Timer, coalescedTimer } from "@ottla/host";
 import { assert, pb, ProtocolError, services } from "@ottla/protocol";
 import type { Timeouts } from "../timeouts.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import { type CommandKind, type CommandOf, type CommandOptions, CommandQueue, type ReplyOf } from "./commands.ts";
-import type { DialTarget } from "./controllers.ts";
 import { ControllerContact } from "./contact.ts";
-import { ControllerConnector } from "./controller-connector.ts";
-import { duplicateNodeIdDebouncer, Registration } from "./registration.ts";
+import { ControllerConnector, type ControllerConnectorOptions } from "./controller-connector.ts";
+import { duplicateNodeIdDebouncer, Registration, type RegistrationOptions } from "./registration.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
 /** Timeout of {@link ControllerLink.waitUntilCaughtUp}, which waits for changes that were made through other brokers. */
@@ -24,25 +13,16 @@ const CATCH_UP_TIMEOUT_MS = 500;
 /** Longest wait for this broker to apply the result of a command, so that the caller can read its own write here. */
 const APPLY_TIMEOUT_MS = 1000;
 
-export interface ControllerLinkOptions {
+export interface ControllerLinkOptions extends Omit<ControllerConnectorOptions, "service" | "serve">, Omit<RegistrationOptions, "ask"> {
   readonly nodeId: number;
-  readonly clock: Clock;
   readonly timeouts: Timeouts;
-  readonly logger: Logger;
   readonly heartbeatIntervalMs: number;
-  readonly sessionTimeoutMs: number;
   /** The index up to which this broker has applied the metadata log. */
   readonly applied: AppliedIndex;
-  /** What this broker sends to a controller when it opens a session, like request headers. */
-  attributes(): Attributes;
-  /** The controllers that this broker may dial. */
-  candidates(): DialTarget[];
   /** The address of a controller, for messages. */
   addressOf(nodeId: number): string;
-  registration(): pb.RegisterCommand;
   /** The free space to report to the controllers while the disk is nearly full; undefined while there is enough space. */
   lowSpace(): pb.LowSpace | undefined;
-  onRegistered(brokerEpoch: number): void;
   /** Called with the commit index that the controller reports. */
   onCommitted(index: number): void;
   /**
@@ -50,9 +30,6 @@ export interface ControllerLinkOptions {
    * broker waits for.
    */
   onTransactionsEnded(producerIds: readonly number[]): void;
-  /** Called when every controller rejects this node with a permanent error. */
-  onRefused(error: NetworkError): void;
-  onFatal(error: Error): void;
 }
 
 /** This broker's session with the leader of the controllers, for its registration, its heartbeats and all commands. */

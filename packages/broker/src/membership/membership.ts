@@ -1,12 +1,12 @@
-import type { Address, Attributes, Host, Logger, NetworkError, Session, Timer } from "@ottla/host";
+import type { Attributes, Host, Logger, NetworkError, Timer } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import { type ClusterImage, type ImageChange, METADATA_VERSION_WITH_JOURNAL } from "@ottla/metadata";
+import { type ImageChange, METADATA_VERSION_WITH_JOURNAL } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import type { Partitions } from "../partition/partitions.ts";
 import type { Timeouts } from "../timeouts.ts";
 import { AppliedIndex } from "./applied-index.ts";
-import { ControllerDirectory } from "./controllers.ts";
+import { ControllerDirectory, type ControllerDirectoryOptions } from "./controllers.ts";
 import { LostMarkers } from "../transactions/lost-markers.ts";
 import { MarkerWriter } from "../transactions/marker-writer.ts";
 import { TopicDeletions } from "./topic-deletions.ts";
@@ -26,26 +26,18 @@ const REPORT_MARKERS_MS = 100;
 /** Limit on the stray logs (logs that belong to no topic) that are named in the warning. */
 const STRAY_LOGS_LISTED_MAX = 20;
 
-export interface MembershipOptions {
+export interface MembershipOptions extends ControllerDirectoryOptions {
   readonly host: Host;
   readonly config: NodeConfig;
-  readonly nodeId: number;
   readonly version: string;
   readonly logger: Logger;
   readonly timeouts: Timeouts;
-  readonly image: ClusterImage;
   readonly directory: LogDirectory;
   readonly partitions: Partitions;
   /** The addresses at which this broker can be reached, for its registration. */
   endpoints(): pb.Endpoint[];
   /** The cluster to which the data directory belongs; null at the very first start. */
   readonly clusterId: string | null;
-  /**
-   * Opens a session with the controller in this process; null if the process has none. `attributes` are key-value pairs that identify the
-   * dialling node.
-   */
-  readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
-  dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
   /** Called for each change of the metadata, before the transaction markers in it are written. */
   onRolesTaken(): void;
   onFatal(error: Error): void;

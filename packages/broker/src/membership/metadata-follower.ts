@@ -1,29 +1,20 @@
-import { type Attributes, type Clock, type Logger, messageOf, type NetworkError, type Session, type Timer } from "@ottla/host";
+import { messageOf, type Session, type Timer } from "@ottla/host";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import type { AppliedIndex } from "./applied-index.ts";
-import type { DialTarget } from "./controllers.ts";
-import { ControllerConnector } from "./controller-connector.ts";
+import { ControllerConnector, type ControllerConnectorOptions } from "./controller-connector.ts";
 
 /** When the metadata from a controller have been behind for longer than this, the broker follows another controller. */
 const BEHIND_MAX_MS = 1000;
 
-export interface MetadataFollowerOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface MetadataFollowerOptions extends Omit<ControllerConnectorOptions, "service" | "serve"> {
   readonly image: ClusterImage;
   /** The index up to which changes are in the image and also applied to the partitions. It can be behind `image.index`. */
   readonly applied: AppliedIndex;
-  /** The key-value pairs with which this broker identifies itself when it dials a controller. */
-  attributes(): Attributes;
-  /** The controllers that can be dialled. */
-  candidates(): DialTarget[];
   /** Applies a change to the partitions; resolves when they are open. */
   applyToPartitions(change: ImageChange): Promise<void>;
   /** Called with the controllers' leader, according to the metadata. */
   onLeader(nodeId: number, term: number): void;
-  /** Called when every controller rejects this broker with a permanent error, and none has served it before. */
-  onRefused(error: NetworkError): void;
   onFatal(error: Error): void;
 }
 

@@ -1,16 +1,10 @@
-import { abortable, type Clock, delay, type Logger } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
+import { abortable, delay } from "@ottla/host";
 import { type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import type { Partitions } from "../partition/partitions.ts";
+import type { PartitionTaskOptions } from "../partition/partitions.ts";
 
 const RETRY_MS = 1000;
 
-export interface TopicDeletionsOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly image: ClusterImage;
-  readonly partitions: Partitions;
-  readonly nodeId: number;
+export interface TopicDeletionsOptions extends PartitionTaskOptions {
   readonly directoryId: Uuid;
   /** Tells the controllers that this broker has removed the logs of these topics. */
   confirm(topicIds: Uint8Array[]): Promise<unknown>;

@@ -1,8 +1,7 @@
-import { type Clock, type Codecs, gauge, type Logger, type Metric } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
+import { type Codecs, gauge, type Metric } from "@ottla/host";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import type { ControllerLink } from "../membership/link.ts";
-import type { Partitions } from "../partition/partitions.ts";
+import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { reportsForCluster } from "./cluster-samples.ts";
 import { type GroupPosition, groupSeries } from "./group-series.ts";
 import { type SharePosition, shareLagSamples } from "./share-samples.ts";
@@ -17,13 +16,8 @@ const GROUPS_MAX = 500;
 const OFFSETS_MAX = 10_000;
 
 /** The components of the broker that {@link GroupLag} needs. */
-export interface GroupLagComponents {
-  readonly clock: Clock;
+export interface GroupLagComponents extends PartitionTaskOptions {
   readonly codecs: Codecs;
-  readonly logger: Logger;
-  readonly nodeId: number;
-  readonly image: ClusterImage;
-  readonly partitions: Partitions;
   /** The connection to the controllers, which store the offsets of groups. */
   readonly controllerLink: Pick<ControllerLink, "command">;
 }

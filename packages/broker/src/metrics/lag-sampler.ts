@@ -1,10 +1,9 @@
 import { setMaxListeners } from "node:events";
-import type { Clock, Logger, Timer } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
+import type { Timer } from "@ottla/host";
 import { limits, pb, services, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { AskBroker } from "../ask-broker.ts";
 import type { ControllerLink } from "../membership/link.ts";
-import type { Partitions } from "../partition/partitions.ts";
+import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { LagHistory, type TopicLags } from "./lag-history.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -21,12 +20,7 @@ const READS_MAX = 500;
 const [LATEST, EARLIEST] = [-1, -2];
 const [READ_UNCOMMITTED, READ_COMMITTED] = [0, 1];
 
-interface Components {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly nodeId: number;
-  readonly image: ClusterImage;
-  readonly partitions: Partitions;
+interface Components extends PartitionTaskOptions {
   readonly controllerLink: Pick<ControllerLink, "command">;
   readonly askBroker: AskBroker;
 }

@@ -18,8 +18,19 @@ const OTHER_TOPICS_LABEL = "_others";
 /** Limit on the partitions that have their own series. The others are left out. */
 const LABELLED_PARTITIONS = 10 * LABELLED_TOPICS;
 
+/** The number of connections and the memory that clients use at present. */
+export interface ClientLoad {
+  /** The number of gRPC sessions. */
+  readonly sessions: number;
+  readonly kafkaConnections: number;
+  /** The memory of requests in flight. */
+  readonly requestBytes: number;
+  /** The memory of responses that clients have not read yet. */
+  readonly answerBytes: number;
+}
+
 /** The parts and the current counters of a broker from which its metrics are read. */
-export interface SampledComponents {
+export interface SampledComponents extends ClientLoad {
   readonly nodeId: number;
   readonly config: NodeConfig;
   readonly partitions: Partitions;
@@ -27,10 +38,6 @@ export interface SampledComponents {
   readonly directory: LogDirectory;
   readonly groupLag: GroupLag;
   readonly compaction: CompactionCounts;
-  readonly sessions: number;
-  readonly kafkaConnections: number;
-  readonly requestBytes: number;
-  readonly answerBytes: number;
 }
 
 /** All metrics of a broker's topics, partitions, groups, compaction, connections and disk, for one Prometheus scrape. */

@@ -1,4 +1,4 @@
-import { type Logger, Limiter } from "@ottla/host";
+import { type Clock, type Logger, Limiter } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
@@ -15,6 +15,15 @@ import { logName, parseLogName, type PartitionEnvironment } from "./environment.
 
 /** Limit on the logs that are opened concurrently: enough to keep the disk busy. */
 const CONCURRENT_OPENS_MAX = 32;
+
+/** What every background task that goes through this broker's partitions needs. */
+export interface PartitionTaskOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly image: ClusterImage;
+  readonly partitions: Partitions;
+}
 
 /**
  * The partitions that this broker holds, kept up to date with the metadata image. A `record` in this file is a partition's metadata in the

@@ -1,11 +1,10 @@
-import { doublingMs, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { doublingMs, messageOf, ObjectStoreError } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
-import type { NodeConfig } from "@ottla/settings";
-import type { Replica } from "../replica.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { problem, summaryOf } from "./problems.ts";
 import { damageProblems, hasStoreChecks, missingProblems, writeSuspect } from "./remote-damage.ts";
+import type { BackupComponents } from "./store-claim.ts";
 
 const MAX_RETRY_MS = 600_000;
 /** So many partitions are marked in one entry of the log. */
@@ -14,12 +13,7 @@ const PARTITIONS_PER_ENTRY = 1000;
 /** How much of the records a check downloads: none, remote.backup.check.bytes, or all. */
 type Depth = "listing" | "sample" | "everything";
 
-export interface CheckerOptions {
-  readonly host: Host;
-  readonly logger: Logger;
-  readonly config: NodeConfig;
-  readonly store: ObjectStore;
-  readonly replica: Replica;
+export interface CheckerOptions extends BackupComponents {
   /** Called when only a new restore point is missing for an intact backup. */
   onPointNeeded(): void;
   /** Called when a check that an operator has requested ends. */

@@ -1,11 +1,9 @@
-import { delay, doublingMs, type Host, type Logger, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
+import { delay, doublingMs, messageOf, ObjectStoreError } from "@ottla/host";
 import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { writePoint } from "@ottla/remote";
-import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
-import type { Replica } from "../replica.ts";
 import { sameDigest } from "../state/digest.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { ActiveBackup, BackupAction, BackupStatus } from "./active-backup.ts";
@@ -15,7 +13,7 @@ import { backupOf, changeBackup, commit } from "./commit.ts";
 import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
 import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, summaryOf } from "./problems.ts";
 import { hasStoreChecks } from "./remote-damage.ts";
-import { StoreClaim, type TakeOver } from "./store-claim.ts";
+import { type BackupComponents, StoreClaim, type TakeOver } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
 import { Upkeep } from "./upkeep.ts";
 
@@ -29,12 +27,7 @@ const REJECTED_STORE_SHARE = 1 / 20;
 /** For this long after an operator's request, a blocked backup may be about to recover. */
 const REQUEST_PATIENCE_MS = 30_000;
 
-export interface CoordinatorOptions {
-  readonly host: Host;
-  readonly logger: Logger;
-  readonly config: NodeConfig;
-  readonly store: ObjectStore;
-  readonly replica: Replica;
+export interface CoordinatorOptions extends BackupComponents {
   readonly counts: { points: number; failedAttempts: number };
 }
 

@@ -22,12 +22,16 @@ const MAX_CLOCK_DIFFERENCE_MS = 300_000;
 /** An operator's decision that a copy of this cluster has to give way; null without one. */
 export type TakeOver = "takeOver" | "takeOverWithLoss" | null;
 
-export interface StoreClaimOptions {
+/** What the parts of the active controller's backup work with. */
+export interface BackupComponents {
   readonly host: Host;
   readonly logger: Logger;
   readonly config: NodeConfig;
   readonly store: ObjectStore;
   readonly replica: Replica;
+}
+
+export interface StoreClaimOptions extends BackupComponents {
   /** Aborts when the leadership ends. */
   readonly signal: AbortSignal;
 }

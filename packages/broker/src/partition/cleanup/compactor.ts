@@ -1,9 +1,9 @@
-import type { Clock, Codecs, Logger, Random, Timer } from "@ottla/host";
+import type { Codecs, Random, Timer } from "@ottla/host";
 import { type CompactionResult, CompactionStoppedError, Pace } from "@ottla/log";
-import { type ClusterImage, METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { type BrokerSettings, brokerSettings } from "@ottla/settings";
 import type { Partition } from "../partition.ts";
-import type { Partitions } from "../partitions.ts";
+import type { PartitionTaskOptions } from "../partitions.ts";
 
 /** After checking this many partitions, the compactor yields to the event loop. */
 const CHECKED_AT_ONCE = 200;
@@ -12,14 +12,9 @@ const SECRET_BYTES = 8;
 /** A pause between two rounds is divided into steps of this length, so that a change of log.cleaner.backoff.ms takes effect soon. */
 const PAUSE_STEP_MS = 5_000;
 
-export interface CompactorOptions {
-  readonly nodeId: number;
-  readonly clock: Clock;
+export interface CompactorOptions extends PartitionTaskOptions {
   readonly random: Random;
   readonly codecs: Codecs;
-  readonly logger: Logger;
-  readonly image: ClusterImage;
-  readonly partitions: Partitions;
 }
 
 /** Statistics of compaction since the broker started. */
