@@ -4,7 +4,7 @@ import type { ConsumerRecord } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type DecodedRecord, type RecordPart, type SchemaLabel, seemsEncoded } from "@ottla/records";
 import { InputError } from "../exit-codes.ts";
-import { formatCount } from "../output/size.ts";
+import { counted, formatCount } from "../output/size.ts";
 import { Pseudonyms, WHOLE_NUMBER } from "./pseudonyms.ts";
 
 /** In decoded JSON these members name the type of their object, without which it could not be encoded again. */
@@ -45,7 +45,7 @@ export class Mask {
       this.#unused,
       (path) => `--mask found no "${path}" in any value. Check its spelling; a nested field is written with dots, such as address.street`,
     );
-    const values = `${formatCount(this.#unsearched)} ${this.#unsearched === 1 ? "value" : "values"}`;
+    const values = counted(this.#unsearched, "value");
     if (this.#unsearched > 0)
       warnings.push(`--mask could not search ${values}: only a JSON object or list can be searched. They may still contain personal data`);
     if (this.#encoded > 0)

@@ -5,7 +5,7 @@ import { Command, Option } from "commander";
 import { Mask } from "../capture/mask.ts";
 import { SavedSchemas } from "../capture/saved-schemas.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { formatCount } from "../output/size.ts";
+import { counted } from "../output/size.ts";
 import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
 
 interface Options extends ClusterFlags, RegistryFlags {
@@ -66,8 +66,7 @@ export function captureCommand(context: CommandContext): Command {
         withClient(cluster, (ottla) => capture(readRange(ottla, range, context), { mask, schemas, write, context })),
       );
       if (records > 0) for (const warning of mask.warnings) context.terminal.error(`${warning}\n`);
-      if (options.out !== undefined)
-        context.terminal.error(`${formatCount(records)} ${records === 1 ? "record" : "records"} in ${options.out}\n`);
+      if (options.out !== undefined) context.terminal.error(`${counted(records, "record")} in ${options.out}\n`);
     });
 }
 

@@ -13,7 +13,7 @@ import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-val
 import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { describeUnresponsiveBrokers, StallNotice } from "../output/stall-notice.ts";
-import { formatCount, formatDuration } from "../output/size.ts";
+import { counted, formatCount, formatDuration } from "../output/size.ts";
 import { AutoPartitions } from "../records/auto-partitions.ts";
 import {
   checkedDelimiter,
@@ -300,7 +300,5 @@ async function report(
   { terminal }: CommandContext,
 ): Promise<void> {
   if (json) return showJson(terminal, { topic, acknowledged: records, elapsedMs: Math.round(elapsedMs) });
-  terminal.error(
-    `${formatCount(records)} ${records === 1 ? "record" : "records"} acknowledged in ${topic} in ${formatDuration(elapsedMs)}\n`,
-  );
+  terminal.error(`${counted(records, "record")} acknowledged in ${topic} in ${formatDuration(elapsedMs)}\n`);
 }

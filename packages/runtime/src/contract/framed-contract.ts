@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { FramedConnection, MemoryBudget, Listener, ListenTls, Network } from "../network.ts";
 import { LARGE_FRAME_BYTES, NetworkError } from "../network.ts";
+import { settled } from "./network-contract.ts";
 
 const MIB = 1 << 20;
 
@@ -373,9 +374,4 @@ async function receive(client: ByteClient, count: number): Promise<Uint8Array> {
 
 async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
-}
-
-/** Waits for 50 turns of the event loop, enough for the work in progress to finish or block. */
-async function settled(): Promise<void> {
-  for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

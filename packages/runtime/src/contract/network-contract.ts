@@ -352,6 +352,6 @@ async function take(session: Session, count: number): Promise<string[]> {
 }
 
 /** Waits for 50 turns of the event loop, so that work that is not blocked can finish. */
-async function settled(): Promise<void> {
+export async function settled(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -4,63 +4,37 @@ import type { Fault, FaultContext } from "./fault.ts";
 /** Faults of the links between machines. */
 export const networkFaults = {
   /** Cuts the node off from all other nodes, and in half of the cases from the clients too. */
-  async isolate({ node, forMs }, { cluster, clock, clients, random }) {
-    const { hostName } = cluster.machine(node);
-    const others = cluster.machines.map((machine) => machine.hostName).filter((name) => name !== hostName);
-    const peers = random.below(2) === 0 ? [...others, ...clients] : others;
-    await cutFor(
-      cluster,
-      clock,
-      forMs,
-      peers.flatMap(
-        (peer) =>
-          [
-            [hostName, peer],
-            [peer, hostName],
-          ] as const,
-      ),
-    );
+  async isolate({ node, forMs }, context) {
+    const { hostName, others } = hostNames(context, node);
+    const peers = context.random.below(2) === 0 ? [...others, ...context.clients] : others;
+    const directions = peers.flatMap((peer) => bothWays(hostName, peer));
+    await cutFor(context, forMs, directions);
   },
   /** The node receives nothing from the other nodes, but can still send. */
-  async "cut towards"({ node, forMs }, { cluster, clock }) {
-    const { hostName } = cluster.machine(node);
-    const others = cluster.machines.filter((machine) => machine.nodeId !== node);
-    await cutFor(
-      cluster,
-      clock,
-      forMs,
-      others.map((other) => [other.hostName, hostName] as const),
-    );
+  async "cut towards"({ node, forMs }, context) {
+    const { hostName, others } = hostNames(context, node);
+    const directions = others.map((other): Direction => [other, hostName]);
+    await cutFor(context, forMs, directions);
   },
   /** The other nodes receive nothing from the node, but can still send to it. */
-  async "cut from"({ node, forMs }, { cluster, clock }) {
-    const { hostName } = cluster.machine(node);
-    const others = cluster.machines.filter((machine) => machine.nodeId !== node);
-    await cutFor(
-      cluster,
-      clock,
-      forMs,
-      others.map((other) => [hostName, other.hostName] as const),
-    );
+  async "cut from"({ node, forMs }, context) {
+    const { hostName, others } = hostNames(context, node);
+    const directions = others.map((other): Direction => [hostName, other]);
+    await cutFor(context, forMs, directions);
   },
-  async "cut between"({ node, other, forMs }, { cluster, clock }) {
+  async "cut between"({ node, other, forMs }, context) {
     if (node === other) return;
-    const [one, two] = [cluster.machine(node).hostName, cluster.machine(other).hostName];
-    await cutFor(cluster, clock, forMs, [
-      [one, two],
-      [two, one],
-    ]);
+    const { cluster } = context;
+    await cutFor(context, forMs, bothWays(cluster.machine(node).hostName, cluster.machine(other).hostName));
   },
   /** The link between two nodes goes down and comes back repeatedly. */
-  async flap({ node, other, forMs }, { cluster, clock, random }) {
+  async flap({ node, other, forMs }, context) {
     if (node === other) return;
-    const [one, two] = [cluster.machine(node).hostName, cluster.machine(other).hostName];
+    const { cluster, clock, random } = context;
+    const directions = bothWays(cluster.machine(node).hostName, cluster.machine(other).hostName);
     for (let spentMs = 0; spentMs < forMs;) {
       const [downMs, upMs] = [100 + random.below(1500), 100 + random.below(1500)];
-      await cutFor(cluster, clock, downMs, [
-        [one, two],
-        [two, one],
-      ]);
+      await cutFor(context, downMs, directions);
       await delay(clock, upMs);
       spentMs += downMs + upMs;
     }
@@ -91,13 +65,22 @@ export const networkFaults = {
   },
 } satisfies Record<string, (fault: Fault, context: FaultContext) => Promise<void>>;
 
+type Direction = readonly [from: string, to: string];
+
+function bothWays(one: string, other: string): Direction[] {
+  return [
+    [one, other],
+    [other, one],
+  ];
+}
+
+function hostNames({ cluster }: FaultContext, node: number): { hostName: string; others: string[] } {
+  const { hostName } = cluster.machine(node);
+  return { hostName, others: cluster.machines.map((machine) => machine.hostName).filter((name) => name !== hostName) };
+}
+
 /** Cuts the links in the given directions for a time. */
-async function cutFor(
-  { links }: FaultContext["cluster"],
-  clock: FaultContext["clock"],
-  forMs: number,
-  directions: readonly (readonly [from: string, to: string])[],
-): Promise<void> {
+async function cutFor({ cluster: { links }, clock }: FaultContext, forMs: number, directions: readonly Direction[]): Promise<void> {
   for (const [from, to] of directions) links.cut(from, to);
   await delay(clock, forMs);
   for (const [from, to] of directions) links.restore(from, to);
