@@ -1,4 +1,5 @@
 import type { Ottla, TopicPartition } from "@ottla/client";
+import { getOrCreate } from "@ottla/host";
 import { type Isolation, offsetsAt } from "./end-offsets.ts";
 
 /** If a search finds too few records, the next one covers this many times as many offsets. */
@@ -54,9 +55,8 @@ async function recordOffsets(
   const found = new Map<string, number[]>();
   for await (const { topic, partition, records } of consumer.batches()) {
     const key = `${topic}/${partition}`;
-    const offsets = found.get(key) ?? [];
+    const offsets = getOrCreate(found, key, () => []);
     for (const { offset } of records) offsets.push(offset);
-    found.set(key, offsets);
   }
   options.signal.throwIfAborted();
   return found;

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, delay, doublingMs, Limiter, type Random } from "@ottla/host";
+import { type Clock, delay, doublingMs, getOrCreate, Limiter, type Random } from "@ottla/host";
 import { AuthenticationFailed } from "./failure.ts";
 
 /** Limit on the attempts from one address that are checked at the same time. */
@@ -73,8 +73,7 @@ export class AttemptThrottle {
   /** Limits how many attempts from an address as the same user are checked at the same time. */
   async #limitForUser<T>({ users }: AddressAttempts, user: string, attempt: () => Promise<T>): Promise<T> {
     const startedMs = this.#clock.monotonicMs();
-    const running = users.get(user) ?? { limiter: new Limiter(CONCURRENT_PER_USER_MAX), open: 0 };
-    users.set(user, running);
+    const running = getOrCreate(users, user, () => ({ limiter: new Limiter(CONCURRENT_PER_USER_MAX), open: 0 }));
     running.open++;
     try {
       return await running.limiter.run(() => {

@@ -122,12 +122,9 @@ export class Membership {
     });
     const confirmDeletion = (topicIds: Uint8Array[]): Promise<unknown> =>
       this.controllerLink.command("confirmDeletion", { topicIds }, CONFIRM_TIMEOUT_MS);
+    const taskOptions = { nodeId, clock, logger, image, partitions };
     this.markers = new MarkerWriter({
-      clock,
-      logger,
-      nodeId,
-      image,
-      partitions,
+      ...taskOptions,
       // `tellsNextLeader` promises that this broker repeats its confirmations if another controller is elected.
       confirm: (markers) => this.controllerLink.command("confirmMarkers", { markers, tellsNextLeader: true }, CONFIRM_TIMEOUT_MS),
     });
@@ -138,7 +135,7 @@ export class Membership {
       findOutcomes: (value) => this.controllerLink.command("findOutcomes", value, FIND_OUTCOMES_TIMEOUT_MS),
     });
     const { directoryId } = directory;
-    this.#deletions = new TopicDeletions({ clock, logger, image, partitions, nodeId, directoryId, confirm: confirmDeletion });
+    this.#deletions = new TopicDeletions({ ...taskOptions, directoryId, confirm: confirmDeletion });
   }
 
   /** The attributes with which this broker identifies itself to the nodes that it dials. */

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { Uuid } from "@ottla/protocol";
 
 /** An hour at the default interval. */
@@ -46,9 +47,8 @@ export class LagHistory {
       this.#groups.set(group, samples);
       samples.isSampled[slot] = 1;
       for (const [topicId, lag] of topics) {
-        const values = samples.lags.get(topicId) ?? new Float32Array(SAMPLES);
+        const values = getOrCreate(samples.lags, topicId, () => new Float32Array(SAMPLES));
         values[slot] = lag;
-        samples.lags.set(topicId, values);
       }
     }
   }

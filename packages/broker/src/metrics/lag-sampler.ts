@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { Timer } from "@ottla/host";
+import { getOrCreate, type Timer } from "@ottla/host";
 import { limits, pb, services, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { AskBroker } from "../ask-broker.ts";
 import type { ControllerLink } from "../membership/link.ts";
@@ -152,9 +152,7 @@ export class LagSampler {
   #logOf({ topicId: idBytes, partition }: pb.TopicPartition): Log {
     const topicId = uuidFromBytes(idBytes);
     const key = `${topicId}/${partition}`;
-    const log = this.#logs.get(key) ?? { topicId, partition, start: Number.NaN, end: Number.NaN };
-    this.#logs.set(key, log);
-    return log;
+    return getOrCreate(this.#logs, key, () => ({ topicId, partition, start: Number.NaN, end: Number.NaN }));
   }
 
   async #updateLogs(logs: readonly Log[]): Promise<void> {

@@ -1,4 +1,5 @@
 import type { Acl } from "@ottla/client";
+import { getOrCreate } from "@ottla/host";
 import { formatPrincipal, resourceTypes, formatResource } from "@ottla/protocol";
 import type { ClusterOptions } from "../invocation.ts";
 import { printItems, showJson } from "../output/show.ts";
@@ -14,9 +15,8 @@ export async function showAcls({ context, json }: ClusterOptions, acls: readonly
     const who = formatPrincipal(principal);
     const what = formatResource({ resourceType: resourceTypes[resourceType], resource, prefixed });
     const key = JSON.stringify([who, what, host, deny]);
-    const row = rows.get(key) ?? { who, what, from: host === "*" ? "anywhere" : host, deny, rights: [] };
+    const row = getOrCreate(rows, key, () => ({ who, what, from: host === "*" ? "anywhere" : host, deny, rights: [] }));
     row.rights.push(operationName(operation));
-    rows.set(key, row);
   }
   const sorted = [...rows].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row);
   await printItems(context.terminal, json, sorted, {

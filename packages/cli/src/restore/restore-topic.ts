@@ -1,5 +1,5 @@
 import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } from "@ottla/client";
-import { forEachConcurrently, messageOf, nodeHost } from "@ottla/host";
+import { forEachConcurrently, getOrCreate, messageOf, nodeHost } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import {
   BackupError,
@@ -190,9 +190,7 @@ async function copyTopic(
   using progress = new ProgressLine(context.terminal, `Restoring ${topic.name}`, offsets);
   const producers = new Map<Chunk["codec"], Producer>();
   const producerFor = (compression: Chunk["codec"]): Producer => {
-    const producer = producers.get(compression) ?? ottla.producer({ compression, lingerMs: 0 });
-    producers.set(compression, producer);
-    return producer;
+    return getOrCreate(producers, compression, () => ottla.producer({ compression, lingerMs: 0 }));
   };
 
   let records = 0;

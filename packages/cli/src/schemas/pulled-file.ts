@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { SchemaSource } from "@ottla/schemas";
 import { format } from "jsonc-parser";
 import { type GeneratedTypes, generateTypes } from "@ottla/schemas/internal";
@@ -41,9 +42,7 @@ export function pulledFile({ topic, value, key }: Pulled): string {
   };
   const imported = new Map<string, string>();
   const use = (name: string): string => {
-    const local = imported.get(name) ?? claim(name, "_");
-    imported.set(name, local);
-    return local;
+    return getOrCreate(imported, name, () => claim(name, "_"));
   };
   const importOf = (names: readonly string[], from: string): string => {
     const used = names.flatMap((name) => (imported.has(name) ? (use(name) === name ? name : `${name} as ${use(name)}`) : []));

@@ -1,5 +1,5 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
-import { messageOf } from "@ottla/host";
+import { getOrCreate, messageOf } from "@ottla/host";
 import { formatAddress } from "@ottla/protocol";
 import { type Address, rewriteAddresses } from "./rewrite-addresses.ts";
 import { MessageDecoder, type WireEvent } from "./message-decoder.ts";
@@ -158,8 +158,7 @@ export class WireProxy {
    */
   async #proxyAddressFor(broker: Address, client: Socket): Promise<Address> {
     const key = formatAddress(broker);
-    const listening = this.#listeners.get(key) ?? this.#listen({ host: this.#options.listen.host, port: 0 }, [broker]);
-    this.#listeners.set(key, listening);
+    const listening = getOrCreate(this.#listeners, key, () => this.#listen({ host: this.#options.listen.host, port: 0 }, [broker]));
     const { host } = this.#options.listen;
     // A client cannot connect to a wildcard address, so give it the address at which it has already reached the proxy.
     const isWildcard = host === "0.0.0.0" || host === "::";

@@ -2,6 +2,7 @@ import assert from "node:assert";
 import {
   type ByteRange,
   delay,
+  getOrCreate,
   type ListedObject,
   ManualClock,
   type ObjectStore,
@@ -66,9 +67,7 @@ export class MemoryObjectStores implements ObjectStoreFactory {
   bucket(url: string): MemoryBucket {
     const location = parseObjectStoreUrl(url);
     if (location.kind !== "memory") throw new ObjectStoreError("refused", `Cannot use ${url} on a simulated machine; use memory://name`);
-    const bucket = this.#buckets.get(location.name) ?? new MemoryBucket();
-    this.#buckets.set(location.name, bucket);
-    return bucket;
+    return getOrCreate(this.#buckets, location.name, () => new MemoryBucket());
   }
 
   /** The stores' own clock, which does not jump with those of the machines. */

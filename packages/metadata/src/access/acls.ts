@@ -1,5 +1,5 @@
 import { ALL_OPERATIONS, accessOperations, WILDCARD_PRINCIPAL, WILDCARD, type pb } from "@ottla/protocol";
-import { pushTo } from "@ottla/runtime";
+import { getOrCreate, pushTo } from "@ottla/runtime";
 import { contains, parseAddress, parseNetwork, type Network } from "./hosts.ts";
 import { exactAcl, matchesFilter } from "./filter.ts";
 import { ResourcePatternMap } from "./patterns.ts";
@@ -49,8 +49,7 @@ export class Acls {
     this.delete(acl);
     this.#rules.set(aclKey(acl), acl);
     this.#counts.set(acl.principal, (this.#counts.get(acl.principal) ?? 0) + 1);
-    const patterns = this.#index.get(acl.resourceType) ?? new ResourcePatternMap<Map<string, Rule[]>>();
-    this.#index.set(acl.resourceType, patterns);
+    const patterns = getOrCreate(this.#index, acl.resourceType, () => new ResourcePatternMap<Map<string, Rule[]>>());
     const byPrincipal = patterns.get(acl.resource, acl.prefixed) ?? new Map<string, Rule[]>();
     patterns.set(acl.resource, acl.prefixed, byPrincipal);
     const rule = { acl, network: acl.host === WILDCARD ? null : parseNetwork(acl.host) };

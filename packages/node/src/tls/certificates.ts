@@ -1,4 +1,14 @@
-import { type Clock, coalescedTimer, type Disk, type Logger, messageOf, type Metric, type RevocationList, type Timer } from "@ottla/host";
+import {
+  type Clock,
+  coalescedTimer,
+  type Disk,
+  getOrCreate,
+  type Logger,
+  messageOf,
+  type Metric,
+  type RevocationList,
+  type Timer,
+} from "@ottla/host";
 import { configOfListener, type NodeConfig } from "@ottla/settings";
 import { Keystore } from "./keystore.ts";
 import { type AdvertisedHost, certificateWarnings } from "./why-refused.ts";
@@ -50,8 +60,7 @@ export class Certificates {
     const keystores = new Map<string, Keystore>();
     for (const [name, needed] of listeners) {
       const listenerConfig = configOfListener(config, name);
-      const opening = opened.get(listenerConfig) ?? Keystore.open(disk, listenerConfig);
-      opened.set(listenerConfig, opening);
+      const opening = getOrCreate(opened, listenerConfig, () => Keystore.open(disk, listenerConfig));
       try {
         const keystore = await opening;
         if (keystore !== null) keystores.set(name, keystore);

@@ -2,7 +2,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { FramedConnection, MemoryBudget, Listener, ListenTls, Network } from "../network.ts";
 import { LARGE_FRAME_BYTES, NetworkError } from "../network.ts";
-import { settled } from "./network-contract.ts";
+import { concatParts } from "../session-pair.ts";
+import { settled, text } from "./network-contract.ts";
 
 const MIB = 1 << 20;
 
@@ -113,7 +114,7 @@ export function framedContract(name: string, open: () => Setup): void {
           async (sizes, pieceSizes) => {
             const [client, connection] = await fixture.pair();
             const sent = sizes.map((size, i) => new Uint8Array(size).fill(i + 1));
-            void sendInPieces(client, join(sent.map(withLengthPrefix)), pieceSizes);
+            void sendInPieces(client, concatParts(sent.map(withLengthPrefix)), pieceSizes);
             const got = await take(connection, sizes.length);
             expect(got.map((frame) => frame.byteLength)).toEqual(sizes);
             got.forEach((frame, i) => expect(frame.every((byte) => byte === i + 1)).toBe(true));
@@ -130,7 +131,7 @@ export function framedContract(name: string, open: () => Setup): void {
     test("delivers messages that arrive one byte at a time", async () => {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
-      void sendInPieces(client, join([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]), [1]);
+      void sendInPieces(client, concatParts([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]), [1]);
       expect((await take(connection, 3)).map(asText)).toEqual(["abc", "", "d"]);
     });
 
@@ -149,7 +150,7 @@ export function framedContract(name: string, open: () => Setup): void {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
       const sent = Promise.all([connection.send([text("a"), text("bc")]), connection.send([]), connection.send([text("d")])]);
-      const expected = join([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]);
+      const expected = concatParts([withLengthPrefix(text("abc")), withLengthPrefix(text("")), withLengthPrefix(text("d"))]);
       expect(await receive(client, expected.byteLength)).toEqual(expected);
       await sent;
     });
@@ -163,7 +164,7 @@ export function framedContract(name: string, open: () => Setup): void {
       const [client, connection] = await fixture.pair();
       const bytes = withLengthPrefix(text("xy"));
       new DataView(bytes.buffer).setInt32(0, size);
-      await client.send(join([withLengthPrefix(text("before")), bytes]));
+      await client.send(concatParts([withLengthPrefix(text("before")), bytes]));
       const reason = await connection.closed;
       expect(reason).toMatchObject({ kind: "closed-here", code: "MALFORMED", message: `no message: ${[...bytes].join(" ")}` });
       await client.closed;
@@ -179,7 +180,7 @@ export function framedContract(name: string, open: () => Setup): void {
       const [second, secondAccepted] = await fixture.pair();
       void first.send(withLengthPrefix(new Uint8Array(2 * MIB)));
       await take(firstAccepted, 1);
-      void second.send(join([withLengthPrefix(text("small")), withLengthPrefix(new Uint8Array(MIB).fill(7))]));
+      void second.send(concatParts([withLengthPrefix(text("small")), withLengthPrefix(new Uint8Array(MIB).fill(7))]));
       const frames = secondAccepted.frames[Symbol.asyncIterator]();
       expect(asText((await frames.next()).value)).toBe("small");
       const large = frames.next();
@@ -231,7 +232,7 @@ export function framedContract(name: string, open: () => Setup): void {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
       const [whole, half] = [withLengthPrefix(new Uint8Array(MIB)), withLengthPrefix(new Uint8Array(MIB)).subarray(0, MIB / 2)];
-      void client.send(join([whole, half]));
+      void client.send(concatParts([whole, half]));
       await until(() => fixture.budget.held >= MIB);
       await settled();
       expect(connection.arriving).toBeNull();
@@ -270,7 +271,7 @@ export function framedContract(name: string, open: () => Setup): void {
     test("messages that a client sent before it disconnected are still delivered", async () => {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
-      await client.send(join([withLengthPrefix(text("a")), withLengthPrefix(text("b"))]));
+      await client.send(concatParts([withLengthPrefix(text("a")), withLengthPrefix(text("b"))]));
       client.close();
       expect((await connection.closed).kind).toBe("finished");
       expect((await take(connection, 3)).map(asText)).toEqual(["a", "b"]);
@@ -323,10 +324,6 @@ export function framedContract(name: string, open: () => Setup): void {
   });
 }
 
-function text(value: string): Uint8Array {
-  return new TextEncoder().encode(value);
-}
-
 function asText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
@@ -336,10 +333,6 @@ function withLengthPrefix(message: Uint8Array): Uint8Array {
   new DataView(bytes.buffer).setInt32(0, message.byteLength);
   bytes.set(message, 4);
   return bytes;
-}
-
-function join(parts: readonly Uint8Array[]): Uint8Array {
-  return Uint8Array.from(Buffer.concat(parts));
 }
 
 async function sendInPieces(client: ByteClient, bytes: Uint8Array, pieceSizes: readonly number[]): Promise<void> {
@@ -369,7 +362,7 @@ async function receive(client: ByteClient, count: number): Promise<Uint8Array> {
     bytes += part.byteLength;
     if (bytes >= count) break;
   }
-  return join(parts);
+  return concatParts(parts);
 }
 
 async function until(condition: () => boolean): Promise<void> {

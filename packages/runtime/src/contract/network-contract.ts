@@ -337,7 +337,7 @@ function dialTls({ tls }: Machines): { tls?: DialTls } {
   return tls === undefined ? {} : { tls: tls.dial };
 }
 
-function text(value: string): Uint8Array {
+export function text(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 

@@ -1,4 +1,5 @@
 import type { LockObserver } from "@ottla/broker";
+import { getOrCreate } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { LogObserver } from "../disk/replica-logs.ts";
 import { AppendChecks } from "./appends.ts";
@@ -159,8 +160,7 @@ export class Invariants {
    * (J4), and not during its retry pause (J8).
    */
   lockObserver(log: string, leaderEpoch: number, nowMs: () => number, clocksAgree: boolean): LockObserver {
-    const pauses = this.#retryPauses.get(log) ?? new RetryPauses(this.nameOf(log), clocksAgree);
-    this.#retryPauses.set(log, pauses);
+    const pauses = getOrCreate(this.#retryPauses, log, () => new RetryPauses(this.nameOf(log), clocksAgree));
     return new RecordLocks(this.nameOf(log), leaderEpoch, pauses, nowMs, (violation) => this.#ledger.report(violation));
   }
 
@@ -236,9 +236,7 @@ export class Invariants {
     const known = this.#checkedReplicas.get(nodeId);
     if (known?.replicas === replicas) return known;
     const offsets = replicas.map((replica) => {
-      const seen = this.#checkedOffsets.get(replica) ?? { highWatermark: 0, startOffset: -1 };
-      this.#checkedOffsets.set(replica, seen);
-      return seen;
+      return getOrCreate(this.#checkedOffsets, replica, () => ({ highWatermark: 0, startOffset: -1 }));
     });
     const checked = { replicas, offsets };
     this.#checkedReplicas.set(nodeId, checked);

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { Violation } from "./violation.ts";
 
@@ -37,8 +38,7 @@ export class ShareGroupChecks {
     if (group !== SHARE_GROUP) return;
     const log = `${uuidFromBytes(topicId)}-${partition}`;
     if (record.case === "removeShareProgress") return void this.#progress.delete(log);
-    const known = this.#progress.get(log) ?? { end: 0, formerEnd: 0, unfinished: new Set() };
-    this.#progress.set(log, known);
+    const known = getOrCreate(this.#progress, log, () => ({ end: 0, formerEnd: 0, unfinished: new Set() }));
     if (record.case === "shareBlock") return this.#changeBlock(log, known, record.value);
     if (record.value.end < known.end)
       throw new Violation("J1", `the share group's progress in ${log} went back from ${known.end} to ${record.value.end}`);
@@ -76,9 +76,8 @@ export class ShareGroupChecks {
 
   /** Called when a member has processed a record. */
   onProcessed(log: string, offset: number): void {
-    const done = this.#processed.get(log) ?? new Set();
+    const done = getOrCreate(this.#processed, log, () => new Set());
     done.add(offset);
-    this.#processed.set(log, done);
   }
 
   /** The group's start offset: every record before it is finished. */

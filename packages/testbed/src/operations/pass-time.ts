@@ -1,4 +1,5 @@
 import type { ConfigEntry, TopicDescription } from "@ottla/client";
+import { getOrCreate } from "@ottla/host";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 
 const MINUTE_MS = 60_000;
@@ -68,8 +69,7 @@ export class TimeSkipper {
     const deletions = new Map<string, { topic: string; partition: number; before: number; foundUnexpired: boolean }>();
     for await (const { topic, partition, offset, timestamp } of consumer) {
       const partitionKey = `${topic} ${partition}`;
-      const deletion = deletions.get(partitionKey) ?? { topic, partition, before: offset, foundUnexpired: false };
-      deletions.set(partitionKey, deletion);
+      const deletion = getOrCreate(deletions, partitionKey, () => ({ topic, partition, before: offset, foundUnexpired: false }));
       // Each call of `pass` ages the records that existed then: those below the end offset that it noted.
       const passedMs = this.#jumps.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
       const ageMs = Date.now() - timestamp + passedMs;

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import type { StatsFs } from "node:fs";
 import { promisify } from "node:util";
+import { getOrCreate } from "@ottla/runtime";
 
 const run = promisify(execFile);
 /** Up to this size `bsize` is the block size: local file systems report their real one. */
@@ -25,9 +26,7 @@ export class BlockSizes {
   async of(path: string, { bsize, frsize }: Pick<StatsFs, "bsize"> & { readonly frsize?: number }): Promise<number> {
     if (frsize !== undefined && frsize > 0) return frsize;
     if (bsize <= MAX_TRUSTED_BSIZE || process.platform !== "linux") return bsize;
-    const blockSize = this.#sizeByPath.get(path) ?? this.#measure(path).catch(() => bsize);
-    this.#sizeByPath.set(path, blockSize);
-    return blockSize;
+    return getOrCreate(this.#sizeByPath, path, () => this.#measure(path).catch(() => bsize));
   }
 }
 

@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/runtime";
 import type { GeneratedTypes, SchemaSource } from "../schema.ts";
 import { type AvroType, isTagged, logicalTypeOf, type NamedType, shortName } from "./model.ts";
 import { parseAvroSchema } from "./schema-parser.ts";
@@ -49,9 +50,7 @@ export function avroTypes(source: SchemaSource): GeneratedTypes {
       }
       case "record":
       case "enum": {
-        const name = names.get(type) ?? claim(identifier(shortName(type.name)), identifier(type.name));
-        names.set(type, name);
-        return name;
+        return getOrCreate(names, type, () => claim(identifier(shortName(type.name)), identifier(type.name)));
       }
       default:
         return scalars[type.kind];

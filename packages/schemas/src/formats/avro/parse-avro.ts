@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/runtime";
 import { ValueError } from "../errors.ts";
 import { schemaLimits } from "../limits.ts";
 import type { MessageIndexes, ParsedSchema, ParseOptions, SchemaField, SchemaSource, UnionBranches } from "../schema.ts";
@@ -117,8 +118,7 @@ function listFields(root: AvroType): SchemaField[] {
     if (type.kind === "union") return type.branches.map(describe).join(" | ");
     if ("items" in type) return `${type.kind}<${describe(type.items)}>`;
     if (type.kind !== "enum") return describeType(type);
-    const symbols = symbolLists.get(type) ?? abbreviate([...type.symbols].join(", "), 2000);
-    symbolLists.set(type, symbols);
+    const symbols = getOrCreate(symbolLists, type, () => abbreviate([...type.symbols].join(", "), 2000));
     return `${describeType(type)} (${symbols}${type.default === null ? "" : `; else ${type.default}`})`;
   };
   const symbolLists = new Map<AvroType, string>();

@@ -1,6 +1,7 @@
 // Which parts of a reader's schema take which parts of a writer's. The compatibility check and the decoder both follow these rules.
 // See https://avro.apache.org/docs/1.12.0/specification/#schema-resolution
 
+import { getOrCreate } from "@ottla/runtime";
 import { SchemaError } from "../errors.ts";
 import {
   abbreviate,
@@ -65,9 +66,7 @@ export class Resolution {
   readonly #indexes = new Map<readonly AvroType[], Map<string, AvroType>>();
 
   #byName(branches: readonly AvroType[]): Map<string, AvroType> {
-    const index = this.#indexes.get(branches) ?? new Map(branches.map((each) => ["name" in each ? each.name : each.kind, each]));
-    this.#indexes.set(branches, index);
-    return index;
+    return getOrCreate(this.#indexes, branches, () => new Map(branches.map((each) => ["name" in each ? each.name : each.kind, each])));
   }
 
   #matches(reader: AvroType, writer: AvroType): boolean {

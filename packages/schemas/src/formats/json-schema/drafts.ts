@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/runtime";
 import { Ajv, type Options } from "ajv";
 import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";
@@ -57,8 +58,7 @@ const metaValidators = new Map<string, Pick<Ajv, "validate" | "errors">>();
 export function checkSchema(schema: unknown, draft: Draft, what: string): asserts schema is RawSchema {
   if (draft === "draft-04" && isObject(schema)) upgradeDraft04(schema);
   const { Validator, id } = META_SCHEMAS[draft];
-  const ajv = metaValidators.get(id) ?? withLinearUniqueItems(new Validator({ ...AJV_OPTIONS, validateFormats: false }));
-  metaValidators.set(id, ajv);
+  const ajv = getOrCreate(metaValidators, id, () => withLinearUniqueItems(new Validator({ ...AJV_OPTIONS, validateFormats: false })));
   if (ajv.validate(id, schema)) return;
   const error = ajv.errors?.[0];
   const allowed: unknown = error?.params["allowedValues"];

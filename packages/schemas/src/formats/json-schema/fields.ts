@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/runtime";
 import { schemaLimits } from "../limits.ts";
 import type { SchemaField } from "../schema.ts";
 import { acceptsAll, acceptsNone, conjuncts, CONSTRAINTS, type Node } from "./node.ts";
@@ -19,9 +20,8 @@ export function fieldsOf(root: Node): SchemaField[] {
     const children = new Map<string, { schemas: Node[]; optional: boolean }>();
     const add = (step: string, schema: Node, optional = false) => {
       budget--;
-      const child = children.get(step) ?? { schemas: [], optional };
+      const child = getOrCreate(children, step, () => ({ schemas: [], optional }));
       child.schemas.push(schema);
-      children.set(step, child);
     };
     const dot = path === "" ? "" : ".";
     const fresh = all.filter((node) => !above.includes(node));

@@ -1,4 +1,5 @@
 import type { DescEnum, DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
+import { getOrCreate } from "@ottla/runtime";
 import type { Incompatibility } from "../schema.ts";
 import { declaredMessages, isRequired, reachable, typeText, valueWireType } from "./messages.ts";
 import { scalarOf, scalars } from "./scalars.ts";
@@ -88,8 +89,7 @@ function fieldProblem(reader: DescField, writer: DescField): string | null {
 const compared = new WeakMap<DescEnum, WeakMap<DescEnum, string | undefined>>();
 
 function firstUnknown(reader: DescEnum, writer: DescEnum): string | undefined {
-  const results = compared.get(reader) ?? new WeakMap<DescEnum, string | undefined>();
-  compared.set(reader, results);
+  const results = getOrCreate(compared, reader, () => new WeakMap<DescEnum, string | undefined>());
   if (!results.has(writer)) results.set(writer, writer.values.find(({ number }) => reader.value[number] === undefined)?.name);
   return results.get(writer);
 }

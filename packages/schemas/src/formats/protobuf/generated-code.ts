@@ -2,6 +2,7 @@
 // is in a variable. Names from a schema enter the code only as string literals, and everything else through `constant`.
 
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
+import { getOrCreate } from "@ottla/runtime";
 import { schemaLimits } from "../limits.ts";
 import { Misfit } from "../misfit.ts";
 import { reachable } from "./messages.ts";
@@ -24,9 +25,7 @@ export class GeneratedCode {
 
   /** @returns the name by which the code knows the value */
   constant(value: unknown): string {
-    const name = this.#constants.get(value) ?? `constant${this.#constants.size}`;
-    this.#constants.set(value, name);
-    return name;
+    return getOrCreate(this.#constants, value, () => `constant${this.#constants.size}`);
   }
 
   /** Surrounds a function's body with the limits, and with the path for errors, for which the body sets `field` and `item`. */

@@ -4,6 +4,7 @@
 import { create, type DescMessage, type Message } from "@bufbuild/protobuf";
 import * as pb from "@bufbuild/protobuf/wkt";
 import { FieldDescriptorProto_Label as Label, FieldDescriptorProto_Type as Type } from "@bufbuild/protobuf/wkt";
+import { getOrCreate } from "@ottla/runtime";
 import { schemaLimits } from "../limits.ts";
 import { camelCase, maxFieldNumber, scalarsByName } from "./scalars.ts";
 import { escapeBytes, isIdentifier, Tokens } from "./tokens.ts";
@@ -364,9 +365,8 @@ class Parser {
   #addOption(owner: Declaration, schema: DescMessage, scope: readonly string[], option: WrittenOption): void {
     // A long value counts as several parts, because the ranges of one `extensions` statement each get a copy.
     for (let left = option.value.length; left > 0; left -= 100) this.#count();
-    const written = this.#options.get(owner) ?? { schema, scope, options: [] };
+    const written = getOrCreate(this.#options, owner, () => ({ schema, scope, options: [] }));
     written.options.push(option);
-    this.#options.set(owner, written);
   }
 
   #optionValue(): string {

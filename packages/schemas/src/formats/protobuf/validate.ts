@@ -2,6 +2,7 @@
 
 import type { DescEnum, DescExtension, DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
+import { getOrCreate } from "@ottla/runtime";
 import { SchemaError } from "../errors.ts";
 import { isRequired, valueWireType } from "./messages.ts";
 
@@ -14,11 +15,10 @@ export function validate(file: DescFile): void {
     else if (type.kind === "enum") validateEnum(type);
     else if (type.kind === "extension") {
       const { extendee, number, typeName } = type;
-      const known = extended.get(extendee) ?? {
+      const known = getOrCreate(extended, extendee, () => ({
         ranges: sorted(extendee, extendee.proto.extensionRange.map(inclusive)),
         numbers: new Set(),
-      };
-      extended.set(extendee, known);
+      }));
       if (!includes(known.ranges, number) || known.numbers.has(number))
         throw new SchemaError(`${typeName} has the number ${number}, which is not free for extensions of ${extendee.typeName}`);
       known.numbers.add(number);
@@ -63,9 +63,7 @@ function validateField(field: DescField | DescExtension, name: string): void {
 const valueNames = new WeakMap<DescEnum, Set<string>>();
 
 function namesOf(type: DescEnum): Set<string> {
-  const names = valueNames.get(type) ?? new Set(type.values.map(({ name }) => name));
-  valueNames.set(type, names);
-  return names;
+  return getOrCreate(valueNames, type, () => new Set(type.values.map(({ name }) => name)));
 }
 
 function validateEnum(type: DescEnum): void {

@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import { memoryCodecs } from "@ottla/host";
+import { getOrCreate, memoryCodecs } from "@ottla/host";
 import { crc32c, pb } from "@ottla/protocol";
 import { batchesOfWrite, type WrittenBatch } from "../../disk/replica-log.ts";
 import { Violation } from "../violation.ts";
@@ -45,9 +45,7 @@ export class StoredObjects {
   }
 
   #parse(id: string, bytes: Uint8Array): readonly WrittenBatch[] {
-    const batches = this.#batches.get(id) ?? batchesOfWrite(id, 0, [bytes]);
-    this.#batches.set(id, batches);
-    return batches;
+    return getOrCreate(this.#batches, id, () => batchesOfWrite(id, 0, [bytes]));
   }
 }
 

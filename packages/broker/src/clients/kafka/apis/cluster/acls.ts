@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import { kafka, patternTypes, ProtocolError, type pb } from "@ottla/protocol";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents } from "../../api.ts";
@@ -161,9 +162,8 @@ function groupByResource(acls: readonly pb.Acl[]) {
   const groups = new Map<string, { acls: ReturnType<typeof entryOf>[] } & ReturnType<typeof resourceOf>>();
   for (const acl of acls) {
     const key = `${acl.resourceType} ${acl.prefixed} ${acl.resource}`;
-    const group = groups.get(key) ?? { ...resourceOf(acl), acls: [] };
+    const group = getOrCreate(groups, key, () => ({ ...resourceOf(acl), acls: [] }));
     group.acls.push(entryOf(acl));
-    groups.set(key, group);
   }
   return [...groups.values()];
 }

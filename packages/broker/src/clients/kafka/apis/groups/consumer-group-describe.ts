@@ -1,3 +1,4 @@
+import type { ClusterImage } from "@ottla/metadata";
 import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { defineApi } from "../../api.ts";
 import { distinctIds } from "../limits.ts";
@@ -22,12 +23,6 @@ export const consumerGroupDescribe = defineApi({
       const errorCode = countErrorAndGetCode(metrics, "ConsumerGroupDescribe", version, error);
       return { errorCode, errorMessage, groupId, groupState: "", groupEpoch: 0, assignmentEpoch: 0, assignorName: "", members: [] };
     };
-    const topics = (assigned: readonly pb.TopicPartitions[]) => ({
-      topicPartitions: assigned.flatMap(({ topicId, partitions }) => {
-        const topic = components.image.topic(uuidFromBytes(topicId));
-        return topic ? [{ topicId: topic.id, topicName: topic.name, partitions }] : [];
-      }),
-    });
     if (groupIds.length === 0) return { groups: [] };
     try {
       // The controllers coordinate all groups, so the broker asks them.
@@ -57,8 +52,8 @@ export const consumerGroupDescribe = defineApi({
               rackId: consumer?.rack || null,
               subscribedTopicNames: consumer?.subscription?.topics ?? [],
               subscribedTopicRegex: consumer?.subscription?.pattern || null,
-              assignment: topics(consumer?.assigned ?? []),
-              targetAssignment: topics(consumer?.target ?? []),
+              assignment: describeAssignment(components.image, consumer?.assigned ?? []),
+              targetAssignment: describeAssignment(components.image, consumer?.target ?? []),
               // A consumer group may have members that joined with JoinGroup. Only those have protocols.
               memberType: member.protocols.length > 0 ? CLASSIC_MEMBER : CONSUMER_MEMBER,
             })),
@@ -72,3 +67,11 @@ export const consumerGroupDescribe = defineApi({
     }
   },
 });
+
+export function describeAssignment(image: ClusterImage, assigned: readonly pb.TopicPartitions[]) {
+  const topicPartitions = assigned.flatMap(({ topicId, partitions }) => {
+    const topic = image.topic(uuidFromBytes(topicId));
+    return topic ? [{ topicId: topic.id, topicName: topic.name, partitions }] : [];
+  });
+  return { topicPartitions };
+}

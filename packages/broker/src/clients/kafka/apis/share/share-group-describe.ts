@@ -1,6 +1,7 @@
-import { type ErrorName, kafka, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type ErrorName, kafka, pb, ProtocolError } from "@ottla/protocol";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
+import { describeAssignment } from "../groups/consumer-group-describe.ts";
 import { groupContext, groupErrorName } from "../groups/group-errors.ts";
 import { stateName } from "../groups/list-groups.ts";
 import { distinctIds } from "../limits.ts";
@@ -57,12 +58,7 @@ async function handle(
             clientHost,
             rackId: consumer?.rack || null,
             subscribedTopicNames: consumer?.subscription?.topics ?? [],
-            assignment: {
-              topicPartitions: (consumer?.assigned ?? []).flatMap(({ topicId, partitions }) => {
-                const topic = components.image.topic(uuidFromBytes(topicId));
-                return topic ? [{ topicId: topic.id, topicName: topic.name, partitions }] : [];
-              }),
-            },
+            assignment: describeAssignment(components.image, consumer?.assigned ?? []),
           })),
           ...(includeAuthorizedOperations && { authorizedOperations: components.access.authorizedOperations(context, "group", groupId) }),
         };

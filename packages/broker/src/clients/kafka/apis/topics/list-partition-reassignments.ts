@@ -1,3 +1,4 @@
+import { getOrCreate } from "@ottla/host";
 import type { Topic } from "@ottla/metadata";
 import { requiredRights } from "@ottla/metadata";
 import { kafka } from "@ottla/protocol";
@@ -40,8 +41,7 @@ async function handle(
 function requestedPartitions(topics: NonNullable<kafka.ListPartitionReassignmentsRequest["topics"]>): Map<string, Set<number>> {
   const wanted = new Map<string, Set<number>>();
   for (const { name, partitionIndexes } of topics) {
-    const partitions = wanted.get(name) ?? new Set();
-    wanted.set(name, partitions);
+    const partitions = getOrCreate(wanted, name, () => new Set());
     for (const partition of partitionIndexes) partitions.add(partition);
   }
   return wanted;
