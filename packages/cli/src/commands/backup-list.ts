@@ -39,7 +39,6 @@ export function backupListCommand(context: CommandContext): Command {
       const { all, newest } = await source.points();
       if (flags.topics) return await listTopics(source, newest, flags.json, context);
       await printItems(context.terminal, flags.json, all.slice(-limit).toReversed(), {
-        emptyMessage: "",
         columns: [{ title: "RESTORE POINT" }, { title: "AGE", align: "right" }, { title: "NUMBER", align: "right" }],
         row: ({ timeMs, barrier }) => [isoTime(timeMs), formatAge(Math.max(0, Date.now() - timeMs)), barrier],
       });

@@ -106,7 +106,6 @@ function removeCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         await ottla.admin().removeBroker(nodeId, { signal: context.signal });
         await printItems(context.terminal, cluster.json, [{ nodeId, removed: true }], {
-          emptyMessage: "",
           columns: [{ title: "BROKER", align: "right" }, { title: "" }],
           row: (one) => [one.nodeId, "removed"],
         });

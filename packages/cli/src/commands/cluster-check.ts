@@ -45,7 +45,6 @@ export function clusterCheckCommand(context: CommandContext): Command {
       const checked = cluster.protocol === "kafka" ? [] : await checkAll(cluster, options.allListeners || options.allDoors, context.signal);
       if (cluster.protocol !== "grpc" && checked.every(({ problem }) => problem !== null)) await rejectKafka(cluster);
       await printItems(context.terminal, cluster.json, checked, {
-        emptyMessage: "",
         columns: [{ title: "ADDRESS" }, { title: "WHAT" }, { title: "ANSWER" }, { title: "FIX" }],
         row: ({ address, what, problem, fix }) => [address, what, problem ?? "answers", fix ?? ""],
       });

@@ -5,7 +5,7 @@ import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, settingChanges } from "../option-values.ts";
 import { nodeConfig } from "../node-config.ts";
-import { printItems, printTable } from "../output/show.ts";
+import { printItems, printTable, showJson } from "../output/show.ts";
 
 interface Target extends ClusterFlags {
   topic?: string;
@@ -31,8 +31,7 @@ function listCommand({ terminal }: CommandContext): Command {
         default: value ?? null,
         documentation,
       }));
-      // With JSON output, `printItems` ignores the table layout in its last argument.
-      if (json) return printItems(terminal, true, settings, { emptyMessage: "", columns: [], row: () => [] });
+      if (json) return showJson(terminal, settings);
       for (const { name, default: value, documentation } of settings)
         await terminal.write(`${name}=${value ?? ""}\n    ${documentation}\n`);
     });

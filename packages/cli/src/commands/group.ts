@@ -53,7 +53,6 @@ function deleteCommand(context: CommandContext): Command {
         else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
         const rows = groups.map((group) => ({ group, topics: options.topic, deleted: true }));
         await printItems(context.terminal, cluster.json, rows, {
-          emptyMessage: "",
           columns: [{ title: "GROUP" }, { title: "TOPICS" }, { title: "" }],
           row: (one) => [one.group, one.topics.length === 0 ? "all" : one.topics.join(" "), "deleted"],
         });

@@ -36,7 +36,6 @@ function topicCommand(context: CommandContext): Command {
           );
         if (at) {
           await printItems(context.terminal, cluster.json, await list(at.timestamp), {
-            emptyMessage: "",
             columns: [{ title: "PARTITION", align: "right" }, { title: "OFFSET", align: "right" }, { title: "TIMESTAMP" }],
             row: ({ partition, offset, timestamp }) => [
               partition,
@@ -54,7 +53,6 @@ function topicCommand(context: CommandContext): Command {
           end: ends[index]?.offset ?? offset,
         }));
         await printItems(context.terminal, cluster.json, rows, {
-          emptyMessage: "",
           columns: [
             { title: "PARTITION", align: "right" },
             { title: "START", align: "right" },
@@ -124,7 +122,6 @@ function deleteCommand(context: CommandContext): Command {
         if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
         else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
         await printItems(context.terminal, cluster.json, [{ group, topic: options.topic ?? null, deleted: true }], {
-          emptyMessage: "",
           columns: [{ title: "GROUP" }, { title: "TOPIC" }, { title: "" }],
           row: (one) => [one.group, one.topic ?? "all", "deleted"],
         });

@@ -52,7 +52,6 @@ function reassignCommand(context: CommandContext): Command {
           const [described] = await describedTopics(ottla, [topic], signal);
           const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
           await printItems(terminal, cluster.json, currentState, {
-            emptyMessage: "",
             columns: [
               { title: "TOPIC" },
               { title: "PARTITION", align: "right" },

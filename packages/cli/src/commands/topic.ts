@@ -141,7 +141,6 @@ function deleteCommand(context: CommandContext): Command {
           cluster.json,
           names.map((name) => ({ name, deleted: true })),
           {
-            emptyMessage: "",
             columns: [{ title: "TOPIC" }, { title: "" }],
             row: (topic) => [topic.name, "deleted"],
           },
@@ -169,7 +168,6 @@ function trimCommand(context: CommandContext): Command {
           { signal },
         );
         await printItems(context.terminal, cluster.json, deleted, {
-          emptyMessage: "",
           columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "STARTS AT", align: "right" }],
           row: (one) => [one.topic, one.partition, one.logStartOffset],
         });

@@ -94,7 +94,6 @@ function abortCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         await ottla.admin().abortTransaction(transactionalId, { signal: context.signal });
         await printItems(context.terminal, cluster.json, [{ transactionalId, aborted: true }], {
-          emptyMessage: "",
           columns: [{ title: "TRANSACTIONAL ID" }, { title: "" }],
           row: (one) => [one.transactionalId, "aborted"],
         });

@@ -3,8 +3,8 @@ import { type Cell, type Column, table } from "./table.ts";
 
 /** How a list of items is shown as a table. */
 export interface View<Item> {
-  /** Printed to standard error instead of a table without rows; "" prints nothing. */
-  readonly emptyMessage: string;
+  /** Printed to standard error instead of a table without rows. */
+  readonly emptyMessage?: string;
   readonly columns: readonly Column[];
   row(item: Item): readonly Cell[];
 }
@@ -16,7 +16,7 @@ export async function printItems<Item>(terminal: Terminal, json: boolean, items:
 
 export async function printTable<Item>(terminal: Terminal, items: readonly Item[], view: View<Item>): Promise<void> {
   if (items.length > 0) return terminal.write(table(view.columns, items.map(view.row)));
-  if (view.emptyMessage !== "") terminal.error(`${view.emptyMessage}\n`);
+  if (view.emptyMessage) terminal.error(`${view.emptyMessage}\n`);
 }
 
 export function showJson(terminal: Terminal, value: unknown): Promise<void> {
