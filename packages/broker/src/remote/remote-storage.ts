@@ -1,12 +1,11 @@
-import { abortable, type Clock, type Codecs, type Logger, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
+import { abortable, type Codecs, messageOf, type ObjectStore, type Random, type Timer } from "@ottla/host";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { placeOf } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import type { ControllerLink } from "../membership/link.ts";
 import type { BackupHolds } from "../partition/environment.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import type { Partitions } from "../partition/partitions.ts";
+import { type Partitions, type PartitionTaskOptions } from "../partition/partitions.ts";
 import type { Replica } from "../partition/replica.ts";
 import { Cuts, obstacle } from "./cuts.ts";
 import { hasWork, isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
@@ -22,15 +21,11 @@ const COMMAND_TIMEOUT_MS = 10_000;
 /** How long a deletion waits for the upload of its records. */
 const HOLD_MAX_MS = 10_000;
 
-export interface RemoteStorageOptions {
-  readonly nodeId: number;
+export interface RemoteStorageOptions extends Omit<PartitionTaskOptions, "partitions"> {
   readonly store: ObjectStore;
   readonly config: NodeConfig;
-  readonly clock: Clock;
   readonly random: Random;
   readonly codecs: Codecs;
-  readonly logger: Logger;
-  readonly image: ClusterImage;
   readonly partitions: Pick<Partitions, "get" | "all">;
   controllerLink(): Pick<ControllerLink, "command" | "waitUntilCaughtUp">;
 }

@@ -1,18 +1,14 @@
-import { type Clock, delay, type Logger, pushTo, type Timer } from "@ottla/host";
-import type { ClusterImage, ImageChange } from "@ottla/metadata";
+import { delay, pushTo, type Timer } from "@ottla/host";
+import type { ImageChange } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import type { Partitions } from "../partition/partitions.ts";
+import { type Partitions, type PartitionTaskOptions } from "../partition/partitions.ts";
 
 /** A marker that is not committed (below the partition's high watermark) within this time is written again. */
 const COMMIT_WITHIN_MS = 10_000;
 /** Pause after a marker could not be written, because the partition has no leader yet or its log accepts no writes. */
 const RETRY_MS = 50;
 
-export interface MarkerWriterOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly nodeId: number;
-  readonly image: ClusterImage;
+export interface MarkerWriterOptions extends Omit<PartitionTaskOptions, "partitions"> {
   readonly partitions: Pick<Partitions, "get">;
   /** Tells the controllers that these markers are committed in their partitions. */
   confirm(markers: pb.ConfirmedMarker[]): Promise<unknown>;
