@@ -38,7 +38,7 @@ export class ShareGroupChecks {
     if (group !== SHARE_GROUP) return;
     const log = `${uuidFromBytes(topicId)}-${partition}`;
     if (record.case === "removeShareProgress") return void this.#progress.delete(log);
-    const known = getOrCreate(this.#progress, log, () => ({ end: 0, formerEnd: 0, unfinished: new Set() }));
+    const known = getOrCreate(this.#progress, log, () => ({ end: 0, formerEnd: 0, unfinished: new Set<number>() }));
     if (record.case === "shareBlock") return this.#changeBlock(log, known, record.value);
     if (record.value.end < known.end)
       throw new Violation("J1", `the share group's progress in ${log} went back from ${known.end} to ${record.value.end}`);

@@ -1,4 +1,4 @@
-import { type pb, ProtocolError, readBatchHeader, tryReadBatchHeader, uuidToBytes } from "@ottla/protocol";
+import { type BatchHeader, type pb, ProtocolError, tryReadBatchHeader, uuidToBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -70,14 +70,12 @@ export class TransactionStarts {
   }
 }
 
-type Header = ReturnType<typeof readBatchHeader>;
-
 export function isTransactional(batch: Uint8Array): boolean {
   return ((batch[ATTRIBUTES_AT] ?? 0) & TRANSACTIONAL) !== 0;
 }
 
 /** The header of a transactional batch; null if the batch is not transactional or its header cannot be read. */
-function transactionalHeader(batch: Uint8Array): Header | null {
+function transactionalHeader(batch: Uint8Array): BatchHeader | null {
   return isTransactional(batch) ? tryReadBatchHeader(batch) : null;
 }
 
@@ -87,7 +85,7 @@ async function findTransaction(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
   partition: Partition,
-  header: Header,
+  header: BatchHeader,
   { transactionalId, addsPartitions }: ProducerOfBatch,
 ): Promise<TransactionStart> {
   const { topicId, index, topicName, leader, producers } = partition;

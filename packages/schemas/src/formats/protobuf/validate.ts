@@ -17,7 +17,7 @@ export function validate(file: DescFile): void {
       const { extendee, number, typeName } = type;
       const known = getOrCreate(extended, extendee, () => ({
         ranges: sorted(extendee, extendee.proto.extensionRange.map(inclusive)),
-        numbers: new Set(),
+        numbers: new Set<number>(),
       }));
       if (!includes(known.ranges, number) || known.numbers.has(number))
         throw new SchemaError(`${typeName} has the number ${number}, which is not free for extensions of ${extendee.typeName}`);
