@@ -66,7 +66,7 @@ export { readRevocationLists, type RevocationList, splitRevocationLists } from "
 export { secureServer } from "./node/network/tls/secure-server.ts";
 export { releaseNeededForFix } from "./node/node-releases.ts";
 export { ThreadFile } from "./node/thread-file.ts";
-export { concatParts, createSessionPair, dialWithin } from "./session-pair.ts";
+export { createSessionPair, dialWithin } from "./session-pair.ts";
 export type { OpenOptions } from "./disk.ts";
 export { Timeline } from "./memory/manual-clock.ts";
 export { deriveKeySync } from "./node/hashing.ts";

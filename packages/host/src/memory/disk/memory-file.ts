@@ -1,4 +1,4 @@
-import { concatParts, DiskError, type DiskFile, type OpenMode } from "@ottla/runtime";
+import { DiskError, type DiskFile, type OpenMode } from "@ottla/runtime";
 import type { FileNode } from "./file-node.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 import type { DiskContent, NameChange } from "./disk-content.ts";
@@ -129,5 +129,12 @@ export class MemoryFile implements DiskFile {
 
 function joined(parts: readonly Uint8Array[]): Uint8Array {
   const first = parts[0];
-  return parts.length === 1 && first !== undefined ? first : concatParts(parts);
+  if (parts.length === 1 && first !== undefined) return first;
+  const data = new Uint8Array(parts.reduce((sum, part) => sum + part.byteLength, 0));
+  let at = 0;
+  for (const part of parts) {
+    data.set(part, at);
+    at += part.byteLength;
+  }
+  return data;
 }
