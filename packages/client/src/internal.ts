@@ -15,6 +15,7 @@ export { RecordConverter } from "./record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator } from "./topic/standard-schema.ts";
 export { tombstoneError } from "./topic/topic.ts";
+export { type Traits, traitsOf } from "./transport/traits.ts";
 
 // For @ottla/kafkajs.
 export type { Cluster } from "./connection/cluster.ts";

@@ -9,6 +9,8 @@ export type { Host, Runtime } from "./host.ts";
 export { asBuffer } from "./as-buffer.ts";
 export { backoffMs, doublingMs, withJitter } from "./backoff.ts";
 export { BoundedMap } from "./bounded-map.ts";
+export { getOrCreate, groupBy, lowerBound, pushTo, splitBySize } from "./collections.ts";
+export { CoalescedJob } from "./coalesced-job.ts";
 export { parseDurationMs } from "./duration.ts";
 export { Fifo } from "./fifo.ts";
 export { forEachConcurrently, Limiter } from "./limiter.ts";
@@ -17,6 +19,7 @@ export {
   DETECTION_CLIENT_ID,
   LARGE_FRAME_BYTES,
   NetworkError,
+  sessionRejection,
   type Address,
   type Attributes,
   type DialledConnection,

@@ -1,6 +1,6 @@
 import { type Host, Limiter, type Logger, type ObjectStore } from "@ottla/host";
 import { assert, pb, uuidFromBytes } from "@ottla/protocol";
-import { listOwnership, listPoints, type Ownership, placeOf, writeOwner, writeRival } from "@ottla/remote";
+import { BackupError, listOwnership, listPoints, type Ownership, placeOf, writeOwner, writeRival } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { writeEvent } from "../cluster/events.ts";
 import type { Replica } from "../replica.ts";
@@ -22,12 +22,16 @@ const MAX_CLOCK_DIFFERENCE_MS = 300_000;
 /** An operator's decision that a copy of this cluster has to give way; null without one. */
 export type TakeOver = "takeOver" | "takeOverWithLoss" | null;
 
-export interface StoreClaimOptions {
+/** What the parts of the active controller's backup work with. */
+export interface BackupComponents {
   readonly host: Host;
   readonly logger: Logger;
   readonly config: NodeConfig;
   readonly store: ObjectStore;
   readonly replica: Replica;
+}
+
+export interface StoreClaimOptions extends BackupComponents {
   /** Aborts when the leadership ends. */
   readonly signal: AbortSignal;
 }
@@ -137,7 +141,7 @@ export class StoreClaim {
 
   /** Writes a new owner object, which proves that no copy of the cluster has written one.
    * @returns the time by the store's clock, if it has one
-   * @throws Error if the store must be acquired again; ObjectStoreError */
+   * @throws BackupError if the store must be acquired again; ObjectStoreError */
   renew(): Promise<number | undefined> {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
@@ -237,8 +241,8 @@ export class StoreClaim {
     return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }
 
-  #noLongerOwned(): Error {
-    return new Error(`The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
+  #noLongerOwned(): BackupError {
+    return new BackupError("INTERRUPTED", `The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
   }
 }
 

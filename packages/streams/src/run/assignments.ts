@@ -1,24 +1,17 @@
-import { type Consumer, GroupError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
-import { type Clock, delay, type Logger } from "@ottla/host";
+import { type Consumer, GroupError, ProtocolError, type TopicPartition } from "@ottla/client";
+import { delay } from "@ottla/host";
 import { ChangedTopicError, howToCreate, LostTopicError } from "../errors.ts";
 import type { Input } from "../task/input.ts";
-import type { TopicLayout } from "../topics/layout.ts";
 import type { PausedInputs } from "./paused-inputs.ts";
 import type { OpenableTask, Tasks } from "./tasks.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often to check whether the start offsets of a task's inputs are known yet. */
 const POSITION_POLL_MS = 100;
 /** How long {@link Assignments.firstTasksOpened} waits for tasks whose start offsets are not known yet. */
 const MAX_FIRST_WAIT_MS = 5_000;
 
-export interface AssignmentsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The id of the program. */
-  readonly id: string;
-  /** The program's topics. */
-  readonly layout: TopicLayout;
+export interface AssignmentsOptions extends Pick<ProcessParts, "ottla" | "clock" | "logger" | "id" | "layout"> {
   readonly tasks: Tasks;
   /**
    * The partitions paused for backpressure. `resume` is called after a revocation, so that a partition is not still paused if it is
@@ -134,11 +127,12 @@ export class Assignments {
    */
   async #checkTopics(names: ReadonlySet<string>): Promise<void> {
     const { ottla, layout, signal } = this.#options;
-    // Kafka's requests may name a topic without its id, so nothing else fails if a changelog was deleted and then created automatically.
-    const all = new Set([...names, ...(layout.isOnKafka ? layout.ownTopicIds.keys() : [])]);
+    const { producesByTopicName } = layout.traits;
+    // If requests name a topic without its id, nothing else fails if a changelog was deleted and then created automatically.
+    const all = new Set([...names, ...(producesByTopicName ? layout.ownTopicIds.keys() : [])]);
     for (const { name, id } of await ottla.admin().describeTopics([...all], { signal })) {
       if ((layout.externalTopicIds.get(name) ?? id) !== id) throw new ChangedTopicError(name, "was deleted and created again");
-      if (layout.isOnKafka && (layout.ownTopicIds.get(name) ?? id) !== id) throw new LostTopicError(name, this.#options.id);
+      if (producesByTopicName && (layout.ownTopicIds.get(name) ?? id) !== id) throw new LostTopicError(name, this.#options.id);
     }
   }
 
@@ -157,7 +151,7 @@ export class Assignments {
         else
           logger.error(
             { program: id, topic },
-            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${howToCreate([topic], layout.isOnKafka)}`,
+            `the topic "${topic}" was deleted; the program reads it again once it is recreated: ${howToCreate([topic], layout.traits)}`,
           );
       }
   }

@@ -1,17 +1,11 @@
 import { type Admin, OptionError, type Ottla, ProtocolError, type TopicPartition } from "@ottla/client";
-import type { Clock } from "@ottla/host";
 import { ottlaCommand, streamTopic } from "@ottla/protocol";
 import type { TopicLayout } from "../topics/layout.ts";
 import { dateText } from "../program/dates.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
+import type { ProcessParts } from "../task/process-parts.ts";
 
-export interface OffsetsOptions {
-  readonly ottla: Ottla;
-  readonly clock: Clock;
-  /** The topics of the stream-processing program: its inputs, and the changelogs of its state stores. */
-  readonly layout: TopicLayout;
-  /** The id of the program, which is also that of its group. */
-  readonly id: string;
+export interface OffsetsOptions extends Pick<ProcessParts, "ottla" | "clock" | "layout" | "id"> {
   /** Whether the program has never read this topic: it was added to the program, or deleted and created again. */
   isNew(topic: string): boolean;
 }
@@ -36,9 +30,9 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
   const inputs = [...layout.inputs.keys()];
   const [timestamp, date] = changedMs === "unknown" ? ["TIME", "TIME"] : [changedMs, dateText(changedMs)];
-  const reset = layout.isOnKafka
-    ? `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`
-    : ottlaCommand("group reset-offsets", [id], [...inputs.flatMap((name) => ["--topic", name]), "--to-datetime", date]);
+  const reset = layout.traits.isAlwaysOttla
+    ? ottlaCommand("group reset-offsets", [id], [...inputs.flatMap((name) => ["--topic", name]), "--to-datetime", date])
+    : `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`;
   throw new OptionError(
     "id", // the option that the error is about
     `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${reset}`,

@@ -4,7 +4,7 @@ import { windowKeyPrefix, windowedStoreCodec, windowedTopicCodec } from "../prog
 import { withNonFiniteNumbers } from "../program/numbers.ts";
 import type { Change, StreamRecord, Windowed } from "../record.ts";
 import { Step, type StepContext, type Stores, type StepProcessor } from "../program/step.ts";
-import { Table } from "../dsl/table.ts";
+import type { TableInternals } from "../program/table-internals.ts";
 import type { SessionWindows } from "../program/windows.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
@@ -32,7 +32,7 @@ export interface SessionTableOptions<A, V, K> extends AggregationDefinition<A, V
  * A table with a result for each session of each key. A record within the gap of two sessions merges them. All sessions of a key are stored
  * in one value, so closed sessions are deleted to keep that value small.
  */
-export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Table<A, Windowed<K>> {
+export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): TableInternals<A, Windowed<K>> {
   const { kind, name, input, keys, values, windows, late } = options;
   const { gapMs, onClose } = windows;
   const store: StoreDefinition<readonly Session[], K> = {
@@ -90,7 +90,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
     };
   };
   if (late !== undefined) addLateTopic(step, late);
-  return new Table({
+  return {
     name,
     step,
     keys: windowedStoreCodec(keys),
@@ -110,7 +110,7 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
         .filter(({ start }) => start >= fromMs && start <= toMs)
         .sort((one, other) => one.start - other.start)
         .map((session) => ({ start: session.start, end: session.end, value: resultOf(session) })),
-  });
+  };
 }
 
 class SessionWorker<A, V, K> implements StepProcessor {
@@ -142,7 +142,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     this.#time = time;
     this.#outOfOrder = outOfOrder;
     this.#sweep = createExpirySweeper(sessionsByKey, (sessions) => {
-      const current = sessions.filter((session) => !this.#isClosed(session, time.now));
+      const current = sessions.filter((session) => !this.#isClosed(session, time.streamMs));
       return current.length === 0 ? null : current.length === sessions.length ? sessions : current;
     });
   }
@@ -151,7 +151,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const { key, value, timestamp } = record;
     if (key === null || value === null) return this.#context.dropped(key === null ? "no key" : "no value");
     const arrivalMs = this.#time.receive(timestamp);
-    if (arrivalMs > this.#time.now && this.#dependsOnSlowerWriters(key, timestamp, arrivalMs))
+    if (arrivalMs > this.#time.streamMs && this.#dependsOnSlowerWriters(key, timestamp, arrivalMs))
       this.#outOfOrder.defer(record, key, arrivalMs);
     else this.#add(record, key, arrivalMs);
   }
@@ -189,7 +189,8 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const [first, ...later] = mutableResults;
     const after = [aggregate(first ?? null, record), ...later].reduce(merge);
     // With `onClose`, closed sessions stay until `expire` has emitted them; otherwise they are deleted here.
-    const isKept = (session: Session): boolean => this.#unemitted !== null || !this.#isClosed(session, Math.min(arrivalMs, this.#time.now));
+    const isKept = (session: Session): boolean =>
+      this.#unemitted !== null || !this.#isClosed(session, Math.min(arrivalMs, this.#time.streamMs));
     const others = all.filter((session) => isKept(session) && !touched.includes(session));
     this.#sessions.set(key, [...others, { start, end, result: toLatin1(values.encode(after)) }]);
     if (this.#unemitted !== null) {
@@ -219,16 +220,16 @@ class SessionWorker<A, V, K> implements StepProcessor {
    */
   get pendingMs(): number {
     const { gapMs, graceMs } = this.#options.windows;
-    return this.#unemitted === null ? Infinity : this.#time.now - gapMs - graceMs;
+    return this.#unemitted === null ? Infinity : this.#time.streamMs - gapMs - graceMs;
   }
 
   /** Adds the deferred records that are due, then deletes closed sessions. With `onClose` it also emits their results. */
   async expire(): Promise<void> {
-    await this.#outOfOrder.resumeUntil(this.#time.now, (record, key, arrivalMs) => this.#add(record, key, arrivalMs));
+    await this.#outOfOrder.resumeUntil(this.#time.streamMs, (record, key, arrivalMs) => this.#add(record, key, arrivalMs));
     if (this.#unemitted === null) return await this.#sweep();
     const { gapMs, graceMs } = this.#options.windows;
     // Scan the index up to the latest end that a closed session can have.
-    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.now - gapMs - graceMs + 1));
+    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.streamMs - gapMs - graceMs + 1));
     const closedEnds: Windowed<K>[] = [];
     for await (const [closed] of this.#unemitted.scan(null, scanEnd)) closedEnds.push(closed);
     // Sorted, so that the order does not depend on where transactions end.

@@ -52,7 +52,7 @@ export class WaitingResults {
     for (const running of tasks) {
       const { stage, time, partition } = running.task;
       if (!stage.steps.some((step) => step.time === "holds results")) continue;
-      const period = this.#periodOf(running, nowMs);
+      const period = this.#updatePeriod(running, nowMs);
       if (nowMs >= period.sinceMs + QUIET_MS && isRunning(running))
         try {
           period.results ??= (await time.heldResults()).map((held) => ({ ...held, partition }));
@@ -64,13 +64,11 @@ export class WaitingResults {
     }
   }
 
-  #periodOf(running: RunningTask, nowMs: number): QuietPeriod {
-    const { recordCount, isBehind, nextMs } = running;
+  #updatePeriod(running: RunningTask, nowMs: number): QuietPeriod {
     const { advanceCount } = running.task.time;
     const previous = this.#periods.get(running);
-    if (previous?.recordCount === recordCount && previous.advanceCount === advanceCount && !isBehind && nextMs === Infinity)
-      return previous;
-    const period = { recordCount, advanceCount, sinceMs: nowMs, results: null };
+    if (previous?.advanceCount === advanceCount && running.isIdleSince(previous)) return previous;
+    const period = { recordCount: running.recordCount, advanceCount, sinceMs: nowMs, results: null };
     this.#periods.set(running, period);
     return period;
   }
@@ -78,7 +76,7 @@ export class WaitingResults {
   #reportIfOverdue(result: WaitingResult, { sinceMs }: QuietPeriod, tasks: readonly RunningTask[]): void {
     if (this.#onOverdue === null) return;
     const nowMs = this.#clock.monotonicMs();
-    const isPassed = tasks.some(({ task }) => task.time.nowOf(result.step) >= result.until);
+    const isPassed = tasks.some(({ task }) => task.time.streamMsOf(result.step) >= result.until);
     const overdueSinceMs = isPassed ? sinceMs : Math.max(sinceMs, nowMs + result.until - this.#clock.wallMs());
     if (nowMs < overdueSinceMs + WARN_AFTER_MS) return this.#updateAt(Math.min(overdueSinceMs, nowMs) + WARN_AFTER_MS);
     this.#onOverdue(result);
