@@ -1,4 +1,6 @@
 // What kafkajs 2.2 exports. The published types must not import those of other packages, which need a newer compiler than many services have.
+export * from "./api/admin-errors.ts";
+export type * from "./api/admin.ts";
 export type * from "./api/client.ts";
 export type * from "./api/consumer.ts";
 export * from "./api/enums.ts";

@@ -1,3 +1,5 @@
+import { createAdmin } from "./admin/admin.ts";
+import type { Admin, AdminConfig } from "./api/admin.ts";
 import type { KafkaConfig, Logger } from "./api/client.ts";
 import type { Consumer, ConsumerConfig } from "./api/consumer.ts";
 import type { Producer, ProducerConfig } from "./api/producer.ts";
@@ -35,6 +37,10 @@ export class Kafka {
 
   consumer(config: ConsumerConfig): Consumer {
     return createConsumer(this[SHARED](), { ...config });
+  }
+
+  admin(config: AdminConfig = {}): Admin {
+    return createAdmin(this[SHARED](), config);
   }
 
   logger(): Logger {
