@@ -45,7 +45,7 @@ export class LostTopicError extends Error {
   }
 }
 
-/** A command that creates the topics, or a call on Kafka, where the `ottla` command does not work. */
+/** A command that creates the topics, or a call on Kafka, where the user may not have the `ottla` command. */
 export function howToCreate(names: readonly string[], traits: Traits): string {
   if (traits.isAlwaysOttla) return ottlaCommand("topic create", names);
   return `admin.createTopics([${names.map((name) => `{ name: ${JSON.stringify(name)} }`).join(", ")}])`;

@@ -8,7 +8,7 @@ function columnOf(protocol: Protocol) {
   const grpcOnly = protocol === "grpc";
   const kafkaOnly = protocol === "kafka";
   return {
-    /** Share groups, delayed jobs, backups, drains, lag history and traffic counters are calls that Kafka's protocol lacks. */
+    /** Share groups, delayed jobs, backups, drains, lag history and traffic counters are calls that this client has only over gRPC. */
     hasExtensions: grpcOnly,
     /** Otherwise the cluster may be any Kafka, and advice must not name Ottla's commands. */
     isAlwaysOttla: grpcOnly,
@@ -54,7 +54,7 @@ function columnOf(protocol: Protocol) {
     /** Kafka 3 has `message.timestamp.difference.max.ms`, which counts where the newer setting for a direction is unlimited. */
     hasTimestampDifferenceLimit: kafkaOnly,
 
-    /** A batch in flight may then reach a new topic of the same name. */
+    /** Up to Produce v12, the newest that is sent. A batch in flight may then reach a new topic of the same name. */
     producesByTopicName: kafkaOnly,
     /** `grpc.max.message.bytes` can reject a batch that its topic allows. */
     hasMessageSizeLimit: grpcOnly,
@@ -103,7 +103,7 @@ function columnOf(protocol: Protocol) {
     staleEpochErrors: by<readonly ErrorName[]>({ grpc: ["STALE_MEMBER_EPOCH"], kafka: ["STALE_MEMBER_EPOCH", "ILLEGAL_GENERATION"] }),
     /** Kafka's response to a heartbeat does not say which topic the user may not describe. */
     namesDeniedTopics: grpcOnly,
-    /** Otherwise no commit can exempt an empty group's offsets from `offsets.retention.minutes`. */
+    /** Since KIP-211, no commit to Kafka can exempt an empty group's offsets from `offsets.retention.minutes`. */
     canKeepOffsets: grpcOnly,
     /** The versions of `@ottla/streams` that publish no watermarks spoke only gRPC. */
     mayHaveStreamsWithoutWatermarks: grpcOnly,
