@@ -1,4 +1,4 @@
-import { errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
+import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
@@ -68,12 +68,14 @@ export class Ottla implements AsyncDisposable {
     ]);
     const { clientId = "ottla-client", bootstrap: addresses, socketFactory } = options;
     // gRPC carries the id in an HTTP header.
-    const validId = options.protocol === "kafka" ? /^.{0,1000}$/ : /^[\x21-\x7e]{1,200}$/;
+    const [validId, idRule] =
+      options.protocol === "kafka"
+        ? [/^.{0,1000}$/, "one line of at most 1000 characters"]
+        : [/^[\x21-\x7e]{1,200}$/, "1 to 200 visible ASCII characters"];
     if (typeof clientId !== "string" || !validId.test(clientId))
-      throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be 1 to 200 visible ASCII characters`);
+      throw new OptionError("clientId", `Cannot use clientId: ${describeValue(clientId)}: it must be ${idRule}`);
     const named = options.protocol === undefined ? null : enumOption<Protocol>("protocol", options.protocol, "grpc", ["grpc", "kafka"]);
     const bootstrap = typeof addresses === "function" ? [] : parseBootstrap(addresses, named);
-    const lookUpBootstrap = typeof addresses === "function" ? async () => parseBootstrap(await addresses(), named) : null;
     checkOwnConnections(options);
     const protocol = named ?? (options.host === undefined || canDetectProtocol(options.host.network) ? null : "grpc");
     const requestTimeoutMs = wholeNumberOption("requestTimeoutMs", options.requestTimeoutMs, 30_000, {
@@ -96,12 +98,18 @@ export class Ottla implements AsyncDisposable {
     const logger = options.logger === false ? silentLogger : (options.logger ?? errorLogger);
     const usesScram = named === "kafka" && security.sasl?.mechanisms[0]?.startsWith("SCRAM") === true;
     const sendsCredentialsUnencrypted = security.identityLabel !== null && security.tls === null && !usesScram && !socketFactory;
-    const remote = sendsCredentialsUnencrypted ? bootstrap.find(({ host }) => !isLoopback(host)) : undefined;
-    if (remote !== undefined)
-      logger.warn(
-        { broker: formatAddress(remote) },
-        "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
-      );
+    const warnIfUnencrypted = (list: readonly Address[]): readonly Address[] => {
+      const remote = sendsCredentialsUnencrypted ? list.find(({ host }) => !isLoopback(host)) : undefined;
+      if (remote !== undefined)
+        logger.warn(
+          { broker: formatAddress(remote) },
+          "the credentials of this client are sent unencrypted, so anyone on the network path can read them: use the option tls",
+        );
+      return list;
+    };
+    warnIfUnencrypted(bootstrap);
+    const lookUpBootstrap =
+      typeof addresses === "function" ? async () => warnIfUnencrypted(parseBootstrap(await addresses(), named)) : null;
     this.#ownsHost = options.host === undefined;
     this.#host = options.host ?? nodeRuntime({ socketFactory });
     this.#cluster = new Cluster({

@@ -1,4 +1,4 @@
-import { abortable, type Address, type Clock, deadline, messageOf } from "@ottla/runtime";
+import { abortable, type Address, type Clock, deadline, type Logger, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import type { BrokerConnections } from "./broker-connections.ts";
@@ -8,6 +8,7 @@ const TIMEOUT_MS = 10_000;
 
 export interface BootstrapLookupOptions {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly connections: BrokerConnections;
   readonly lookUp: () => Promise<readonly Address[]>;
   readonly closing: AbortSignal;
@@ -42,11 +43,14 @@ export class BootstrapLookup {
   }
 
   async #run(): Promise<void> {
-    const { clock, connections, lookUp, closing } = this.#options;
+    const { clock, logger, connections, lookUp, closing } = this.#options;
     const limit = deadline(clock, TIMEOUT_MS, "The function for the bootstrap addresses", closing);
     this.#nextMs = Number.POSITIVE_INFINITY;
     try {
       connections.setBootstrap(await abortable(lookUp(), limit.signal));
+    } catch (error) {
+      if (!closing.aborted) logger.warn({ error: messageOf(error) }, "cannot look up the bootstrap addresses");
+      throw error;
     } finally {
       limit.cancel();
       this.#nextMs = clock.monotonicMs() + MIN_INTERVAL_MS;

@@ -1,3 +1,4 @@
+import { formatAddress } from "@ottla/protocol";
 import type { Address, Logger, Runtime } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 import { isWholeClusterError } from "../transport/connect-errors.ts";
@@ -67,10 +68,11 @@ export class BrokerConnections {
   /** An address that stays keeps its connection, and so its backoff. */
   setBootstrap(addresses: readonly Address[]): void {
     const before = this.#bootstrap;
-    const existing = ({ host, port }: Address) => before.find(({ address }) => address.host === host && address.port === port);
+    const existing = new Map(before.map((connection) => [formatAddress(connection.address), connection]));
     this.#addresses = addresses;
-    this.#bootstrap = addresses.map((address) => existing(address) ?? this.#create(null, address));
-    for (const connection of before) if (!this.#bootstrap.includes(connection)) connection.close();
+    this.#bootstrap = addresses.map((address) => existing.get(formatAddress(address)) ?? this.#create(null, address));
+    const kept = new Set(this.#bootstrap);
+    for (const connection of before) if (!kept.has(connection)) connection.close();
   }
 
   get isAnyReady(): boolean {

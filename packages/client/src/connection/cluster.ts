@@ -59,7 +59,7 @@ export interface CallLimits {
   /** Makes a single attempt, because the caller has to change the request before the next one. */
   readonly once?: boolean;
   /** Called with the error of each attempt that is retried. */
-  readonly onRetry?: (error: ProtocolError) => void;
+  readonly onRetry?: ((error: ProtocolError) => void) | undefined;
 }
 
 /** Sends requests to the brokers of one cluster, for one client. */
@@ -111,9 +111,9 @@ export class Cluster {
       onFailure: () => this.#onConnectionFailure(),
       onRequest: () => this.#failureDetector.start(),
     });
-    const { lookUpBootstrap: lookUp } = options;
+    const { logger, lookUpBootstrap: lookUp } = options;
     this.#lookup =
-      lookUp && new BootstrapLookup({ clock: options.host.clock, connections: this.#connections, lookUp, closing: this.closing });
+      lookUp && new BootstrapLookup({ clock: options.host.clock, logger, connections: this.#connections, lookUp, closing: this.closing });
     this.metadata = new Metadata({
       clock: options.host.clock,
       logger: options.logger,
@@ -214,12 +214,15 @@ export class Cluster {
     for (let attempt = 1; ; attempt++) {
       if (this.closing.aborted) throw new ClosedError(`call ${name}`, "this client");
       signal?.throwIfAborted();
-      const leftMs = untilMs - clock.monotonicMs();
+      let leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
       let connection: BrokerConnection | undefined;
       try {
-        if (this.#lookup !== null) await this.#lookup.ensureAddresses(leftMs, signal);
-        this.closing.throwIfAborted();
+        if (this.#lookup !== null) {
+          await this.#lookup.ensureAddresses(leftMs, signal);
+          leftMs = untilMs - clock.monotonicMs();
+          if (leftMs <= 0 || this.closing.aborted) continue;
+        }
         connection = node === undefined ? this.#connections.pick() : this.connection(node);
         // There is no connection to a broker that the metadata does not name.
         if (connection === undefined) await this.#refreshMetadata(name, leftMs, signal);
@@ -265,17 +268,24 @@ export class Cluster {
   }
 
   /** Checks that a broker answers, and remembers the other brokers that it names.
+   * @param onRetry may throw its error, to give up before the timeout
    * @throws ProtocolError naming each address and why it cannot be reached; or the signal's reason */
-  async connect(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  async connect(timeoutMs: number, signal: AbortSignal | undefined, onRetry?: CallLimits["onRetry"]): Promise<void> {
     const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
     try {
-      const { brokers } = await this.call("metadata", { case: "metadata", value }, { timeoutMs, signal, attemptMs: ANY_BROKER_ATTEMPT_MS });
+      const limits = { timeoutMs, signal, onRetry, attemptMs: ANY_BROKER_ATTEMPT_MS };
+      const { brokers } = await this.call("metadata", { case: "metadata", value }, limits);
       this.#connections.setFallbackBrokers(new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])));
     } catch (cause) {
       if (signal?.aborted || !(cause instanceof ProtocolError) || this.connectionErrors === null) throw cause;
-      const within = cause.retriable ? ` within ${timeoutMs} ms` : "";
+      const within = cause.retriable && onRetry === undefined ? ` within ${timeoutMs} ms` : "";
       throw new ProtocolError(cause.error, `No broker can be reached${within}: ${this.connectionErrors}`, { cause });
     }
+  }
+
+  /** Whether the next call would find an open connection. */
+  get isConnected(): boolean {
+    return this.#protocol !== null && this.#connections.pick()?.transport.calls.isOpen === true;
   }
 
   /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */

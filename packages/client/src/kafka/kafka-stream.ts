@@ -146,7 +146,10 @@ export class KafkaStream implements Channel {
   /** Sends a request that gets no response, on the open connection. */
   async post<W>(api: ClientApi<W, unknown>, body: Body<W>, limits: VersionLimits): Promise<void> {
     this.#usedMs = this.#clock.monotonicMs();
-    await this.#requests.post(this.#encode(api, this.#version(api, limits), 0, body));
+    const version = this.#version(api, limits);
+    const sentMs = this.#clock.wallMs();
+    await this.#requests.post(this.#encode(api, version, 0, body));
+    this.#observer()?.({ broker: this.#address, api, version, correlationId: 0, createdMs: sentMs, sentMs, responseBytes: 0 });
   }
 
   /** Sends a harmless request on a connection that has been idle. Its timeout closes the connection. Never rejects. */

@@ -195,6 +195,12 @@ export class Producer implements AsyncDisposable {
     return this.#topicQueues.getOrCreate(topic).queues[partition]?.lastAcknowledgement;
   }
 
+  /** Resolves once every record that was sent to the topic before is acknowledged or has failed.
+   * @internal */
+  waitUntilDrained(topic: string): Promise<void> {
+    return this.#topicQueues.waitUntilDrained(topic);
+  }
+
   /** Resolves once every record that was sent before is acknowledged or has failed. Batches do not linger meanwhile. */
   async flush(options: { signal?: AbortSignal } = {}): Promise<void> {
     this.#pipeline.accumulator.setFlushing(true);

@@ -73,8 +73,10 @@ export class TopicQueues {
   }
 
   /** Resolves once all waiting calls have been admitted to the buffer, and then all batches are acknowledged or have failed. */
-  async waitUntilDrained(): Promise<void> {
-    const calls = [...this.#topicQueues.values()].flatMap((topicQueue) => [...topicQueue.waitingSends]);
+  async waitUntilDrained(onlyTopic?: string): Promise<void> {
+    const only = onlyTopic === undefined ? null : this.#topicQueues.get(onlyTopic);
+    if (only === undefined) return;
+    const calls = (only === null ? [...this.#topicQueues.values()] : [only]).flatMap((topicQueue) => [...topicQueue.waitingSends]);
     // Wraps each call's callback, to wait until all of its records are buffered or rejected.
     const admissions = calls.map((call) => {
       const { onWaitEnded } = call;
@@ -86,7 +88,7 @@ export class TopicQueues {
       });
     });
     await Promise.all(admissions);
-    await allSettled(this.partitionQueues());
+    await allSettled(only?.queues ?? this.partitionQueues());
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 import { type FramedConnection, type Logger, memoryHost, silentLogger } from "@ottla/host";
 import { errors, kafka, type Uuid } from "@ottla/protocol";
-import type { OttlaOptions } from "../ottla-options.ts";
+import type { DiscoveryOptions, OttlaOptions } from "../ottla-options.ts";
 import { Ottla } from "../ottla.ts";
 
 const { apiVersions, metadata, saslHandshake, saslAuthenticate } = kafka.apis;
@@ -70,7 +70,7 @@ export class ScriptedKafka implements AsyncDisposable {
     this.on(kafka.apis.produce, () => ({ responses: [{ name: "orders", topicId: TOPIC_ID, partitionResponses }] }));
   }
 
-  client(options: Partial<OttlaOptions> = {}): Ottla {
+  client(options: Partial<OttlaOptions> | DiscoveryOptions = {}): Ottla {
     const log = (_fields: object, message: string): void => void this.logged.push(message);
     const logger: Logger = { ...silentLogger, warn: log, error: log };
     const client = new Ottla({ bootstrap: "kafka:9092", host: this.host, logger, ...options });

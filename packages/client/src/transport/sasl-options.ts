@@ -31,6 +31,7 @@ export interface Sasl {
 
 interface Given {
   readonly user?: unknown;
+  readonly password?: unknown;
   readonly token?: unknown;
   readonly saslMechanism?: SaslMechanism | undefined;
   readonly saslExtensions?: unknown;
@@ -38,15 +39,15 @@ interface Given {
 }
 
 /** @throws OptionError */
-export function checkSaslOptions({ user, token, saslMechanism, saslExtensions, saslProvider }: Given): void {
+export function checkSaslOptions({ user, password, token, saslMechanism, saslExtensions, saslProvider }: Given): void {
   if (saslProvider !== undefined) {
     if (typeof saslProvider?.mechanism !== "string" || typeof saslProvider.authenticate !== "function")
       throw new OptionError(
         "saslProvider",
         "Cannot use saslProvider: it must have the name of its mechanism, and the function authenticate",
       );
-    if (user !== undefined || token !== undefined)
-      throw new OptionError("saslProvider", "Cannot use saslProvider together with user or token: give one of them");
+    if (user !== undefined || password !== undefined || token !== undefined)
+      throw new OptionError("saslProvider", "Cannot use saslProvider together with user, password or token: give one of them");
   }
   if (saslMechanism !== undefined) {
     enumOption("saslMechanism", saslMechanism, saslMechanism, mechanisms);

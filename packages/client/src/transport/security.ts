@@ -98,11 +98,12 @@ export function parseSecurity(options: SecurityOptions & { readonly protocol?: P
       throw new OptionError("token", "Cannot use token: it must be a string, or a function that returns one");
     if (typeof token === "string") checkToken(token);
     const current = typeof token === "string" ? () => token : token;
+    const fixedExtensions = { ...options.saslExtensions };
     const checked = async (): Promise<TokenWithExtensions> => {
       // The function of `@ottla/kafkajs` returns the extensions with each token.
       const result = (await current()) as string | TokenWithExtensions;
       const { value, extensions } = typeof result === "string" ? { value: result, extensions: {} } : { ...result };
-      const saslExtensions = { ...options.saslExtensions, ...extensions };
+      const saslExtensions = { ...fixedExtensions, ...extensions };
       checkSaslOptions({ token, saslExtensions });
       return { value: checkToken(value), extensions: saslExtensions };
     };

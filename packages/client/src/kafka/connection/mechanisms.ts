@@ -1,6 +1,6 @@
 import { type Address, hashOf, hmacOf, type Runtime, sameSecret } from "@ottla/runtime";
 import { escapeControlCharacters, type ScramMechanism, scramMechanisms, SCRAM_ITERATIONS } from "@ottla/protocol";
-import type { Sasl, TokenWithExtensions } from "../../transport/sasl-options.ts";
+import type { Sasl, SaslProvider, TokenWithExtensions } from "../../transport/sasl-options.ts";
 
 const NONCE_BYTES = 24;
 /** Kafka allows 16 384. Other brokers may use more, but a broker must not be able to keep this process busy for minutes. */
@@ -26,13 +26,32 @@ export async function prepareExchange(
   mechanism: string,
   secret: Sasl["secret"],
 ): Promise<Exchange> {
-  if ("provider" in secret) return { run: async (send) => secret.provider.authenticate(address, send), quote: shortened };
+  if ("provider" in secret) return { run: (send) => providerExchange(secret.provider, address, send), quote: shortened };
   if ("token" in secret) return oauthBearer(await secret.token());
   const scram = scramMechanisms.find(({ name }) => name === mechanism);
   // SCRAM does not send the password.
   if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, asText(send)), quote: shortened };
   // RFC 4616
   return { run: async (send) => void (await asText(send)(`\0${secret.user}\0${secret.password}`)), quote: hiding(secret.password) };
+}
+
+async function providerExchange(provider: SaslProvider, address: Address, send: Send<Uint8Array>): Promise<void> {
+  let last: Promise<unknown> = Promise.resolve();
+  let hasEnded = false;
+  const sendInTurn: Send<Uint8Array> = (message) => {
+    // It would take the response to another request.
+    if (hasEnded) return Promise.reject(new Error(`Cannot send a message of ${provider.mechanism} after authenticate has returned`));
+    const response = last.then(() => send(message));
+    last = response;
+    return response;
+  };
+  try {
+    await provider.authenticate({ ...address }, sendInTurn);
+  } finally {
+    hasEnded = true;
+    // Providers wrap or swallow errors, but the client must tell wrong credentials from a broken connection.
+    await last;
+  }
 }
 
 function asText(send: Send<Uint8Array>): Send {

@@ -1,4 +1,5 @@
 import net from "node:net";
+import { Duplex } from "node:stream";
 import tls from "node:tls";
 import { dialAbortedError } from "../../aborted.ts";
 import { FrameAssembler, invalidLength, noMemoryFor, unlimitedBudget } from "../../frame-assembler.ts";
@@ -79,8 +80,9 @@ export class DialledSocket implements DialledConnection {
       onOpen = () => {
         removeAbortListener();
         this.#phase = "open";
-        socket.setNoDelay(true);
-        socket.setKeepAlive(true, KEEPALIVE_MS);
+        // A factory may return a stream of a tunnel, and chooses its own keep-alive time.
+        if (socket instanceof net.Socket) socket.setNoDelay(true);
+        if (socketFactory === undefined) socket.setKeepAlive(true, KEEPALIVE_MS);
         if (options.greeting !== undefined) socket.write(options.greeting);
         resolve();
       };
@@ -124,12 +126,19 @@ export class DialledSocket implements DialledConnection {
   #open(address: Address, socketFactory: SocketFactory | undefined, onOpen: () => void): net.Socket {
     const { tls } = this.#options;
     if (socketFactory === undefined) return tls === undefined ? this.#connect(address, onOpen) : this.#connectTls(address, tls, onOpen);
-    // A factory may talk to a proxy first, whose responses are not for this side. It may also call back before it returns.
-    const adopt = (): void => {
+    let onConnect = (): void => {};
+    // A factory may call back before it returns, or although it has failed.
+    const socket = socketFactory({ ...address }, () => queueMicrotask(() => onConnect()));
+    if (!(socket instanceof Duplex) || socket.destroyed)
+      throw new TypeError("socketFactory must return a new socket immediately; it may connect that socket later");
+    onConnect = () => {
+      // A late `connect` revives a socket that was destroyed here.
+      if (this.#ended !== null) return void socket.destroy();
+      if (this.#phase === "open") return;
+      // Earlier data is for the factory, such as the response of a proxy.
       socket.on("data", (bytes: Uint8Array) => this.#copy(bytes)).resume();
       onOpen();
     };
-    const socket = socketFactory(address, () => queueMicrotask(() => this.#phase === "connecting" && adopt()));
     return socket;
   }
 
