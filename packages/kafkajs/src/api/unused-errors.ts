@@ -15,7 +15,7 @@ export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
   declare readonly port: number;
 
   constructor(source: Source, { host, port }: Partial<KafkaJSConnectionClosedError> = {}) {
-    super(source);
+    super(source, { broker: `${host}:${port}` });
     Object.assign(this, { host, port });
   }
 }

@@ -26,6 +26,8 @@ export class ConnectedProducer {
     this.#isIdempotent = Boolean(config.idempotent);
     this.#senderOptions = {
       topics: this.connection.topics,
+      clock: this.connection.cluster.host.clock,
+      timeoutMs: session.timeoutMs,
       partitioner,
       isDefaultPartitioner: !createPartitioner || createPartitioner === Partitioners.DefaultPartitioner,
       rethrow: (error) => {
@@ -49,20 +51,26 @@ export class ConnectedProducer {
 
   /** @throws also before it returns */
   send(batch: ProducerBatch, parts: TopicMessages[], transaction: Route | null): Promise<RecordMetadata[]> {
-    const acks = Number(batch.acks ?? -1);
+    const given: unknown = batch.acks ?? -1;
+    const acks = Number(given);
+    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", given, "-1, 0 or 1");
     if (acks !== -1 && (this.#isIdempotent || transaction !== null))
       throw invalid("acks", batch.acks, "-1 with idempotence and in transactions");
     const route = transaction ?? this.#routesByAcks.get(acks) ?? this.#addRoute(acks);
     const options = sendOptionsOf(batch);
     for (const part of listOf("topicMessages", parts)) checkMessages(part);
     const first = parts[0];
-    if (first !== undefined && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);
-    const sends = [...mergeTopics(parts)].map(async ([topic, lists]) => this.#senderOf(topic).send(route, lists.flat(), options));
+    if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);
+    const { topics } = this.connection;
+    const merged = [...mergeTopics(parts.filter(({ messages }) => messages.length > 0))];
+    // If one topic is missing, nothing is sent: each retry of the program would duplicate the messages of the others.
+    const loads = merged.flatMap(([topic]) => (topics.known(topic) ? [] : [topics.load(topic)]));
+    const loaded = loads.length === 0 ? undefined : Promise.all(loads);
+    const sends = merged.map(async ([topic, lists]) => this.#senderOf(topic).send(route, lists.flat(), options, loaded));
     return Promise.all(sends).then((results) => results.flat());
   }
 
-  #addRoute(acks: number): Route {
-    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", acks, "-1, 0 or 1");
+  #addRoute(acks: -1 | 0 | 1): Route {
     // The client always retries. A program that turns retries off wants no duplicates, and idempotence gives it that.
     const forbidsDuplicates = this.#session.retry.retries === 0;
     if (forbidsDuplicates && acks === 1)
@@ -85,9 +93,9 @@ export class ConnectedProducer {
 }
 
 function sendOptionsOf({ compression: type, timeout }: ProducerBatch): SendOptions {
-  const compression = CODEC_NAMES[Number(type ?? 0)];
+  const compression = CODEC_NAMES[type ?? 0];
   if (compression === undefined) throw invalid("compression", type, "one of CompressionTypes");
-  return { overrides: { compression, ackTimeoutMs: Math.ceil(numberOption("timeout", timeout, 30_000)) } };
+  return { overrides: { compression, ackTimeoutMs: Math.ceil(numberOption("timeout", timeout || null, 30_000)) } };
 }
 
 function mergeTopics(parts: readonly TopicMessages[]): Map<string, TopicMessages["messages"][]> {

@@ -7,8 +7,14 @@ type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 export function checkMessages({ topic, messages }: TopicMessages): void {
   nameOf("topic", topic);
-  for (const message of listOf("messages", messages))
-    if (message?.value === undefined) throw invalid(`message value for topic "${topic}"`, undefined, "text, a Buffer or null");
+  for (const message of listOf("messages", messages)) {
+    if (!isField(message?.value)) throw invalid(`type of a value for topic "${topic}"`, typeof message?.value, "text, a Buffer or null");
+    if (!isField(message.key ?? null)) throw invalid(`type of a key for topic "${topic}"`, typeof message.key, "text, a Buffer or null");
+  }
+}
+
+function isField(field: unknown): boolean {
+  return typeof field === "string" || field === null || ArrayBuffer.isView(field);
 }
 
 /** @param partition null leaves the choice to the client */
@@ -16,7 +22,8 @@ export function toRecord({ key = null, value, headers, timestamp }: Message, par
   const record: Writable<OutgoingRecord> = { key, value };
   if (partition !== null) record.partition = partition;
   if (headers != null) record.headers = toHeaderList(headers);
-  if (timestamp != null) record.timestamp = wholeNumber("timestamp", timestamp, -1);
+  // The number 0 means the current time, and only the text "0" means 1970.
+  if (timestamp) record.timestamp = wholeNumber("timestamp", timestamp, -1);
   return record;
 }
 

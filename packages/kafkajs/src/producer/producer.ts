@@ -17,11 +17,13 @@ export function createProducer(shared: Shared, config: ProducerConfig): Producer
   const partitioner = (config.createPartitioner ?? Partitioners.DefaultPartitioner)();
   let connected: ConnectedProducer | null = null;
   let lastTransaction: TransactionHandle | null = null;
+  let pendingDisconnects = 0;
 
   function requireConnected(): ConnectedProducer {
+    if (connected !== null) return connected;
+    if (pendingDisconnects > 0) throw new KafkaJSNonRetriableError("Cannot use the producer: disconnect has been called");
     // Programs look for these words, and connect again.
-    if (connected === null) throw new KafkaJSError("The producer is disconnected");
-    return connected;
+    throw new KafkaJSError("The producer is disconnected");
   }
 
   return {
@@ -29,19 +31,14 @@ export function createProducer(shared: Shared, config: ProducerConfig): Producer
     ...senderOf((batch, parts) => requireConnected().send(batch, parts, null)),
     isIdempotent: () => idempotent,
 
-    connect: () =>
-      session.connect(async () => {
-        if (connected !== null) return;
-        connected = new ConnectedProducer(session, config, partitioner);
-        // An empty transaction fences earlier processes with this id, and aborts what they left open.
-        if (config.transactionalId) await connected.transactional.transaction(() => {});
-      }),
+    connect: () => session.connect(() => (connected ??= new ConnectedProducer(session, config, partitioner))),
 
     disconnect() {
       const finishing = connected?.handOver();
       connected = null;
       lastTransaction?.abandon();
-      return session.disconnect(finishing);
+      pendingDisconnects++;
+      return session.disconnect(finishing).finally(() => pendingDisconnects--);
     },
 
     async transaction() {

@@ -1,5 +1,7 @@
 import type { OutgoingRecord, Producer, SendOptions, Transaction } from "@ottla/client";
 import type { TopicInfo } from "@ottla/client/internal";
+import { ProtocolError } from "@ottla/protocol";
+import type { Clock } from "@ottla/runtime";
 import type { PartitionMetadata } from "../api/client.ts";
 import { KafkaJSError } from "../api/errors.ts";
 import type { ICustomPartitioner, Message, RecordMetadata } from "../api/producer.ts";
@@ -19,6 +21,8 @@ export interface Route {
 
 export interface TopicSenderOptions {
   readonly topics: Topics;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
   readonly partitioner: ReturnType<ICustomPartitioner>;
   /** The client hashes keys like the default partitioner, without a Buffer for each. */
   readonly isDefaultPartitioner: boolean;
@@ -39,26 +43,34 @@ export class TopicSender {
     this.#options = options;
   }
 
-  send(route: Route, messages: readonly Message[], options: SendOptions): Promise<RecordMetadata[]> {
+  /** @param loaded the metadata of all topics of the call, if it has several and some are unknown */
+  send(route: Route, messages: readonly Message[], options: SendOptions, loaded?: Promise<unknown>): Promise<RecordMetadata[]> {
     const { topics, rethrow } = this.#options;
     const known = topics.known(this.#topic);
-    if (known !== undefined && this.#waitingCalls === 0 && route.producer === this.#lastProducer)
+    if (known !== undefined && loaded === undefined && this.#waitingCalls === 0 && route.producer === this.#lastProducer)
       return this.#sendNow(known, route, messages, options);
     if (this.#waitingCalls >= MAX_WAITING_CALLS)
       throw new KafkaJSError(`Cannot send to "${this.#topic}": ${MAX_WAITING_CALLS} calls are waiting; await some of them first`);
     this.#waitingCalls++;
     const copy = [...messages];
-    const turn = this.#waitForTurn(route, known ?? topics.load(this.#topic));
+    const turn = this.#waitForTurn(route, known ?? topics.load(this.#topic), loaded);
     const result = turn.then((topic) => this.#sendNow(topic, route, copy, options), rethrow);
     const onHandedOver = (): number => this.#waitingCalls--;
     this.handedOver = turn.then(onHandedOver, onHandedOver);
     return result;
   }
 
-  async #waitForTurn({ producer }: Route, metadata: TopicInfo | Promise<TopicInfo>): Promise<TopicInfo> {
-    await Promise.allSettled([this.handedOver, Promise.resolve(metadata)]);
-    if (producer !== this.#lastProducer) await this.#lastProducer?.flush();
+  async #waitForTurn({ producer }: Route, metadata: TopicInfo | Promise<TopicInfo>, loaded?: Promise<unknown>): Promise<TopicInfo> {
+    const { clock, timeoutMs } = this.#options;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    const ready = loaded ?? Promise.resolve(metadata);
+    await Promise.allSettled([this.handedOver, ready]);
+    await ready;
+    if (producer !== this.#lastProducer) await this.#lastProducer?.waitUntilDrained(this.#topic);
     this.#lastProducer = producer;
+    // During an outage, the timeouts of all waiting calls would otherwise add up.
+    if (clock.monotonicMs() > untilMs)
+      throw new ProtocolError("REQUEST_TIMED_OUT", `Cannot send to "${this.#topic}": earlier calls took more than ${timeoutMs} ms`);
     return metadata;
   }
 

@@ -13,6 +13,8 @@ export class TransactionHandle {
   readonly api: Promise<Transaction>;
   readonly #session: Session;
   readonly #connected: ConnectedProducer;
+  /** The calls that are pending or have failed. The client does not know those that wait or fail in this layer. */
+  readonly #unconfirmed = new Set<Promise<unknown>>();
   #state: "active" | "ending" | "ended" | "failed" = "active";
   #decide: (commits: boolean) => void = () => {};
   #ended: Promise<void> = Promise.resolve();
@@ -44,6 +46,7 @@ export class TransactionHandle {
       await producer.transaction(async (transaction) => {
         onBegun(this.#apiOf(producer, transaction));
         if (!(await decision)) throw (abort = new KafkaJSNonRetriableError("The program has aborted the transaction"));
+        await Promise.all(this.#unconfirmed);
       });
     } catch (error) {
       if (error === abort) return;
@@ -54,12 +57,9 @@ export class TransactionHandle {
 
   #apiOf(producer: Producer, target: ClientTransaction): Transaction {
     const route = { producer, target, hasResults: true };
-    const sender = senderOf((batch, parts) => {
-      this.#checkActive();
-      return this.#connected.send(batch, parts, route);
-    });
+    const sender = senderOf((batch, parts) => this.#track(async () => this.#connected.send(batch, parts, route)));
     return Object.assign(sender, {
-      sendOffsets: (offsets: OffsetsOfGroup) => this.#sendOffsets(target, offsets),
+      sendOffsets: async (offsets: OffsetsOfGroup) => this.#track(() => this.#sendOffsets(target, offsets)),
       commit: () => this.#end({ commits: true }),
       // Programs abort in the `catch` around their commit, where a second error would hide the first.
       abort: async () => (this.#state === "failed" ? undefined : this.#end({ commits: false })),
@@ -67,17 +67,23 @@ export class TransactionHandle {
     });
   }
 
+  #track<T>(call: () => Promise<T>): Promise<T> {
+    this.#checkActive();
+    const result = call();
+    this.#unconfirmed.add(result);
+    result.then(() => this.#unconfirmed.delete(result)).catch(() => {});
+    return result;
+  }
+
   async #end({ commits }: { readonly commits: boolean }): Promise<void> {
     this.#checkActive();
     this.#state = "ending";
-    if (commits) await this.#connected.handOver();
     this.#decide(commits);
     await this.#ended;
     this.#state = "ended";
   }
 
   async #sendOffsets(target: ClientTransaction, given: OffsetsOfGroup): Promise<void> {
-    this.#checkActive();
     const group = nameOf("consumerGroupId", given.consumerGroupId);
     const offsets = parseOffsets(flattenOffsets(given));
     if (offsets.length === 0) return;

@@ -1,4 +1,4 @@
-import type { Logger as ClientLogger } from "@ottla/runtime";
+import { type Logger as ClientLogger, messageOf } from "@ottla/runtime";
 import type { logCreator, LogEntry, Logger } from "../api/client.ts";
 import { logLevel } from "../api/enums.ts";
 
@@ -36,13 +36,19 @@ export function createLogger(configured: logLevel = logLevel.INFO, creator: logC
 
 function logToConsole({ namespace, label, log }: LogEntry): void {
   const message = namespace ? `[${namespace}] ${log.message}` : log.message;
-  // oxlint-disable-next-line no-console
   console[CONSOLE_METHODS[label as Label]](JSON.stringify({ level: label, ...log, message }));
 }
 
 /** Passes the client's lines on. */
 export function asClientLogger(logger: Logger, shared: object = {}): ClientLogger {
-  const at = (method: Lowercase<Label>) => (fields: object, message: string) => logger[method](message, { ...shared, ...fields });
+  const at = (method: Lowercase<Label>) => (fields: object, message: string) => {
+    try {
+      logger[method](message, { ...shared, ...fields });
+    } catch (error) {
+      // The client logs in timers and in the middle of its retries.
+      process.emitWarning(`The function from logCreator has failed: ${messageOf(error)}`);
+    }
+  };
   const child = (fields: object): ClientLogger => asClientLogger(logger, { ...shared, ...fields });
   return { error: at("error"), warn: at("warn"), info: at("info"), debug: at("debug"), child };
 }

@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions } from "node:tls";
 import type { OttlaOptions, SaslProvider, SocketFactory } from "@ottla/client";
-import { asBuffer } from "@ottla/runtime";
 import type { AuthenticationProviderArgs, KafkaConfig, Logger, Mechanism, Unchecked } from "../api/client.ts";
 import { KafkaJSSASLAuthenticationError } from "../api/errors.ts";
 
 const LENGTH_BYTES = 4;
+const KEEPALIVE_MS = 60_000;
 
 export function socketFactoryOf({ ssl, socketFactory }: KafkaConfig): SocketFactory | undefined {
   // A factory gets `ssl` as it was given, although its type allows only an object.
@@ -13,12 +13,13 @@ export function socketFactoryOf({ ssl, socketFactory }: KafkaConfig): SocketFact
     return ({ host, port }, onConnect) => socketFactory({ host, port, ssl: (ssl ?? null) as ConnectionOptions, onConnect });
   if (!ssl) return undefined;
   const options = typeof ssl === "object" ? ssl : {};
-  return ({ host, port }, onConnect) => connect({ host, port, ...(isIP(host) === 0 && { servername: host }), ...options }, onConnect);
+  return ({ host, port }, onConnect) =>
+    connect({ host, port, ...(isIP(host) === 0 && { servername: host }), ...options }, onConnect).setKeepAlive(true, KEEPALIVE_MS);
 }
 
 export function credentialsOf({ sasl }: KafkaConfig, logger: Logger): Partial<OttlaOptions> {
   if (!sasl) return {};
-  const mechanism = `${sasl.mechanism}`.toUpperCase();
+  const mechanism = sasl.mechanism.toUpperCase();
   const hasPassword = mechanism === "PLAIN" || mechanism === "SCRAM-SHA-256" || mechanism === "SCRAM-SHA-512";
   if ("authenticationProvider" in sasl && typeof sasl.authenticationProvider === "function")
     return { saslProvider: { mechanism, authenticate: customExchange(sasl, logger.namespace(`SaslAuthenticator-${mechanism}`)) } };
@@ -35,20 +36,13 @@ export function credentialsOf({ sasl }: KafkaConfig, logger: Logger): Partial<Ot
 
 function customExchange(sasl: Mechanism, logger: Logger): SaslProvider["authenticate"] {
   return async ({ host, port }, send) => {
-    let refusal: unknown;
     const saslAuthenticate: AuthenticationProviderArgs["saslAuthenticate"] = async ({ request, response }) => {
       const message = (await request.encode()).subarray(LENGTH_BYTES);
-      const answer = await send(message).catch((error: unknown) => Promise.reject((refusal = error)));
+      const answer = await send(message);
       const length = Buffer.alloc(LENGTH_BYTES);
       length.writeInt32BE(answer.length);
-      return response?.parse(await response.decode(Buffer.concat([length, asBuffer(answer)])));
+      return response?.parse(await response.decode(Buffer.concat([length, answer])));
     };
-    try {
-      await sasl.authenticationProvider({ host, port, logger, saslAuthenticate }).authenticate();
-    } catch (error) {
-      // Providers wrap errors, but the client must tell wrong credentials from a broken connection.
-      throw refusal ?? error;
-    }
-    if (refusal !== undefined) throw refusal;
+    await sasl.authenticationProvider({ host, port, logger, saslAuthenticate }).authenticate();
   };
 }

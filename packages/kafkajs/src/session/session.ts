@@ -1,5 +1,6 @@
-import { Ottla, ProtocolError } from "@ottla/client";
+import { ConnectionError, Ottla } from "@ottla/client";
 import type { Cluster, EndedRequest } from "@ottla/client/internal";
+import { abortable } from "@ottla/runtime";
 import type { KafkaConfig, Logger, RetryOptions } from "../api/client.ts";
 import { Events, type Role } from "./events.ts";
 import { asClientLogger } from "./logger.ts";
@@ -47,13 +48,19 @@ export class Session<R extends Role = Role> {
   readonly timeoutMs: number;
   readonly #options: SessionOptions;
   readonly #requestTimeoutMs: number;
+  readonly #role: R;
   #connection: Connection | null = null;
+  /** Concurrent calls of `connect` share one attempt, and so resolve in their order. */
+  readonly #attempts = new Map<Connection, Promise<void>>();
+  /** Resolves once all previous clients have flushed and closed. */
+  #closed: Promise<unknown> = Promise.resolve();
 
   constructor(role: R, shared: Shared, options: SessionOptions) {
     const retry = { ...shared.config.retry, ...options.retry };
     shared.ignored.check(retry, RETRY_OPTIONS);
     this.shared = shared;
     this.#options = options;
+    this.#role = role;
     this.logger = shared.logger.namespace(NAMESPACES[role]);
     this.events = new Events(role, this.logger);
     this.retry = new RetryPolicy(retry);
@@ -78,15 +85,17 @@ export class Session<R extends Role = Role> {
   }
 
   translate(error: unknown): unknown {
-    return translateError(error, this.retry);
+    return translateError(error, this.retry, this.#role);
   }
 
   /** @param prepare runs once a broker has responded, before the event CONNECT */
-  async connect(prepare?: () => Promise<void>): Promise<void> {
+  async connect(prepare?: () => unknown): Promise<void> {
     const wasOpen = this.#connection !== null;
     await this.call(async (connection) => {
+      const attempt = this.#attempts.get(connection) ?? this.#reach(connection).finally(() => this.#attempts.delete(connection));
+      this.#attempts.set(connection, attempt);
       try {
-        await this.#reach(connection);
+        await attempt;
       } catch (error) {
         // An open client would keep the process alive.
         if (!wasOpen && this.#connection === connection) await this.#close();
@@ -114,23 +123,32 @@ export class Session<R extends Role = Role> {
   }
 
   /** A broker that refuses connections is given up when the retries are over, and one that is only slow after `requestTimeout`. */
-  async #reach({ ottla, cluster }: Connection): Promise<void> {
+  async #reach({ cluster }: Connection): Promise<void> {
     const { clock } = cluster.host;
-    const startedMs = clock.monotonicMs();
-    try {
-      await ottla.connect({ timeoutMs: within(this.retry.totalMs, HOUR_MS) });
-    } catch (error) {
-      const leftMs = startedMs + this.timeoutMs - clock.monotonicMs();
-      if (cluster.connectionErrors !== null || !(error instanceof ProtocolError && error.retriable)) throw error;
-      await ottla.connect({ timeoutMs: within(leftMs, HOUR_MS) });
-    }
+    const untilMs = clock.monotonicMs() + this.retry.totalMs;
+    const failed = new Set<string>();
+    // Many programs call `connect` before each send.
+    if (!cluster.isConnected)
+      await cluster.connect(this.timeoutMs, undefined, (error) => {
+        const address = error instanceof ConnectionError ? error.broker : "";
+        // When an address fails again, all others have had their turn.
+        if (failed.has(address) && error.error !== "REQUEST_TIMED_OUT" && clock.monotonicMs() >= untilMs) throw error;
+        failed.add(address);
+      });
+    // New messages must not overtake those that the previous client still sends.
+    await this.#closed;
   }
 
-  async #close(finishing?: Promise<unknown>): Promise<void> {
+  async #close(finishing: Promise<unknown> = Promise.resolve()): Promise<void> {
     const connection = this.#connection;
+    const previous = this.#closed;
+    const close = () => connection?.ottla.close();
     this.#connection = null;
-    await finishing;
-    await connection?.ottla.close();
+    // With endless retries and no broker, `finishing` ends only when the client closes.
+    this.#closed = abortable(finishing, AbortSignal.timeout(this.#requestTimeoutMs))
+      .then(close, close)
+      .then(() => previous);
+    await this.#closed;
   }
 
   get #clientId(): string {

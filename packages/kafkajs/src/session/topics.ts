@@ -1,7 +1,9 @@
 import { type Cluster, Partition, type TopicInfo } from "@ottla/client/internal";
-import { errors } from "@ottla/protocol";
+import { errors, ProtocolError } from "@ottla/protocol";
 import { deadline } from "@ottla/runtime";
 import type { PartitionMetadata } from "../api/client.ts";
+
+const MAX_NAME_LENGTH = 249;
 
 /** The topics that a producer or consumer uses. Partitioners and assigners need their metadata without waiting. */
 export class Topics {
@@ -63,6 +65,9 @@ export class Topics {
   }
 
   async #load(name: string): Promise<TopicInfo> {
+    // A name that does not fit into a request would fail the refreshes of all topics.
+    if (name.length > MAX_NAME_LENGTH)
+      throw new ProtocolError("INVALID_TOPIC_EXCEPTION", `A topic name has ${name.length} characters, and the limit is ${MAX_NAME_LENGTH}`);
     const { metadata, host } = this.#cluster;
     const limit = deadline(host.clock, this.#timeoutMs, `Fetching the metadata of topic "${name}"`);
     this.watch(name);

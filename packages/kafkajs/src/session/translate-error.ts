@@ -9,6 +9,7 @@ import {
   KafkaJSRequestTimeoutError,
   KafkaJSSASLAuthenticationError,
 } from "../api/errors.ts";
+import type { Role } from "./events.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
 
 /** kafkajs has the names that Kafka used before. */
@@ -43,14 +44,16 @@ export function isRebalanceError(error: unknown): boolean {
 }
 
 /** The error that kafkajs throws where the client throws this one. Errors of the program stay as they are. */
-export function translateError(error: unknown, retry: RetryPolicy): unknown {
-  if (error instanceof OptionError) return new KafkaJSNonRetriableError(error);
+export function translateError(error: unknown, retry: RetryPolicy, role?: Role): unknown {
+  if (error instanceof OptionError)
+    return new KafkaJSNonRetriableError(error.option === "bootstrap" ? `Invalid brokers: ${error.message}` : error);
   if (error instanceof ClosedError) return new KafkaJSError(error);
-  if (error instanceof SendAllError) return translateError(error.cause, retry);
+  if (error instanceof SendAllError) return translateError(error.cause, retry, role);
   const last = lastAttemptOf(error);
   if (last === null) return error;
   // The client gives up on a retriable error only when its time is over, or when it knows that a topic does not exist.
-  const isFinal = !last.retriable || (last instanceof KafkaJSProtocolError && last.type === "UNKNOWN_TOPIC_OR_PARTITION");
+  const isMissing = last instanceof KafkaJSProtocolError && last.type === "UNKNOWN_TOPIC_OR_PARTITION";
+  const isFinal = !last.retriable || (isMissing && role !== "producer");
   return isFinal ? last : new KafkaJSNumberOfRetriesExceeded(last, { retryCount: retry.retries, retryTime: retry.waitMs(retry.retries) });
 }
 
