@@ -153,7 +153,8 @@ test.concurrent("a missing topic fails its whole call, and a message that is too
   ]);
 });
 
-test.concurrent("a missing topic is created by default", async () => {
+// The Apache Kafka of the tests creates no topics.
+test.skipIf(process.env["ANY_KAFKA"])("a missing topic is created by default", async () => {
   const result = await onBoth(async (scene) =>
     (await scene.producer()).send({ topic: `${scene.prefix}new`, messages: [{ value: "v", partition: 0 }] }),
   );

@@ -20,6 +20,8 @@ const offsetOf = (scene: Scene, topic: string, offset: string) => ({
 test.concurrent("messages and offsets count after a commit, and not after an abort", async (context) => {
   const result = await onBoth(async (scene) => {
     const [topic, producer] = await Promise.all([scene.topic("t"), producerOf(scene)]);
+    // kafkajs does not wait for the coordinator of the group to start.
+    await scene.committed();
     for (const [offset, end] of [
       ["1", "abort"],
       ["2", "commit"],
@@ -113,3 +115,8 @@ test.concurrent("disconnect aborts an open transaction, and completes a commit w
     await sendValue(await scene.producer(), topic, "later");
     expect(await firstValues(scene, topic, 2)).toEqual(["committed", "later"]);
   }));
+
+test.concurrent("an id that is too long is rejected", async () => {
+  const transactionalId = "x".repeat(2_000);
+  expect(await onOttla(async (scene) => failureOf((await producerOf(scene, { transactionalId })).transaction()))).toEqual(INVALID);
+});

@@ -7,6 +7,8 @@ import { checkMessages } from "./messages.ts";
 import { Partitioners } from "./partitioners.ts";
 import { type Route, TopicSender, type TopicSenderOptions } from "./topic-sender.ts";
 
+const DEFAULT_OPTIONS = sendOptionsOf({});
+
 /** A producer from `connect` to `disconnect`. */
 export class ConnectedProducer {
   readonly connection: Connection;
@@ -57,7 +59,7 @@ export class ConnectedProducer {
     if (acks !== -1 && (this.#isIdempotent || transaction !== null))
       throw invalid("acks", batch.acks, "-1 with idempotence and in transactions");
     const route = transaction ?? this.#routesByAcks.get(acks) ?? this.#addRoute(acks);
-    const options = sendOptionsOf(batch);
+    const options = batch.compression || batch.timeout ? sendOptionsOf(batch) : DEFAULT_OPTIONS;
     for (const part of listOf("topicMessages", parts)) checkMessages(part);
     const first = parts[0];
     if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);

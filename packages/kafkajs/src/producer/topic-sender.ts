@@ -2,7 +2,6 @@ import type { OutgoingRecord, Producer, SendOptions, Transaction } from "@ottla/
 import type { TopicInfo } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import type { Clock } from "@ottla/runtime";
-import type { PartitionMetadata } from "../api/client.ts";
 import { KafkaJSError } from "../api/errors.ts";
 import type { ICustomPartitioner, Message, RecordMetadata } from "../api/producer.ts";
 import { wholeNumber } from "../session/options.ts";
@@ -81,20 +80,19 @@ export class TopicSender {
     options: SendOptions,
   ): Promise<RecordMetadata[]> {
     const { rethrow } = this.#options;
-    const records = this.#toRecords(topic, messages);
-    const first = records[0];
-    if (first !== undefined && records.length === 1)
-      return target.send(this.#topic, first, options).then((stored) => (hasResults ? [toResult(producer, stored)] : []), rethrow);
+    const first = messages[0];
+    if (first !== undefined && messages.length === 1)
+      return target
+        .send(this.#topic, this.#toRecord(topic, first), options)
+        .then((stored) => (hasResults ? [toResult(producer, stored)] : []), rethrow);
+    const records = messages.map((message) => this.#toRecord(topic, message));
     return target.sendAll(this.#topic, records, options).then((stored) => (hasResults ? toResults(producer, stored) : []), rethrow);
   }
 
-  #toRecords(topic: TopicInfo, messages: readonly Message[]): OutgoingRecord[] {
+  #toRecord(topic: TopicInfo, message: Message): OutgoingRecord {
     const { topics, partitioner, isDefaultPartitioner } = this.#options;
-    let partitionMetadata: PartitionMetadata[] | undefined;
-    return messages.map((message) => {
-      if (isDefaultPartitioner && message.key != null && message.partition == null) return toRecord(message, null);
-      partitionMetadata ??= topics.partitionMetadata(topic);
-      return toRecord(message, wholeNumber("partition", partitioner({ topic: this.#topic, partitionMetadata, message })));
-    });
+    if (isDefaultPartitioner && message.key != null && message.partition == null) return toRecord(message, null);
+    const partitionMetadata = topics.partitionMetadata(topic);
+    return toRecord(message, wholeNumber("partition", partitioner({ topic: this.#topic, partitionMetadata, message })));
   }
 }

@@ -24,7 +24,7 @@ export class TransactionHandle {
     this.#connected = connected;
     const decision = new Promise<boolean>((resolve) => (this.#decide = resolve));
     this.api = new Promise((resolve, reject) => {
-      this.#ended = this.#run(connected.transactional, decision, resolve);
+      this.#ended = this.#run(decision, resolve);
       this.#ended.catch(reject);
     });
   }
@@ -40,9 +40,10 @@ export class TransactionHandle {
     this.#decide(false);
   }
 
-  async #run(producer: Producer, decision: Promise<boolean>, onBegun: (api: Transaction) => void): Promise<void> {
+  async #run(decision: Promise<boolean>, onBegun: (api: Transaction) => void): Promise<void> {
     let abort: Error | undefined;
     try {
+      const producer = this.#connected.transactional;
       await producer.transaction(async (transaction) => {
         onBegun(this.#apiOf(producer, transaction));
         if (!(await decision)) throw (abort = new KafkaJSNonRetriableError("The program has aborted the transaction"));

@@ -43,16 +43,16 @@ export class Topics {
   }
 
   partitionMetadata(topic: TopicInfo): PartitionMetadata[] {
-    const converted =
-      this.#converted.get(topic) ??
-      topic.partitions.map(({ partition, leader, replicas, isr, offline }) => ({
-        partitionErrorCode: leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0,
-        partitionId: partition,
-        leader,
-        replicas: [...replicas],
-        isr: [...isr],
-        offlineReplicas: [...offline],
-      }));
+    const cached = this.#converted.get(topic);
+    if (cached !== undefined) return cached;
+    const converted = topic.partitions.map(({ partition, leader, replicas, isr, offline }) => ({
+      partitionErrorCode: leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0,
+      partitionId: partition,
+      leader,
+      replicas: [...replicas],
+      isr: [...isr],
+      offlineReplicas: [...offline],
+    }));
     this.#converted.set(topic, converted);
     return converted;
   }
