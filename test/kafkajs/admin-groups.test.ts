@@ -1,6 +1,6 @@
 import type { Admin } from "kafkajs";
 import { test } from "vitest";
-import { adminOf, byPartition, detailsOf, INVALID, offsets, topicOf, UNKNOWN_TOPIC } from "./admin-kit.ts";
+import { adminOf, byPartition, detailsOf, INVALID, offsets, UNKNOWN_TOPIC } from "./admin-kit.ts";
 import { useBoth } from "./both.ts";
 
 const { onBoth, onOttla } = useBoth();
@@ -12,7 +12,7 @@ async function fetched(admin: Admin, query: Parameters<Admin["fetchOffsets"]>[0]
 test.concurrent("setOffsets stores any offset, and resolveOffsets commits the ends in place of -2 and -1", async ({ expect }) => {
   const result = await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders", { partitions: 4, records: 3 });
+    const topic = await scene.topic("orders", { partitions: 4, records: 3 });
     await scene.native.admin().deleteRecords([{ topic, partition: 0, before: 1 }]);
     const query = { groupId: scene.group, topics: [topic] };
     await admin.setOffsets({ groupId: scene.group, topic, partitions: offsets(-2, -1, 99) });
@@ -32,7 +32,7 @@ test.concurrent("setOffsets stores any offset, and resolveOffsets commits the en
 test.concurrent.for([true, false])("after resetOffsets with earliest %s, fromBeginning decides", async (earliest, { expect }) => {
   const result = await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders", { records: 3 });
+    const topic = await scene.topic("orders", { records: 3 });
     await scene.native.admin().commitGroupOffsets(scene.group, [{ topic, partition: 0, offset: 1 }]);
     await admin.resetOffsets({ groupId: scene.group, topic, earliest });
     const stored = await fetched(admin, { groupId: scene.group, topics: [topic] });
@@ -49,7 +49,7 @@ test.concurrent.for([true, false])("after resetOffsets with earliest %s, fromBeg
 test.concurrent("a running group is listed and described, and can be changed only once it has stopped", async ({ expect }) => {
   const result = await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders", { records: 2 });
+    const topic = await scene.topic("orders", { records: 2 });
     const [groupId, unknown] = [scene.group, `${scene.prefix}unknown`];
     await scene.native.admin().commitGroupOffsets(groupId, [{ topic, partition: 0, offset: 2, metadata: "note" }]);
     const consumer = await scene.consumer();
@@ -94,7 +94,7 @@ test.concurrent("a running group is listed and described, and can be changed onl
 test.concurrent("setOffsets stores nothing if a partition or an offset is wrong", async ({ expect }) => {
   const result = await onOttla(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders");
+    const topic = await scene.topic("orders");
     const set = (...values: number[]) => detailsOf(() => admin.setOffsets({ groupId: scene.group, topic, partitions: offsets(...values) }));
     return [await set(1, 1), await set(-3), await scene.committed()];
   });

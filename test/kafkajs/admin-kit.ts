@@ -1,5 +1,4 @@
 import type { Admin, AdminConfig, SeekEntry } from "kafkajs";
-import { vi } from "vitest";
 import { outcomeOf, type Scene } from "./both.ts";
 
 export const FEW_RETRIES = { retry: { retries: 2, initialRetryTime: 10 } };
@@ -29,15 +28,4 @@ export function offsets(...values: number[]): SeekEntry[] {
 
 export function times<T>(length: number, value: T): T[] {
   return Array.from({ length }, () => value);
-}
-
-/** Like `scene.topic`, which waits only five seconds for a busy Kafka to show the topic. */
-export async function topicOf(scene: Scene, name: string, { partitions = 1, records = 0, configs = {} } = {}): Promise<string> {
-  const topic = await scene.topic(name, { partitions, configs });
-  const ends = Array.from({ length: partitions }, (_, partition) => ({ topic, partition, at: -1 }));
-  await vi.waitFor(() => scene.native.admin().listOffsets(ends), 60_000);
-  await using producer = scene.native.producer();
-  const all = ends.flatMap(({ partition }) => Array.from({ length: records }, (_, at) => ({ partition, value: `${partition}:${at}` })));
-  await producer.sendAll(topic, all);
-  return topic;
 }

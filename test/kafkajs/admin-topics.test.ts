@@ -1,6 +1,6 @@
 import type { ITopicConfig } from "kafkajs";
 import { test } from "vitest";
-import { adminOf, byPartition, detailsOf, FEW_RETRIES, INVALID, offsets, times, topicOf, UNKNOWN_TOPIC } from "./admin-kit.ts";
+import { adminOf, byPartition, detailsOf, FEW_RETRIES, INVALID, offsets, times, UNKNOWN_TOPIC } from "./admin-kit.ts";
 import { useBoth } from "./both.ts";
 
 const { onBoth, onOttla } = useBoth();
@@ -98,7 +98,7 @@ test.concurrent("calls about an unknown topic fail, and do not create it", async
 test.concurrent("offsets are found by time, and move when records are deleted", async ({ expect }) => {
   const result = await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders", { partitions: 2, configs: { "retention.ms": "-1" } });
+    const topic = await scene.topic("orders", { partitions: 2, configs: { "retention.ms": "-1" } });
     const messages = [0, 0, 1, 1].map((partition, at) => ({ partition, value: "tea", timestamp: `${at + 1}000` }));
     await (await scene.producer()).send({ topic, messages });
     const found = [];
@@ -119,7 +119,7 @@ test.concurrent("offsets are found by time, and move when records are deleted", 
 test.concurrent("the end of a partition is before its open transaction", async ({ expect }) => {
   await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders", { records: 2 });
+    const topic = await scene.topic("orders", { records: 2 });
     const transaction = await (await scene.producer({ transactionalId: scene.group, retry: { retries: 10 } })).transaction();
     await transaction.send({ topic, messages: [{ value: "tea" }] });
     expect(await admin.fetchTopicOffsets(topic)).toEqual([{ partition: 0, low: "0", high: "2", offset: "2" }]);
@@ -132,7 +132,7 @@ test.concurrent("alterConfigs replaces all settings of a topic", async ({ expect
     const admin = await adminOf(scene);
     const resource = {
       type: scene.library.ConfigResourceTypes.TOPIC,
-      name: await topicOf(scene, "orders", { configs: { "cleanup.policy": "compact" } }),
+      name: await scene.topic("orders", { configs: { "cleanup.policy": "compact" } }),
     };
     const describe = (configNames: string[], includeSynonyms = false) =>
       admin.describeConfigs({ resources: [{ ...resource, configNames }], includeSynonyms });
@@ -160,7 +160,7 @@ test.concurrent("alterConfigs replaces all settings of a topic", async ({ expect
 test.concurrent("reassignments report each partition that fails", async ({ expect }) => {
   const result = await onBoth(async (scene) => {
     const admin = await adminOf(scene);
-    const topic = await topicOf(scene, "orders");
+    const topic = await scene.topic("orders");
     const topics = [{ topic, partitionAssignment: [{ partition: 0, replicas: [99] }] }];
     return [
       await detailsOf(() => admin.alterPartitionReassignments({ topics })),
@@ -257,7 +257,7 @@ test.concurrent("the wait for a topic ends when it is created, or when the admin
   await onOttla(async (scene) => {
     const admin = await adminOf(scene, { retry: { retries: 10_000, maxRetryTime: 50 } });
     const [late, never] = ["late", "never"].map((name) => detailsOf(() => admin.fetchTopicOffsets(scene.prefix + name)));
-    await topicOf(scene, "late");
+    await scene.topic("late");
     expect(await late).toMatchObject(offsets(0));
     await admin.disconnect();
     expect(await never).toMatchObject({ name: "KafkaJSError" });

@@ -3,7 +3,6 @@ import type * as theirs from "kafkajs";
 import { expectTypeOf, test } from "vitest";
 
 test("the admin's type fits where that of kafkajs is expected, and a mock of theirs fits ours", () => {
-  // With exactOptionalPropertyTypes, the errors in the result of deleteGroups differ in `helpUrl`.
-  expectTypeOf<ours.Admin>().toExtend<Omit<theirs.Admin, "deleteGroups">>();
+  expectTypeOf<ours.Admin>().toExtend<theirs.Admin>();
   expectTypeOf<theirs.Admin>().toExtend<ours.Admin>();
 });

@@ -26,9 +26,11 @@ export class Kafka {
     const logger = createLogger(config.logLevel, config.logCreator);
     const shared: Shared = { config: { ...config }, logger, ignored: new IgnoredOptions(logger), commitListeners: new Set() };
     shared.ignored.check(config, OPTIONS);
-    for (const name of replacedCodecs()) shared.ignored.add(`CompressionCodecs[${name}]`, "all codecs are built in");
     // A function, so that printing the object does not print the password.
-    this[SHARED] = () => shared;
+    this[SHARED] = () => {
+      for (const name of replacedCodecs()) shared.ignored.add(`CompressionCodecs[${name}]`, "all codecs are built in");
+      return shared;
+    };
   }
 
   producer(config: ProducerConfig = {}): Producer {

@@ -77,6 +77,7 @@ export enum ResourcePatternTypes {
 // Those of kafkajs do not map numbers back to names, and programs list them with `Object.keys` and `Object.values`.
 for (const each of [
   logLevel,
+  CompressionTypes,
   ConfigResourceTypes,
   ConfigSource,
   AclResourceTypes,

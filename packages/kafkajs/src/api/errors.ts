@@ -12,13 +12,13 @@ export class KafkaJSError extends Error {
   override name = "KafkaJSError";
   /** A consumer whose callback throws an error that is not retriable crashes, and does not restart. */
   readonly retriable: boolean;
-  readonly helpUrl?: string | undefined;
+  declare readonly helpUrl?: string;
   declare readonly cause?: Error;
 
   constructor(source: Source, { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
     super(fieldsOf(source).message, { cause });
     this.retriable = retriable;
-    this.helpUrl = fieldsOf(source).helpUrl;
+    Object.assign(this, { helpUrl: fieldsOf(source).helpUrl });
   }
 }
 

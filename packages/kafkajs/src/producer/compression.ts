@@ -14,7 +14,9 @@ const builtIn = { 1: codecOf(1), 2: codecOf(2), 3: codecOf(3), 4: codecOf(4) };
 export const CompressionCodecs: Record<Compressed, () => Unchecked> = { ...builtIn };
 
 export function replacedCodecs(): string[] {
-  return ([1, 2, 3, 4] as const).filter((type) => CompressionCodecs[type] !== builtIn[type]).map((type) => `${CompressionTypes[type]}`);
+  return ([1, 2, 3, 4] as const)
+    .filter((type) => CompressionCodecs[type] !== builtIn[type])
+    .map((type) => `${Object.keys(CompressionTypes)[type]}`);
 }
 
 function codecOf(type: Compressed): () => object {
