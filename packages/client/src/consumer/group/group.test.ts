@@ -295,6 +295,19 @@ describe("a member of a group", () => {
     expect(committed(cluster)).toEqual([10]);
   });
 
+  test("keeps a seek in onAssigned although the start of the partition is found only afterwards", async () => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t");
+    await fill(cluster, "t", numbers(10));
+    const { consumer, processed } = member(cluster, {
+      autoCommit: false,
+      onAssigned: ([first], consumer) => first && consumer.seek(first, 7),
+    });
+    consumer.startUncommittedAt(() => new Promise((resolve) => cluster.clock.after(5_000, () => resolve([]))));
+    await cluster.clock.advance(10_000);
+    expect(processed).toEqual(["0:7", "0:8", "0:9"]);
+  });
+
   test("commits with the present epoch when the group has moved on meanwhile", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
