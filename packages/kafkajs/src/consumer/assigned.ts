@@ -11,8 +11,10 @@ const SPECIAL_OFFSETS = new Map<number, "beginning" | "end">([
 /** An assigned partition. The client's `processed` is what kafkajs calls the resolved offset. */
 export interface Owned extends TopicPartition {
   readonly state: Partition;
-  /** `untouched`: neither read nor moved. `overridden`: the program has committed another offset since it was last read. */
-  progress: "untouched" | "resolved" | "overridden";
+  /** Whether the program has resolved an offset in it, or sought. */
+  hasMoved: boolean;
+  /** Whether the program has committed an offset of its own choice since then. */
+  isOverridden: boolean;
   /** How often the program has sought in it. */
   seekCount: number;
 }
@@ -41,9 +43,9 @@ export class Assigned {
 
   onAssigned(names: readonly TopicPartition[]): void {
     const labels = new Set(names.map(({ topic, partition }) => `${topic}-${partition}`));
+    const untouched = { hasMoved: false, isOverridden: false, seekCount: 0 };
     for (const state of this.#partitions.all)
-      if (labels.has(state.label))
-        this.#owned.set(state, { topic: state.topic.name, partition: state.partition, state, progress: "untouched", seekCount: 0 });
+      if (labels.has(state.label)) this.#owned.set(state, { topic: state.topic.name, partition: state.partition, state, ...untouched });
     this.#applyPauses();
   }
 
@@ -68,11 +70,25 @@ export class Assigned {
 
   /** Never rejects: an error ends the run. */
   async moveTo(owned: Owned, offset: number): Promise<void> {
-    const partition = owned.state;
-    owned.progress = "resolved";
+    const { state: partition, seekCount } = owned;
     const seeking = this.#partitions.seek([{ partition, target: SPECIAL_OFFSETS.get(offset) ?? offset }]);
     // No commit may store the old offset from now on.
-    partition.processed = offset;
-    await seeking.catch((error: unknown) => this.#partitions.failPartition(partition, "OFFSET_OUT_OF_RANGE", error));
+    setResolved(owned, offset);
+    await seeking.catch((error: unknown) => {
+      if (owned.seekCount !== seekCount) return;
+      // The restart tries the seek again.
+      this.#controls.seeks.set(partition.label, offset);
+      this.#partitions.failPartition(partition, "OFFSET_OUT_OF_RANGE", error);
+    });
   }
+
+  fetchAgain({ state }: Owned, offset: number): void {
+    this.#partitions.rewind(state, offset);
+  }
+}
+
+export function setResolved(owned: Owned, nextOffset: number): void {
+  owned.state.processed = nextOffset;
+  owned.hasMoved = true;
+  owned.isOverridden = false;
 }

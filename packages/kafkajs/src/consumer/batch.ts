@@ -59,8 +59,7 @@ export function toBatch(records: readonly ReceivedRecord[], description: IBatchP
     messages: records.map(toMessage),
     isEmpty: () => batch.messages.length === 0,
     firstOffset: () => firstOffset,
-    // A program that shortens `messages` gets the rest again.
-    lastOffset: () => batch.messages.at(-1)?.offset ?? lastOffset,
+    lastOffset: () => lastOffset,
     offsetLag: () => offsetLag,
     offsetLagLow: () => offsetLagLow,
   };

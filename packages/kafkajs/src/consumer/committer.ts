@@ -51,17 +51,17 @@ export class Committer {
 
   /**
    * With `autoCommit`, commits what has moved outside a callback: by a seek, past the marker of a transaction, or to the end at which a new
-   * group starts. Without the last, its next rebalance would skip the messages in between. Never rejects.
+   * group starts. Without the last, its next rebalance would skip the messages in between. In any case it waits for the earlier
+   * commits, which the program may not have awaited. Never rejects.
    */
   async commitIdle(): Promise<void> {
     const { run, earliestTopics, session } = this.#options;
-    if (!run.autoCommit) return;
-    const isDue = ({ topic, state, progress }: Owned): boolean =>
-      !state.processing.isActive &&
-      (progress === "untouched" ? state.committed >= 0 || !earliestTopics.has(topic) : progress === "resolved");
+    const isDue = ({ topic, state, hasMoved, isOverridden }: Owned): boolean =>
+      run.autoCommit && !state.processing.isActive && !isOverridden && (hasMoved || state.committed >= 0 || !earliestTopics.has(topic));
     await this.#commitMoved("idle", isDue, IDLE_COMMIT_TIMEOUT_MS).catch((error: unknown) =>
       session.logger.warn("Cannot commit offsets; the next commit includes them", { error: messageOf(error) }),
     );
+    await this.#last;
   }
 
   /** Commits what the program says, also for partitions of other members. */
@@ -72,7 +72,7 @@ export class Committer {
     await this.#inTurn(async () => {
       const toStore = parsed.map(async ({ topic, partition, offset, metadata }) => {
         const owned = byLabel.get(`${topic}-${partition}`);
-        if (owned !== undefined) owned.progress = "overridden";
+        if (owned !== undefined) owned.isOverridden = true;
         return { partition: owned?.state ?? (await topics.unreadPartition(topic, partition)), offset, metadata };
       });
       await this.#store(await Promise.all(toStore), groupOffsets(offsets), session.timeoutMs);
@@ -83,7 +83,7 @@ export class Committer {
     const owned = this.#options.assigned.all.find(({ state }) => state.label === label);
     if (owned === undefined) return;
     owned.state.noteCommitted(offset, -1);
-    owned.progress = "overridden";
+    owned.isOverridden = true;
   }
 
   #moved(include: (owned: Owned) => boolean): Owned[] {
@@ -125,8 +125,9 @@ export class Committer {
   }
 }
 
-function wasRead({ progress }: Owned): boolean {
-  return progress === "resolved";
+/** An offset that the program has committed ahead of the resolved one, as in a transaction, is not taken back. */
+function wasRead({ hasMoved, isOverridden, state }: Owned): boolean {
+  return hasMoved && !(isOverridden && state.committed > state.processed);
 }
 
 /** Here kafkajs gives partitions as text, although it declares numbers. */

@@ -13,14 +13,16 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
   const settings = consumerSettings(session, config);
   const subscription = new Map<string, boolean>();
   let current: Run | null = null;
+  let stopped = Promise.resolve();
+  let stoppedMember: Run["member"] = null;
 
   function requireRun(action: string): Run {
     if (current === null || current.hasEnded) throw notRunning(action);
     return current;
   }
 
-  function setPaused(selection: Parameters<Consumer["pause"]>[0], isPaused: boolean): void {
-    const checked = listOf("topics", selection).map(({ topic, partitions }) => ({
+  function setPaused(selection: Parameters<Consumer["pause"]>[0] | undefined, isPaused: boolean): void {
+    const checked = listOf("topics", selection ?? []).map(({ topic, partitions }) => ({
       topic: nameOf("topic", topic),
       partitions: partitions === undefined ? undefined : listOf("partitions", partitions).map((each) => wholeNumber("partition", each)),
     }));
@@ -28,11 +30,15 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
     for (const { topic, partitions } of checked) controls.setPaused(topic, partitions, isPaused);
   }
 
-  /** A callback that awaits the stop would wait for itself, so for such a caller this resolves early. */
-  function stopAnd(next: () => Promise<void>): Promise<void> {
-    const callbacks = current?.member?.connection.ottla.context.callbacks;
-    const stopped = current === null ? next() : current.stop().then(next);
-    return callbacks?.waitUnlessAwaitedByCallback(stopped) ?? stopped;
+  /** A callback that awaits the stop, or the run after it, would wait for itself, so for such a caller this resolves early. */
+  function waitUnlessInCallback(done: Promise<void>): Promise<void> {
+    return stoppedMember?.connection.ottla.context.callbacks.waitUnlessAwaitedByCallback(done) ?? done;
+  }
+
+  function stopAnd(finish: () => Promise<void>): Promise<void> {
+    stoppedMember = current?.member ?? stoppedMember;
+    stopped = current === null ? finish() : current.stop().then(finish);
+    return waitUnlessInCallback(stopped);
   }
 
   return {
@@ -41,11 +47,11 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
     disconnect: () => stopAnd(() => session.disconnect()),
     stop: () => stopAnd(async () => {}),
     describeGroup: () => describeGroup(session, config.groupId),
-    pause: (selection = []) => setPaused(selection, true),
-    resume: (selection = []) => setPaused(selection, false),
+    pause: (selection) => setPaused(selection, true),
+    resume: (selection) => setPaused(selection, false),
 
     async subscribe(given) {
-      if (current?.member) throw new KafkaJSNonRetriableError("Cannot subscribe while the consumer is running: call stop first");
+      if (current?.isConsuming) throw new KafkaJSNonRetriableError("Cannot subscribe while the consumer is running: call stop first");
       shared.ignored.check(given, ["topic", "topics", "fromBeginning"]);
       const { topic, topics = [topic], fromBeginning = false }: { topic?: unknown; topics?: unknown[]; fromBeginning?: boolean } = given;
       const patterns = listOf("topics", topics).filter(isRegExp);
@@ -59,13 +65,13 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
     },
 
     async run(given = {}) {
-      if (current?.member)
+      if (current?.isConsuming)
         return session.logger.warn("The consumer is already running, so this call of run has no effect", { groupId: config.groupId });
       const run = runSettings(given, shared.ignored);
       // A run that waits for its restart is replaced.
       void current?.stop();
-      current = new Run({ session, settings, run, subscription });
-      await current.started;
+      current = new Run({ session, settings, run, subscription }, stopped);
+      await waitUnlessInCallback(current.started);
     },
 
     paused() {
@@ -75,15 +81,13 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
     },
 
     seek({ topic, partition, offset }) {
-      const label = `${nameOf("topic", topic)}-${wholeNumber("partition", partition)}`;
+      const at = { topic: nameOf("topic", topic), partition: wholeNumber("partition", partition) };
       const target = wholeNumber("offset", offset, -2);
-      const { controls, member } = requireRun("seek");
-      controls.seeks.set(label, target);
-      void member?.applySeeks();
+      requireRun("seek").seek(at, target);
     },
 
-    async commitOffsets(given = []) {
-      const offsets = listOf("offsets", given).map(({ topic, partition, offset, metadata = null }) => ({
+    async commitOffsets(given) {
+      const offsets = listOf("offsets", given ?? []).map(({ topic, partition, offset, metadata = null }) => ({
         topic,
         partition,
         offset,

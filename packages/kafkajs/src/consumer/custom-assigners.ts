@@ -1,22 +1,26 @@
 import type { RawAssignor } from "@ottla/client/internal";
 import { asBuffer } from "@ottla/runtime";
 import type { Assigner, Cluster, ConsumerConfig } from "../api/consumer.ts";
-import type { Session } from "../session/session.ts";
+import type { Connection, Session } from "../session/session.ts";
 import { PartitionAssigners } from "./assigners.ts";
 
 /** The program's assigners for the client; null if it has none of its own. */
 export function customAssigners(session: Session, { groupId, partitionAssigners }: ConsumerConfig): RawAssignor[] | null {
   if (!partitionAssigners?.some((create) => create !== PartitionAssigners.roundRobin)) return null;
-  const cluster = clusterOf(session);
-  return partitionAssigners.map((create) => toRawAssignor(create({ groupId, cluster, logger: session.logger }), cluster));
+  // An assigner that is still at work after `disconnect` must not open a new client, which would keep the process alive.
+  let joining: Connection | undefined;
+  const cluster = clusterOf(() => joining ?? session.connection);
+  const onJoin = (): void => void (joining = session.connection);
+  return partitionAssigners.map((create) => toRawAssignor(create({ groupId, cluster, logger: session.logger }), cluster, onJoin));
 }
 
-function toRawAssignor(assigner: Assigner, cluster: Cluster): RawAssignor {
+function toRawAssignor(assigner: Assigner, cluster: Cluster, onJoin: () => void): RawAssignor {
   let topics: string[] = [];
   return {
     name: assigner.name,
     isCooperative: false,
     subscription(subscribed) {
+      onJoin();
       topics = [...subscribed];
       return assigner.protocol({ topics }).metadata;
     },
@@ -30,10 +34,10 @@ function toRawAssignor(assigner: Assigner, cluster: Cluster): RawAssignor {
 }
 
 /** Its errors are not translated, so that the client can retry the join after them. */
-function clusterOf(session: Session): Cluster {
-  const refreshMetadata = (): Promise<void> => session.connection.cluster.metadata.refresh();
+function clusterOf(connection: () => Connection): Cluster {
+  const refreshMetadata = (): Promise<void> => connection().cluster.metadata.refresh();
   const addMultipleTargetTopics = (names: string[]): Promise<void> => {
-    for (const name of names) session.connection.topics.watch(name);
+    for (const name of names) connection().topics.watch(name);
     return refreshMetadata();
   };
   return {
@@ -42,7 +46,7 @@ function clusterOf(session: Session): Cluster {
     addMultipleTargetTopics,
     addTargetTopic: (name) => addMultipleTargetTopics([name]),
     findTopicPartitionMetadata(name) {
-      const { topics } = session.connection;
+      const { topics } = connection();
       const topic = topics.known(name);
       return topic === undefined ? [] : topics.partitionMetadata(topic);
     },

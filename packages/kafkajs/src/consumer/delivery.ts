@@ -7,7 +7,7 @@ import { flattenOffsets } from "../session/offset-lists.ts";
 import { wholeNumber } from "../session/options.ts";
 import type { Session } from "../session/session.ts";
 import { protocolError } from "../session/translate-error.ts";
-import type { Assigned, Owned } from "./assigned.ts";
+import { type Assigned, type Owned, setResolved } from "./assigned.ts";
 import { describeBatch, type OffsetRange, toBatch, toMessage } from "./batch.ts";
 import type { Committer } from "./committer.ts";
 import type { Controls } from "./controls.ts";
@@ -42,8 +42,9 @@ export class Delivery {
     const { state, seekCount } = this.#owned;
     const [first, last] = [records[0]?.offset ?? -1, records.at(-1)?.offset ?? -1];
     this.#records = records;
-    this.#range = { first, last, highWatermark: Math.max(state.highWatermark, last + 1) };
-    this.#description = describeBatch(batch, this.#range);
+    this.#range = { first, last, highWatermark: Math.max(state.highWatermark, state.position) };
+    // The markers of transactions count as part of the batch, or its lag would never be 0.
+    this.#description = describeBatch(batch, { ...this.#range, last: state.position - 1 });
     this.#before = { generation: state.generation, processed: state.processed, seekCount };
   }
 
@@ -57,12 +58,12 @@ export class Delivery {
       else if (run.eachBatch) await this.#eachBatch(run.eachBatch);
     } catch (error) {
       this.#logFailure(error);
-      this.#end();
+      this.#end("threw");
       // A failure of this commit must not hide the program's error. Its offsets stay due.
       if (run.autoCommit) await committer.commitResolved().catch(() => {});
       throw error;
     }
-    this.#end();
+    this.#end("returned");
     if (session.events.hasListener("END_BATCH_PROCESS"))
       session.events.emit("END_BATCH_PROCESS", { ...this.#description, duration: Date.now() - startedMs });
     if (run.autoCommit) await committer.commitResolved();
@@ -131,19 +132,21 @@ export class Delivery {
     if (this.#isStale() || (this.#hasEnded && next <= state.processed)) return;
     committer.resolvedCount += next - state.processed;
     if (this.#hasEnded) return void assigned.moveTo(this.#owned, next);
-    state.processed = next;
-    this.#owned.progress = "resolved";
+    setResolved(this.#owned, next);
   }
 
-  #end(): void {
+  #end(how: "returned" | "threw"): void {
     const isStale = this.#isStale();
     this.#hasEnded = true;
     if (isStale) return;
     const { state } = this.#owned;
     const { processed, position } = state;
+    const next = Math.max(processed, this.#range.first);
     if (processed < this.#before.processed || processed > position) void this.#context.assigned.moveTo(this.#owned, processed);
     else if (processed > this.#range.last) state.processed = position;
-    else state.openBatch.redeliver(Math.max(processed, this.#range.first));
+    // A failed callback may have changed the bytes, and one that has resolved nothing may wait for a larger batch.
+    else if (how === "threw" || next === this.#range.first) this.#context.assigned.fetchAgain(this.#owned, next);
+    else state.openBatch.redeliver(next);
   }
 
   #logFailure(error: unknown): void {

@@ -1,4 +1,5 @@
-import type { Consumer, ConsumerBatch, ReceivedRecord } from "@ottla/client";
+import { isNativeError } from "node:util/types";
+import { type Consumer, type ConsumerBatch, GroupError, ProtocolError, type ReceivedRecord } from "@ottla/client";
 import { abortable, delay, messageOf, nodeClock, onAbort } from "@ottla/runtime";
 import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from "../api/errors.ts";
 import type { CommitListener, Connection, Session } from "../session/session.ts";
@@ -34,6 +35,7 @@ export class Member {
   readonly #consumer: Consumer<ReceivedRecord>;
   /** How often a callback has failed since the last join. */
   #retries = 0;
+  #hasJoined = false;
 
   constructor(options: MemberOptions) {
     const { session, settings, run, subscription, controls } = options;
@@ -60,8 +62,10 @@ export class Member {
         onSynced: (result) => events.onSynced(result),
         onFetch: (node) => events.onFetch(node),
         onReconciled: () => {
+          if (!events.onReconciled(this.assigned.all)) return;
           this.#retries = 0;
-          if (events.onReconciled(this.assigned.all)) options.onJoined();
+          this.#hasJoined = true;
+          options.onJoined();
         },
         onHeartbeat: (generation) => {
           events.onHeartbeat(generation);
@@ -110,9 +114,10 @@ export class Member {
 
   async #consumeUntilFailure(): Promise<{ readonly error: unknown } | null> {
     const { session, run, controls, stopping } = this.#options;
-    const rethrow = (error: unknown): Promise<never> => Promise.reject(session.translate(error));
     const confirmMembership = (): Promise<void> =>
-      abortable(this.#consumer.confirmMembership(), stopping).catch((error: unknown) => (stopping.aborted ? undefined : rethrow(error)));
+      abortable(this.#consumer.confirmMembership(), stopping).catch((error: unknown) =>
+        stopping.aborted ? undefined : Promise.reject(session.translate(error)),
+      );
     const { assigned, committer } = this;
     let isRunning = true;
     const context: DeliveryContext = {
@@ -140,18 +145,30 @@ export class Member {
         ending.abort();
       }
     };
-    await this.#consumer.run({ eachBatch, concurrency: run.concurrency, signal: ending.signal }).catch(rethrow).finally(stopListening);
+    try {
+      await this.#consumer.run({ eachBatch, concurrency: run.concurrency, signal: ending.signal }).finally(stopListening);
+    } catch (thrown) {
+      const error = session.translate(isFromAssigner(thrown) ? thrown.cause : thrown);
+      // As in kafkajs, the error of the first join is neither retried nor wrapped.
+      if (!this.#hasJoined) throw error;
+      failure ??= { error };
+    }
     return failure;
   }
 
-  async #waitForRetry(error: unknown): Promise<void> {
+  async #waitForRetry(thrown: unknown): Promise<void> {
     const { session, stopping } = this.#options;
     const cause: Error & { retriable?: boolean } =
-      typeof error === "object" && error !== null ? (error as Error) : new Error(messageOf(error));
+      typeof thrown === "object" && thrown !== null ? (thrown as Error) : new Error(messageOf(thrown));
     if (cause.retriable === false || PROGRAMMING_ERRORS.has(cause.name)) throw new KafkaJSNonRetriableError(cause, { cause });
     const retryCount = this.#retries++;
     const retryTime = session.retry.waitMs(retryCount);
     if (retryCount >= session.retry.retries) throw new KafkaJSNumberOfRetriesExceeded(cause, { retryCount, retryTime });
     await delay(nodeClock, retryTime, stopping).catch(() => {});
   }
+}
+
+function isFromAssigner(error: unknown): error is GroupError {
+  if (!(error instanceof GroupError) || error.error !== "UNKNOWN_SERVER_ERROR") return false;
+  return isNativeError(error.cause) && !(error.cause instanceof ProtocolError);
 }

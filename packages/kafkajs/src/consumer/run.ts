@@ -1,4 +1,5 @@
-import { delay, messageOf, nodeClock } from "@ottla/runtime";
+import { abortable, delay, messageOf, nodeClock } from "@ottla/runtime";
+import type { TopicPartition } from "../api/client.ts";
 import { KafkaJSNumberOfRetriesExceeded } from "../api/errors.ts";
 import { Controls } from "./controls.ts";
 import { Member, type MemberOptions } from "./member.ts";
@@ -13,25 +14,39 @@ export class Run {
   readonly controls = new Controls();
   /** Resolves at the first join, crash or stop. */
   readonly started: Promise<void>;
-  /** Null after a crash, until the restart. */
+  /** Null while it connects, and after a crash until the restart. */
   member: Member | null = null;
+  /** False after a stop, and after a crash until the restart. */
+  isConsuming = false;
   hasEnded = false;
   readonly #options: RunOptions;
+  readonly #previous: Promise<void>;
   readonly #stopping = new AbortController();
   #onStarted: () => void = () => {};
   /** Resolves when the member has left its group, with the error if it has crashed. */
   #left: Promise<Error | null> = Promise.resolve(null);
 
-  constructor(options: RunOptions) {
+  /** @param previous the last stop or disconnect, which may still wait for a callback */
+  constructor(options: RunOptions, previous: Promise<void>) {
     this.#options = options;
+    this.#previous = previous;
     this.started = new Promise((resolve) => (this.#onStarted = resolve));
     void this.#runAndRestart();
   }
 
   /** Resolves once the member has left its group. It does not wait for `restartOnFailure`, which may be what calls it. */
   async stop(): Promise<void> {
+    this.isConsuming = false;
     this.#stopping.abort();
     await this.#left;
+  }
+
+  seek({ topic, partition }: TopicPartition, offset: number): void {
+    const { run, subscription } = this.#options;
+    // Programs pass on the -1 of a partition without a committed offset. kafkajs then skips to the end only in this case.
+    const mayMeanEnd = run.autoCommit && !subscription.get(topic);
+    this.controls.seeks.set(`${topic}-${partition}`, offset === -1 && !mayMeanEnd ? -2 : offset);
+    void this.member?.applySeeks();
   }
 
   async #runAndRestart(): Promise<void> {
@@ -48,33 +63,37 @@ export class Run {
   async #runMember(): Promise<Error | null> {
     const { session } = this.#options;
     try {
+      this.isConsuming = true;
+      await this.#previous;
+      // Health checks that have seen DISCONNECT wait for CONNECT.
+      if (this.isConsuming) await abortable(session.connect(), this.#stopping.signal);
+      if (!this.isConsuming) return null;
       this.member = new Member({ ...this.#options, controls: this.controls, stopping: this.#stopping.signal, onJoined: this.#onStarted });
       await this.member.consume();
       return null;
     } catch (error) {
       return session.translate(error) as Error;
     } finally {
+      this.isConsuming = false;
       this.member = null;
       session.events.emit("STOP");
     }
   }
 
-  async #onCrash(error: Error): Promise<void> {
+  async #onCrash(crash: Error): Promise<void> {
     const { session, settings } = this.#options;
     const { signal } = this.#stopping;
     const groupId = settings.client.group;
-    session.logger.error(`The consumer has crashed: ${error.name}: ${error.message}`, { groupId, stack: error.stack });
+    session.logger.error(`The consumer has crashed: ${crash.name}: ${crash.message}`, { groupId, stack: crash.stack });
     await session.disconnect();
-    const restart = mayRecover(error) && (await this.#wantsRestart(error)) && !signal.aborted;
+    const restart = mayRecover(crash) && (await this.#wantsRestart(crash)) && !signal.aborted;
     this.hasEnded = !restart;
-    session.events.emit("CRASH", { error, groupId, restart });
+    session.events.emit("CRASH", { error: crash, groupId, restart });
     this.#onStarted();
     if (!restart) return;
-    const retryTime = error instanceof KafkaJSNumberOfRetriesExceeded ? error.retryTime : session.retry.waitMs(0);
+    const retryTime = crash instanceof KafkaJSNumberOfRetriesExceeded ? crash.retryTime : session.retry.waitMs(0);
     session.logger.error(`The consumer restarts in ${retryTime} ms`, { groupId, retryTime });
     await delay(nodeClock, retryTime, signal).catch(() => {});
-    // Health checks that have seen DISCONNECT wait for CONNECT. If no broker responds, the join fails too, and is reported.
-    if (!signal.aborted) await session.connect().catch(() => {});
   }
 
   async #wantsRestart(error: Error): Promise<boolean> {

@@ -197,7 +197,8 @@ export class GroupPartitions implements PartitionSource {
       };
       for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
       this.hasStarted = true;
-      this.#progressWatch.start();
+      // `@ottla/kafkajs` has no reader while it waits for a retry, and stays in its group meanwhile.
+      if (group.hooks === undefined) this.#progressWatch.start();
       this.#missingTopicsWatch?.start();
       this.#noPartitionsWatch.start();
     } catch (error) {

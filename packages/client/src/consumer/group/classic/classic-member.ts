@@ -248,7 +248,13 @@ export class ClassicMember implements Member {
     await this.#topics.refreshAsLeader(names, signal);
     if (skipAssignment) return new Map();
     if ("assignRaw" in assignor)
-      return abortable(assignor.assignRaw(new Map(members.map((each) => [each.memberId, each.metadata]))), signal);
+      try {
+        return await abortable(assignor.assignRaw(new Map(members.map((each) => [each.memberId, each.metadata]))), signal);
+      } catch (error) {
+        // This member gives up, and the others would wait for its assignment until its session expires.
+        if (!signal.aborted && !(error instanceof ProtocolError)) await this.#requests.leave().catch(() => {});
+        throw error;
+      }
     const partitionCounts = new Map([...this.#topics.snapshot].map(([name, { partitionCount }]) => [name, partitionCount]));
     const assignment = assignGroup(assignor, subscribers, partitionCounts);
     return new Map([...assignment].map(([id, partitions]) => [id, kafka.encodeAssignment(toNamed(partitions))]));
