@@ -69,7 +69,7 @@ export async function runCompose({ seed, rounds, manual, print }: ComposeRun): P
   await using load = new Load(compose.bootstrap, topic, partitions);
   await allInSync(load.ottla, nodes, withinMs);
   await load.ottla.admin().createTopic({ name: topic, partitions, replicationFactor: nodes });
-  load.start(2, 100, 400);
+  load.start(2, 100, 400, { commitPauseMs: 100 });
   await load.progress(500);
   const inside = await compose.inside("cluster", "check", "--bootstrap", "ottla-2:9093");
   if (!/ottla-1:9093 +broker 1 +answers/.test(inside)) throw new Error(`From another container:\n${inside}`);

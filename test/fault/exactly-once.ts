@@ -41,7 +41,7 @@ async function run(): Promise<Anomaly[]> {
   await using load = new Load(cluster.bootstrap, "orders", partitions);
   const admin = load.ottla.admin();
   await admin.createTopics(["orders", "payments", "invoices", "counts"].map((name) => ({ name, partitions, replicationFactor: 3 })));
-  load.start(1, 50, 200);
+  load.start(1, 50, 200, { commitPauseMs: 100 });
   const begin = (name: string): void => {
     const child = spawn(
       process.execPath,

@@ -47,10 +47,11 @@ export class Load implements AsyncDisposable {
     return this.#failed;
   }
 
-  /** @param perSecond how many sends each producer begins at most, so that a long history fits into memory */
-  start(producers: number, maxInFlight: number, perSecond = Infinity): void {
+  /** @param perSecond how many sends each producer begins at most, so that a long history fits into memory
+   * @param commitPauseMs without a pause every fault meets a commit or a fetch of offsets, but the controllers are never idle */
+  start(producers: number, maxInFlight: number, perSecond = Infinity, { commitPauseMs = 0 } = {}): void {
     for (let at = 0; at < producers; at += 1) this.#running.push(this.#produce(`p${at}`, maxInFlight, perSecond));
-    this.#running.push(this.#commit(LOAD_GROUP), this.#read("r0"), this.#look());
+    this.#running.push(this.#commit(LOAD_GROUP, commitPauseMs), this.#read("r0"), this.#look());
     for (const part of this.#running)
       part.catch((error: Error) => {
         this.#failure ??= error;
@@ -194,7 +195,7 @@ export class Load implements AsyncDisposable {
   }
 
   /** Commits rising offsets and reads them back, one after the other. */
-  async #commit(group: string): Promise<void> {
+  async #commit(group: string, pauseMs: number): Promise<void> {
     const admin = this.#ottla.admin();
     for (let offset = 1; !this.#stopped; offset += 1) {
       const partition = { topic: this.topic, partition: 0 };
@@ -203,6 +204,7 @@ export class Load implements AsyncDisposable {
         return offset;
       });
       await this.#observe("committed", group, -1, async () => (await admin.fetchGroupOffsets(group, [partition]))[0]?.offset ?? -1);
+      if (pauseMs > 0) await delay(pauseMs);
     }
   }
 

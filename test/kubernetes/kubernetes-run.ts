@@ -37,7 +37,7 @@ export async function runKubernetes(pods: Pods, namespace: string, print: (line:
   await admin.alterConfigs([
     { resource: { broker: "default" }, set: { "follower.replication.throttled.rate": String(backlog.bytesPerSecond) } },
   ]);
-  load.start(2, 20, 200);
+  load.start(2, 20, 200, { commitPauseMs: 100 });
   await load.progress(100);
 
   await using watch = new InSyncWatch(load.ottla);
