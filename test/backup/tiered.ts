@@ -1,4 +1,4 @@
-// Three nodes on small disks keep a topic of ten times their size, which kcat and Java then read through a node that was emptied.
+// Three nodes on small disks keep a topic of several times their size, which kcat and Java then read through a node that was emptied.
 import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -18,6 +18,11 @@ const RECORD_BYTES = 16_384;
 const RECORDS_PER_TRANSACTION = 64;
 const WITHIN_MS = 90_000;
 
+interface Sizes {
+  readonly diskBytes: number;
+  readonly topicBytes: number;
+}
+
 interface Written {
   readonly offset: number;
   readonly timestamp: number;
@@ -34,11 +39,11 @@ interface Reader {
 }
 
 /** @returns the findings */
-export async function outgrowDisks(directory: string, store: Store, diskBytes: number): Promise<string[]> {
+export async function outgrowDisks(directory: string, store: Store, sizes: Sizes): Promise<string[]> {
   const disks: Ext4Image[] = [];
   try {
     try {
-      for (const nodeId of [1, 2, 3]) disks.push(await Ext4Image.make(join(directory, `disk-${nodeId}`), diskBytes));
+      for (const nodeId of [1, 2, 3]) disks.push(await Ext4Image.make(join(directory, `disk-${nodeId}`), sizes.diskBytes));
     } catch (error) {
       console.log(`Skipped: small disks, so only the size of the data directories is checked (${String(error).split("\n")[0]})`);
     }
@@ -59,13 +64,13 @@ export async function outgrowDisks(directory: string, store: Store, diskBytes: n
         return { host: "127.0.0.1", kafka, grpc, node, http, dataDir };
       },
     });
-    return await run(cluster, diskBytes);
+    return await run(cluster, sizes);
   } finally {
     for (const disk of disks) await disk[Symbol.asyncDispose]();
   }
 }
 
-async function run(cluster: ClusterProcesses, diskBytes: number): Promise<string[]> {
+async function run(cluster: ClusterProcesses, { diskBytes, topicBytes }: Sizes): Promise<string[]> {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
   const admin = ottla.admin();
   const configs = {
@@ -76,7 +81,7 @@ async function run(cluster: ClusterProcesses, diskBytes: number): Promise<string
   };
   await admin.createTopic({ name: TOPIC, assignments: [[1, 2, 3]], configs });
   let peakBytes = 0;
-  const written = await fill(ottla, 10 * diskBytes, async () => {
+  const written = await fill(ottla, topicBytes, async () => {
     // A producer that is faster than the store would fill any disk.
     for (const startedMs = performance.now(); ; await delay(20)) {
       const bytes = Math.max(...(await Promise.all(cluster.nodeIds.map((nodeId) => sizeOf(cluster.dataDir(nodeId))))));
