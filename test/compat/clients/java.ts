@@ -240,12 +240,9 @@ async function open(bootstrap: string): Promise<Session> {
   };
 }
 
-/**
- * Settings of the JVM for tools that live for a second: they gain nothing from the optimizing compiler, and much from an archive of the
- * classes that they load.
- */
+/** Settings of the JVM for tools that live for a second: they gain much from an archive of the classes that they load. */
 async function quickStart(bootstrap: string, archive: string): Promise<Readonly<Record<string, string>>> {
-  const options = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xlog:disable";
+  const options = "-Xlog:disable";
   const source = fileURLToPath(new URL("../drivers/Classes.java", import.meta.url));
   await runTool([...kafkaTool, source, bootstrap], {
     env: { JDK_JAVA_OPTIONS: `${options} -XX:ArchiveClassesAtExit=${archive}` },

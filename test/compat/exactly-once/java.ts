@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { isOnPath, javaLibraries } from "../rig/tools.ts";
+import { isOnPath, javaLibraries, shortLivedJava } from "../rig/tools.ts";
 
 export const whyNoFrameworks = (): string | null =>
   existsSync(javaLibraries.complete) && isOnPath("javac")
@@ -11,5 +11,5 @@ export const whyNoFrameworks = (): string | null =>
 export function java(what: string, ...args: string[]): string[] {
   const program = what.endsWith(".java") ? fileURLToPath(new URL(what, import.meta.url)) : what;
   const logging = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=error"];
-  return ["java", "-Xmx512m", "-XX:+UseSerialGC", ...logging, "-cp", `${javaLibraries.directory}/libs/*`, program, ...args];
+  return [...shortLivedJava, ...logging, "-cp", `${javaLibraries.directory}/libs/*`, program, ...args];
 }

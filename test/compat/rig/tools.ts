@@ -58,8 +58,11 @@ export const grpcurl = {
   program: join(grpcurlDirectory, "grpcurl"),
 };
 
+/** A JVM that lives for seconds gains nothing from the optimizing compiler or a concurrent collector. */
+export const shortLivedJava: readonly string[] = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+
 /** The command that runs a class of Kafka's jars. The class and its arguments follow it. */
-export const kafkaTool: readonly string[] = ["java", "-Xmx512m", "-cp", join(kafkaJars(KAFKA_VERSION), "*")];
+export const kafkaTool: readonly string[] = [...shortLivedJava, "-cp", join(kafkaJars(KAFKA_VERSION), "*")];
 
 export function isOnPath(program: string): boolean {
   return spawnSync("which", [program], { stdio: "ignore" }).status === 0;

@@ -9,8 +9,6 @@ import type { Access, SecuredClient, SecuredSession } from "../client.ts";
 const source = fileURLToPath(new URL("../drivers/Tools.java", import.meta.url));
 const common = "org.apache.kafka.common.security";
 const tools = "org.apache.kafka.tools";
-/** For programs that live for seconds. */
-const quick = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
 export const java: SecuredClient = {
   name: "Kafka's tools",
@@ -24,7 +22,7 @@ function open(): SecuredSession {
   const directory = mkdtemp(join(tmpdir(), "ottla-compat-"));
   // Java fetches tokens only from where this property permits.
   const permitted = directory.then((path) => `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${tokenUrl(path)}`);
-  const driver = permitted.then((property) => new Driver([...kafkaTool, ...quick, property, source]));
+  const driver = permitted.then((property) => new Driver([...kafkaTool, property, source]));
   let files = 0;
   const run = async (as: Access, tool: string, args: readonly string[], input = ""): Promise<string> => {
     const path = await directory;
