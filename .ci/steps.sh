@@ -113,6 +113,11 @@ on_node() {
   PATH="$folder/node_modules/node/bin:$PATH" "${@:2}"
 }
 
+# with_build COMMAND…
+with_build() {
+  npm run --silent build && "$@"
+}
+
 # loses_records COMMAND…: succeeds if the command fails, and reports lost records.
 loses_records() {
   local output code=0
@@ -121,4 +126,4 @@ loses_records() {
   [ "$code" -ne 0 ] && grep -q ': lost [1-9]' <<<"$output"
 }
 
-export -f suite on_node loses_records
+export -f suite on_node with_build loses_records
