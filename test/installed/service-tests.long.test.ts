@@ -11,7 +11,7 @@ let installation: Installation;
 beforeAll(async () => {
   installation = await installPackedFile();
   const { devDependencies }: { devDependencies: Record<string, string> } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-  for (const name of ["kafkajs", "vitest"]) await npmInstall(installation.folder, `${name}@${devDependencies[name]}`);
+  await npmInstall(installation.folder, ...["kafkajs", "vitest"].map((name) => `${name}@${devDependencies[name]}`));
   await copyFile(join(example, "billing.ts"), join(installation.folder, "billing.ts"));
 });
 
