@@ -35,7 +35,7 @@ const missingGuard = SABOTAGE_NAMES.find((name) => name === values.sabotage);
 if (values.sabotage !== undefined && missingGuard === undefined && !brokenSyncs.includes(values.sabotage))
   throw new Error(`--sabotage ${values.sabotage}: choose one of ${[...brokenSyncs, ...SABOTAGE_NAMES].join(", ")}`);
 /** A preloaded file that breaks a node's syncs in one of these ways. */
-const brokenSync = fileURLToPath(new URL("../simulation/broken-sync.cjs", import.meta.url));
+const brokenSync = fileURLToPath(new URL("../powerloss/broken-sync.cjs", import.meta.url));
 const why = isApart ? null : whyNotApart();
 if (!isApart && why === null) process.exitCode = await runApart(fileURLToPath(import.meta.url), process.argv.slice(2));
 else process.exitCode = await main(why);
