@@ -1,17 +1,17 @@
 // npm run suite compat -- [--kafka VERSION | --against HOST:PORT[,…] [--pids NODE=PID,…]] [--members | --exactly-once | --share-groups |
-// --schemas] [-t NAME] | --document | --install
+// --schemas] [-t NAME] | --document | --install [--by maven|pip|npm|go]
 // Every client of the matrix against Ottla, a release of Apache Kafka that it starts, or the cluster named;
 // one cell by its name in docs/reference/compatibility.md, which --document writes.
 // --members: instead, groups of each client whose members and brokers are killed. --exactly-once: instead, programs that
 // read, compute and write: Kafka Streams, Connect and some on other clients. --share-groups: instead, share consumers and their tools.
 // --schemas: instead, the clients of schema registries against Ottla's.
-// --install only brings the clients, which the others do too.
+// --install only brings the clients, with those of each part that is named; the others do that too. --by: those of one installer.
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { fetchKafka } from "../rigs/kafka/jars.ts";
 import { document } from "./document.ts";
-import { install, installExactlyOnce, installRegistryClients, installShareGroups } from "./rig/install.ts";
+import { install, INSTALLERS } from "./rig/install.ts";
 
 const { values } = parseArgs({
   options: {
@@ -24,6 +24,7 @@ const { values } = parseArgs({
     schemas: { type: "boolean", default: false },
     "test-name": { type: "string", short: "t" },
     document: { type: "boolean", default: false },
+    by: { type: "string" },
     install: { type: "boolean", default: false },
   },
 });
@@ -31,12 +32,12 @@ if (values.document) writeFileSync(new URL("../../docs/reference/compatibility.m
 else process.exitCode = run();
 
 function run(): number {
-  install((line) => console.log(line));
-  if (values["exactly-once"] || values.install) installExactlyOnce((line) => console.log(line));
-  if (values["share-groups"] || values.install) installShareGroups((line) => console.log(line));
-  if (values.schemas || values.install) installRegistryClients((line) => console.log(line));
+  const parts = (["members", "exactly-once", "share-groups", "schemas"] as const).filter((name) => values[name]);
+  const installers = INSTALLERS.filter((name) => values.by === undefined || values.by === name);
+  if (installers.length === 0) throw new Error(`--by ${values.by}: choose from ${INSTALLERS.join(", ")}`);
+  install((line) => console.log(line), parts, installers);
   if (values.install) return 0;
-  const part = (["members", "exactly-once", "share-groups", "schemas"] as const).find((name) => values[name]);
+  const [part] = parts;
   const pattern = values["test-name"] === undefined ? [] : ["-t", values["test-name"].replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&")];
   const { status } = spawnSync("npx", ["vitest", "run", "--config", "test/compat/vitest.config.ts", ...pattern], {
     stdio: "inherit",
