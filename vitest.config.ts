@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { CiReporter } from "./scripts/ci-reporter.ts";
 import { boundImports } from "./test/support/bound-imports.ts";
+import { bundledThreads } from "./test/support/bundled-threads.ts";
 
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
@@ -58,7 +59,7 @@ function project(
     // Packages resolve to their TypeScript sources, so that no test runs what an earlier build left behind.
     resolve: { conditions: ["ottla-source"] },
     ssr: { resolve: { conditions: ["ottla-source"] } },
-    plugins: [boundImports()],
+    plugins: [boundImports(), bundledThreads()],
     oxc: { target: "node20" },
     test: {
       name,
