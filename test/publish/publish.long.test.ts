@@ -163,10 +163,9 @@ describe.concurrent("from the registry", () => {
     for (const tsc of [tsc7, tools.tsc5]) await run(tsc, project);
     expect(await run([process.execPath, "--no-experimental-require-module", "main.js"], project)).toBe("Ottla\n");
   });
+});
 
-  test.for(packages)("publint and attw find nothing in $manifest.name", async (each) => {
-    const options = { cwd: scratch, env: await newUser(await mkdtemp(join(scratch, "user-")), registry.url) };
-    expect(await run([...tools.publint, "run", "--strict", storedTarball(each)], options)).toContain("All good!");
-    expect(await run([...tools.attw, "--no-definitely-typed", storedTarball(each)], options)).toContain("No problems found");
-  });
+test("publint and attw find nothing in any package", async () => {
+  const findings: unknown = JSON.parse(await run([...tools.lintTarballs, ...packages.map(storedTarball)]));
+  expect(findings).toEqual(Object.fromEntries(names.map((name) => [name, { publint: [], attw: [] }])));
 });

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdir, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -8,7 +8,7 @@ const BUN = `@oven/bun-${process.platform}-${process.arch === "arm64" ? "aarch64
 const DENO = `@deno/${process.platform}-${process.arch}${process.platform === "linux" ? "-glibc" : ""}`;
 
 const VERSIONS = {
-  "@arethetypeswrong/cli": "0.18.5",
+  "@arethetypeswrong/core": "0.18.5",
   "@yarnpkg/cli-dist": "4.19.0",
   [BUN]: "1.5.0",
   [DENO]: "2.9.6",
@@ -28,11 +28,10 @@ export type Command = readonly [string, ...string[]];
 const script = (path: string): Command => [process.execPath, join(folder, "node_modules", path)];
 
 export const tools = {
-  attw: script("@arethetypeswrong/cli/dist/index.js"),
   bun: [join(folder, "node_modules", BUN, "bin/bun")],
   deno: [join(folder, "node_modules", DENO, "deno")],
+  lintTarballs: [process.execPath, join(folder, "lint-tarballs.mjs")],
   pnpm: script("pnpm/bin/pnpm.cjs"),
-  publint: script("publint/src/cli.js"),
   tsc5: script("typescript/bin/tsc"),
   verdaccio: script("verdaccio/bin/verdaccio"),
   yarnBerry: script("@yarnpkg/cli-dist/bin/yarn.js"),
@@ -42,6 +41,7 @@ export const tools = {
 export async function installTools(): Promise<void> {
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, "package.json"), JSON.stringify({ private: true, dependencies: VERSIONS }));
+  await copyFile(join(import.meta.dirname, "lint-tarballs.mjs"), join(folder, "lint-tarballs.mjs"));
   await run(["npm", "install", "--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-bin-links", "--no-audit", "--no-fund"]);
 }
 
