@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type Command, tools } from "./tools.ts";
+import { type Command, root, tools } from "./tools.ts";
 
 export interface PackageManager {
   readonly name: string;
@@ -12,15 +12,21 @@ export interface PackageManager {
 }
 
 export const packageManagers: readonly PackageManager[] = [
-  withTsx("npm", ["npm", "install"], ["npm", "exec", "--no", "--"]),
-  withTsx("pnpm", [...tools.pnpm, "add"], [...tools.pnpm, "exec"]),
-  withTsx("Yarn 1", [...tools.yarnClassic, "add"], [...tools.yarnClassic, "--silent", "run"]),
-  withTsx("Yarn 4 with Plug'n'Play", [...tools.yarnBerry, "add"], [...tools.yarnBerry, "run"]),
+  withNodeModules("npm", ["npm", "install"], ["npm", "exec", "--no", "--"]),
+  withNodeModules("pnpm", [...tools.pnpm, "add"], [...tools.pnpm, "exec"]),
+  withNodeModules("Yarn 1", [...tools.yarnClassic, "add"], [...tools.yarnClassic, "--silent", "run"]),
+  {
+    name: "Yarn 4 with Plug'n'Play",
+    add: [...tools.yarnBerry, "add"],
+    exec: [...tools.yarnBerry, "run"],
+    typeScript: { needs: ["tsx@4.23.15"], run: [...tools.yarnBerry, "run", "tsx"] },
+  },
   { name: "Bun", add: [...tools.bun, "add"], exec: [...tools.bun, "run"], typeScript: { needs: [], run: tools.bun } },
 ];
 
-function withTsx(name: string, add: Command, exec: Command): PackageManager {
-  return { name, add, exec, typeScript: { needs: ["tsx@4.23.15"], run: [...exec, "tsx"] } };
+/** A project with node_modules can use this repository's tsx. To install it, Yarn 1 would download esbuild for every platform. */
+function withNodeModules(name: string, add: Command, exec: Command): PackageManager {
+  return { name, add, exec, typeScript: { needs: [], run: [process.execPath, join(root, "node_modules/tsx/dist/cli.mjs")] } };
 }
 
 /** The environment of a new user, for whom every package manager knows only the given registry. The caches are empty: an earlier run has
