@@ -72,7 +72,7 @@ function project(
       testTimeout: 300_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 60_000 } },
-      setupFiles: ["test/support/seeded-properties.ts", "test/support/promise-hooks.ts"],
+      setupFiles: ["test/support/seeded-properties.ts"],
     },
   };
 }
