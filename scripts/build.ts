@@ -7,6 +7,7 @@ import { buildCommand } from "./support/build-command.ts";
 import { buildPage } from "./support/build-page.ts";
 import { buildThread } from "./support/build-thread.ts";
 import { bundlePackages } from "./support/bundle-packages.ts";
+import { copyDropInEntries } from "./support/drop-in.ts";
 import { publishTypes } from "./support/publish-types.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -17,7 +18,7 @@ if (process.argv[2] === "command") {
   await buildCommand();
 } else {
   await buildPage();
-  await Promise.all([buildCommand(), buildThread(), bundlePackages()]);
+  await Promise.all([buildCommand(), buildThread(), bundlePackages(), copyDropInEntries()]);
   await publishTypes();
   // The contract for clients in other languages ships with the client.
   await cp(join(root, "proto/ottla/v1/client.proto"), join(root, "packages/client/proto/ottla/v1/client.proto"));

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { existsSync } from "node:fs";
 import { build, type Plugin } from "esbuild";
 import { bundled, readingWorker, registryWorker, withoutPlugins } from "./bundle-command.ts";
+import { dropInDist } from "./drop-in.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOf } from "./licences.ts";
 import { replace } from "./replace.ts";
@@ -79,7 +80,7 @@ export async function bundlePackages(): Promise<void> {
     const name = path.slice(join(root, "packages/").length).replaceAll("\\", "/");
     const licences = await licencesOf(Object.keys(metafile.outputs[`packages/${name}`]?.inputs ?? {}));
     await replace(path, text + licences);
-    if (!path.endsWith("index.cjs")) continue;
+    if (!path.endsWith("index.cjs") || dirname(path) === dropInDist) continue;
     await replace(path.replace(/\.cjs$/, ".js"), esModule(text));
   }
 }

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { dropInDist, forTypeScript4 } from "./drop-in.ts";
 import { importedDeclarations, withoutInternals } from "./public-declarations.ts";
 import { replace } from "./replace.ts";
 
@@ -18,7 +19,7 @@ async function publishTypesIn(dist: string): Promise<void> {
   const needed = new Set(entries.map((entry) => `${entry}.d.ts`));
   for (const file of needed) {
     const declarations = withoutInternals(await readFile(join(dist, "compiled", file), "utf8"));
-    await replace(join(dist, file), declarations);
+    await replace(join(dist, file), dist === dropInDist ? forTypeScript4(declarations) : declarations);
     for (const imported of importedDeclarations(declarations)) needed.add(join(dirname(file), imported));
   }
   // The listing fails when another build removes a folder meanwhile. That build then removes these files too.

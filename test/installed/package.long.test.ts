@@ -56,6 +56,11 @@ test("each package holds its code as one module, the types, a licence, a README,
     if (name === "runtime") for (const file of ["snappy-lz4", "zstd"]) wanted.add(`dist/embedded-${file}.cjs`);
     if (name === "gateway") wanted.add("dist/reading-worker.cjs");
     if (name === "registry") wanted.add("dist/registry-worker.cjs");
+    if (name === "kafkajs") {
+      wanted.delete("dist/index.d.cts");
+      for (const file of ["package.json", "errors.cjs", "errors.d.cts"]) wanted.add(`dist/${file}`);
+      for (const file of files) if (file.startsWith("dist/node_modules/kafkajs/")) wanted.add(file);
+    }
     if (name === "test") {
       for (const file of ["thread", "brokers", "registry-worker"]) wanted.add(`dist/${file}.cjs`);
       for (const file of files) if (file.startsWith("dist/brokers.cjs.cache-")) wanted.add(file);

@@ -67,6 +67,8 @@ export type SASLOptions =
 
 type PasswordOptions<Name> = { mechanism: Name; username: string; password: string };
 export type SASLMechanism = SASLOptions["mechanism"];
+export type SASLMechanismOptions<Name> = Extract<SASLOptions, { mechanism: Name }>;
+export type SASLMechanismOptionsMap = { [Name in SASLMechanism]: Omit<SASLMechanismOptions<Name>, "mechanism"> };
 
 export interface OauthbearerProviderResponse {
   /** The token. */

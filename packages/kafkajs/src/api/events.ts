@@ -16,15 +16,17 @@ export type EventNames<Role extends string, Payloads> = {
 };
 
 type PayloadNamed<Name, Names, Payloads> = ValueOf<{
-  [Key in keyof Names & keyof Payloads]: Names[Key] extends Name ? Payloads[Key] : never;
+  [Key in keyof Names & keyof Payloads]: [Name] extends [Names[Key]] ? Payloads[Key] : never;
 }>;
+/** A listener for one of several names may read any field. */
+type OrUnchecked<Payload> = [Payload] extends [never] ? Unchecked : Payload;
 
 export interface Instrumented<Names, Payloads> {
   readonly events: Names;
   /** @returns the function that removes the listener */
   on<Name extends ValueOf<Names>>(
     name: Name,
-    listener: (event: InstrumentationEvent<PayloadNamed<Name, Names, Payloads>>) => void,
+    listener: (event: InstrumentationEvent<OrUnchecked<PayloadNamed<Name, Names, Payloads>>>) => void,
   ): () => void;
   on(name: ValueOf<Names>, listener: (event: InstrumentationEvent<Unchecked>) => void): () => void;
 }

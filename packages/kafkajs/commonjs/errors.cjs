@@ -1,0 +1,7 @@
+// kafkajs/src/errors. It is a module of its own, so that a test that mocks kafkajs still gets the real classes here.
+const { KafkaJSError } = require("./index.cjs");
+
+const isKafkaJSError = (error) => error instanceof KafkaJSError;
+const isRebalancing = ({ type }) => ["ILLEGAL_GENERATION", "NOT_COORDINATOR_FOR_GROUP", "REBALANCE_IN_PROGRESS"].includes(type);
+
+module.exports = { ...require("./index.cjs"), isKafkaJSError, isRebalancing };

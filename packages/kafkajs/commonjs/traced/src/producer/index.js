@@ -1,0 +1,3 @@
+const traceSender = require("./messageProducer.js");
+
+module.exports = ({ producer }) => ({ ...traceSender(producer), transaction: () => producer.transaction().then(traceSender) });
