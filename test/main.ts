@@ -46,6 +46,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
   "from-kafka": { about: "compose files written for Kafka", needsBuild: false, run: () => import("./compose/coming-from-kafka/main.ts") },
   kubernetes: { about: "the pods of deploy/kubernetes, as containers", needsBuild: false, run: () => import("./kubernetes/kubernetes.ts") },
   "any-kafka": { about: "the client, streams and console on Apache Kafka", needsBuild: true, run: () => import("./any-kafka/main.ts") },
+  kafkajs: {
+    about: "NestJS, tracers and other users of kafkajs on the drop-in, and its tests on Apache Kafka",
+    needsBuild: true,
+    run: () => import("./kafkajs/dependents/main.ts"),
+  },
   compat: { about: "Kafka's own clients and tools", needsBuild: true, run: () => import("./compat/main.ts") },
 };
 

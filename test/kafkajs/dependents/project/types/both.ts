@@ -1,0 +1,2 @@
+export * as ours from "kafkajs";
+export * as theirs from "original";

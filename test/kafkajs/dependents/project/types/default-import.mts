@@ -1,0 +1,3 @@
+import kafkajs, { Kafka } from "kafkajs";
+
+export const kafka: Kafka = new kafkajs.Kafka({ brokers: [], logLevel: kafkajs.logLevel.INFO });
