@@ -12,7 +12,7 @@ const long = "**/*.long.test.ts";
 /** These need Apache Kafka, which `npm run suite any-kafka` starts. */
 const anyKafka = "test/any-kafka/**";
 
-/** The tests that start processes or a browser. */
+/** The tests that start processes or a browser, or wait for kafkajs. */
 const processes = [
   "examples/!(bill-orders)/*.test.ts",
   "packages/cli/src/commands/schema.test.ts",
@@ -20,7 +20,7 @@ const processes = [
   "packages/protocol/src/shell.test.ts",
   "packages/registry/src/schema-thread.test.ts",
   "packages/streams/src/state/damage.test.ts",
-  "test/{command,console,fault,http,kubernetes}/**/*.test.ts",
+  "test/{command,console,fault,http,kafkajs,kubernetes}/**/*.test.ts",
   "test/cluster/{busy-worker,real-sockets}.test.ts",
   "test/fuzz/kafka.test.ts",
   "test/kit/{capture,unknown-runner}.test.ts",

@@ -11,8 +11,8 @@ import { IgnoredOptions } from "./session/options.ts";
 import type { Shared } from "./session/session.ts";
 
 const OPTIONS = ["brokers", "clientId", "ssl", "sasl", "socketFactory", "requestTimeout", "retry", "logLevel", "logCreator"];
-/** Not a private field, which a Proxy around the object cannot read, and a mock cannot satisfy. */
-const SHARED = Symbol("shared");
+/** Not a private field, which a Proxy around the object cannot read, and a mock cannot satisfy. commonjs/traced reads it too. */
+const SHARED = Symbol.for("@ottla/kafkajs.shared");
 
 /**
  * The configuration of a cluster. It opens no connection itself. Its producers, consumers and admins are plain objects whose functions

@@ -165,6 +165,10 @@ export class BrokerConnections {
     return this.#all.some(({ suspect }) => suspect) ? Math.max(...this.#all.map(({ heardMs }) => heardMs)) : null;
   }
 
+  get clusterId(): string | undefined {
+    return this.#cluster?.id;
+  }
+
   /** The reasons why brokers cannot be reached; null if there are none. */
   get connectionErrors(): string | null {
     const failures = this.#all.flatMap(({ failure }) => (failure === null ? [] : [failure.message]));

@@ -293,6 +293,11 @@ export class Cluster {
     return this.#connections.silentSinceMs;
   }
 
+  /** Undefined until a broker has named it. */
+  get id(): string | undefined {
+    return this.#connections.clusterId;
+  }
+
   /** The reasons why brokers cannot be reached; null if there are none. */
   get connectionErrors(): string | null {
     return this.#connections.connectionErrors;

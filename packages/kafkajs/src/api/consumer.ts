@@ -58,7 +58,8 @@ export interface Consumer extends Connectable, Instrumented<ConsumerEvents, Cons
   pause(topics: Selection): void;
   resume(topics: Selection): void;
   paused(): TopicPartitions[];
-  /** Takes effect once the partition is assigned. The offset -2 is its beginning, and -1 its end. */
+  /** Takes effect once the partition is assigned. The offset -2 is its beginning. So is -1, except with `autoCommit` and
+   * without `fromBeginning`, where it is the end. */
   seek(target: TopicPartitionOffset): void;
   /** Each offset is the next one to read. */
   commitOffsets(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void>;

@@ -15,7 +15,7 @@ export class KafkaJSError extends Error {
   declare readonly helpUrl?: string;
   declare readonly cause?: Error;
 
-  constructor(source: Source, { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
+  constructor(source: Source = "", { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
     super(fieldsOf(source).message, { cause });
     this.retriable = retriable;
     Object.assign(this, { helpUrl: fieldsOf(source).helpUrl });
@@ -33,7 +33,7 @@ export interface KafkaJSErrorMetadata {
 export class KafkaJSNonRetriableError extends KafkaJSError {
   override name = "KafkaJSNonRetriableError";
 
-  constructor(source: Source, { cause }: { cause?: unknown } = {}) {
+  constructor(source: Source = "", { cause }: { cause?: unknown } = {}) {
     super(source, { retriable: false, cause });
   }
 }
@@ -41,6 +41,7 @@ export class KafkaJSNonRetriableError extends KafkaJSError {
 /** `cause` is the error of the last attempt. */
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   override name = "KafkaJSNumberOfRetriesExceeded";
+  declare readonly stack: string;
   readonly retryCount: number;
   readonly retryTime: number;
 

@@ -33,7 +33,7 @@ export class KafkaJSTopicMetadataNotLoaded extends KafkaJSMetadataNotLoaded {
 export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
   override name = "KafkaJSStaleTopicMetadataAssignment";
   declare readonly topic: string;
-  declare readonly unknownPartitions: unknown;
+  declare readonly unknownPartitions: number;
 
   constructor(source: Source, { topic, unknownPartitions }: Partial<KafkaJSStaleTopicMetadataAssignment> = {}) {
     super(source);

@@ -23,6 +23,8 @@ export interface Shared {
   readonly ignored: IgnoredOptions;
   /** The running consumers listen for the offsets that transactions commit. */
   readonly commitListeners: Set<CommitListener>;
+  /** For tracers, from the first connection on. */
+  clusterId?: string | undefined;
 }
 
 export interface SessionOptions {
@@ -78,7 +80,10 @@ export class Session<R extends Role = Role> {
   /** Uses the client, and translates its errors. */
   async call<T>(use: (connection: Connection) => Promise<T>): Promise<T> {
     try {
-      return await use(this.connection);
+      const { connection } = this;
+      const result = await use(connection);
+      this.shared.clusterId ??= connection.cluster.id;
+      return result;
     } catch (error) {
       throw this.translate(error);
     }

@@ -32,6 +32,22 @@ const OLD_CODES: Partial<Record<ErrorName, ErrorName>> = {
 const CONNECTION_ERRORS = new Set<ErrorName>(["NETWORK_EXCEPTION", "SSL_HANDSHAKE_FAILED", "UNSUPPORTED_PROTOCOL"]);
 const REBALANCE_ERRORS = new Set(["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"]);
 
+/** The advice in the client's messages names the client's options. */
+const TERMS: readonly (readonly [RegExp, string])[] = [
+  [/(?<=use |option |from )bootstrap\b/g, "brokers"],
+  [/(?<=such as "localhost:)9093/g, "9092"],
+  [/(?<=option |set )tls\b/g, "ssl"],
+  [/options user and password(, or token)?|option (token|saslProvider)/g, "option sasl"],
+  [/admin\.createTopic\b/g, "admin.createTopics"],
+  [/\bdeliveryTimeoutMs\b/g, "requestTimeout and retry"],
+  [/(?<=\b(request|session|rebalance|transaction)Timeout)Ms\b/g, ""],
+  [/ \(on the command line:[^)]*\)|, or of Ottla's grpc\.listeners \(9093\)|leave out the option protocol, or /g, ""],
+];
+
+function inKafkajsTerms(message: string): string {
+  return TERMS.reduce((text, [term, replacement]) => text.replace(term, replacement), message);
+}
+
 export function protocolError(error: ErrorName, message: string = errors[error].meaning): KafkaJSProtocolError {
   const name = OLD_CODES[error] ?? error;
   const { code, retriable } = errors[name];
@@ -45,8 +61,7 @@ export function isRebalanceError(error: unknown): boolean {
 
 /** The error that kafkajs throws where the client throws this one. Errors of the program stay as they are. */
 export function translateError(error: unknown, retry: RetryPolicy, role?: Role): unknown {
-  if (error instanceof OptionError)
-    return new KafkaJSNonRetriableError(error.option === "bootstrap" ? `Invalid brokers: ${error.message}` : error);
+  if (error instanceof OptionError) return new KafkaJSNonRetriableError(inKafkajsTerms(error.message));
   if (error instanceof ClosedError) return new KafkaJSError(error);
   if (error instanceof SendAllError) return translateError(error.cause, retry, role);
   const last = lastAttemptOf(error);
@@ -60,7 +75,7 @@ export function translateError(error: unknown, retry: RetryPolicy, role?: Role):
 function lastAttemptOf(error: unknown): KafkaJSError | null {
   if (!(error instanceof ProtocolError))
     return error instanceof Error && error.name === "TimeoutError" ? new KafkaJSRequestTimeoutError(error.message) : null;
-  const { message } = error;
+  const message = inKafkajsTerms(error.message);
   if (error.error === "SASL_AUTHENTICATION_FAILED") return new KafkaJSSASLAuthenticationError(message);
   const { broker = "", reason: code, sent } = connectionErrorIn(error) ?? {};
   if (CONNECTION_ERRORS.has(error.error)) return new KafkaJSConnectionError(message, { broker, code });
