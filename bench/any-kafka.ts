@@ -4,7 +4,6 @@
 // --clients LIST: some of ottla,platformatic,kafkajs,java
 import { execFileSync } from "node:child_process";
 import { delimiter, join } from "node:path";
-import { Kafka } from "kafkajs";
 import { fetchKafka } from "../test/rigs/kafka/jars.ts";
 import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { NEWEST_KAFKA } from "../test/any-kafka/rig/servers.ts";

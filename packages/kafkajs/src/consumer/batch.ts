@@ -3,15 +3,29 @@ import type { IHeaders } from "../api/client.ts";
 import type { Batch, KafkaMessage } from "../api/consumer.ts";
 import type { IBatchProcessEvent } from "../api/events.ts";
 
+/** "000" to "999". */
+const LAST_DIGITS = Array.from({ length: 1_000 }, (_, number) => `${number}`.padStart(3, "0"));
+
+/** Formatting an offset would take as long as decoding its record, but neighbors differ only in their last digits. */
+const thousands = { value: 0, text: "" };
+
+function offsetText(offset: number): string {
+  const rest = offset % 1_000;
+  const value = (offset - rest) / 1_000;
+  if (value === 0) return `${offset}`;
+  if (value !== thousands.value) Object.assign(thousands, { value, text: `${value}` });
+  return thousands.text + LAST_DIGITS[rest];
+}
+
 export function toMessage({ offset, timestamp, key, value, headers }: ReceivedRecord): KafkaMessage {
   const message = {
     magicByte: 2,
     attributes: 0,
     timestamp: `${timestamp}`,
-    offset: `${offset}`,
+    offset: offsetText(offset),
     key,
     value,
-    headers: toHeaders(headers),
+    headers: headers.length === 0 ? {} : toHeaders(headers),
     isControlRecord: false,
   };
   return message;

@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks";
 import type { Commits, OffsetToStore } from "@ottla/client/internal";
 import { messageOf } from "@ottla/runtime";
 import type { Offsets, TopicPartitionOffsetAndMetadata, Unchecked } from "../api/client.ts";

@@ -1,3 +1,5 @@
+// The global `performance` is a getter, which would run for each message.
+import { performance } from "node:perf_hooks";
 import type { ConsumerBatch, ReceivedRecord } from "@ottla/client";
 import { messageOf } from "@ottla/runtime";
 import type { EachBatchHandler, EachMessageHandler } from "../api/consumer.ts";

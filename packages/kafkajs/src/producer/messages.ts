@@ -19,8 +19,7 @@ function isField(field: unknown): boolean {
 
 /** @param partition null leaves the choice to the client */
 export function toRecord({ key = null, value, headers, timestamp }: Message, partition: number | null): OutgoingRecord {
-  const record: Writable<OutgoingRecord> = { key, value };
-  if (partition !== null) record.partition = partition;
+  const record: Writable<OutgoingRecord> = partition === null ? { key, value } : { key, value, partition };
   if (headers != null) record.headers = toHeaderList(headers);
   // The number 0 means the current time, and only the text "0" means 1970.
   if (timestamp) record.timestamp = wholeNumber("timestamp", timestamp, -1);
