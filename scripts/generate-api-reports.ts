@@ -7,7 +7,16 @@ import { publicPackages } from "./support/public-packages.ts";
 import { publishTypes } from "./support/publish-types.ts";
 import { writeGenerated } from "./support/write-generated.ts";
 
-const REPORTED = ["@ottla/client", "@ottla/streams", "@ottla/schemas", "@ottla/node", "@ottla/test", "@ottla/host", "@ottla/runtime"];
+const REPORTED = [
+  "@ottla/client",
+  "@ottla/kafkajs",
+  "@ottla/streams",
+  "@ottla/schemas",
+  "@ottla/node",
+  "@ottla/test",
+  "@ottla/host",
+  "@ottla/runtime",
+];
 const compilerOptions = { target: "es2022", module: "nodenext", lib: ["esnext"], types: ["node"], strict: true, skipLibCheck: true };
 
 const root = join(import.meta.dirname, "..");

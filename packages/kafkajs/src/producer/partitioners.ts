@@ -20,7 +20,6 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
     const turns = new Map<string, { next: number }>();
     return ({ topic, partitionMetadata, message: { partition, key } }) => {
       if (partition != null) return partition;
-      // oxlint-disable-next-line typescript/no-unnecessary-template-expression -- custom partitioners call this one with numbers too
       if (key != null) return (hash(Buffer.isBuffer(key) ? key : Buffer.from(`${key}`)) & 0x7fff_ffff) % partitionMetadata.length;
       let turn = turns.get(topic);
       if (turn === undefined) turns.set(topic, (turn = { next: randomInt(1 << 20) }));
