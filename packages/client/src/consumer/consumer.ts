@@ -214,6 +214,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     if (this.#groupPartitions !== null) this.#groupPartitions.tasks = tasks;
   }
 
+  /** Ends every member id that this consumer chooses with the suffix, which other members can see. Called before it joins.
+   * @internal */
+  markMemberIds(suffix: string): void {
+    this.#groupPartitions?.markMemberIds(suffix);
+  }
+
   /** Over the Kafka protocol, makes the consumer join with the classic protocol and only this assignor. Called before it joins.
    * @internal */
   setClassicAssignor(assignor: ClassicAssignor): void {

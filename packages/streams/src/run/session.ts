@@ -3,6 +3,7 @@ import type { Consumer, TopicPartitionOffset } from "@ottla/client";
 import type { pb } from "@ottla/protocol";
 import type { UnreadBatch } from "@ottla/client/internal";
 import type { Stage } from "../program/plan.ts";
+import { MEMBER_ID_SUFFIX } from "../time/note-log.ts";
 import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
@@ -237,6 +238,7 @@ export class Session implements AsyncDisposable {
     // A previous process with this name may have left a transaction open. Committing an empty transaction aborts that one and fences the
     // process.
     if (transactionalId !== "") await this.#delivery.commit(() => Promise.resolve([]));
+    if (this.#time.heldTopics.size > 0) this.#consumer.markMemberIds(MEMBER_ID_SUFFIX);
     await this.#time.open();
     await this.#savedOffsets?.open();
     // `takeOver` replaces the previous group member with this name without waiting for its session to expire. That is safe in two cases:

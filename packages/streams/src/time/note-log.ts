@@ -10,6 +10,8 @@ import type { ProcessParts } from "../task/process-parts.ts";
 
 /** The key of an announcement is this prefix and the name of the process. No task's name begins with the prefix. */
 const PROCESS_PREFIX = "@";
+/** Ends the member ids of a process that publishes notes. A member that was removed rejoins with a new id before it can announce that. */
+export const MEMBER_ID_SUFFIX = ".notes";
 
 interface WrittenProgress {
   /** A watermark, but under `source` a source time. 0 in an announcement. */
@@ -95,7 +97,7 @@ export class NoteLog implements AsyncDisposable {
   }
 
   hasAnnounced({ memberId, instanceId }: GroupMember): boolean {
-    return this.#members.has(memberId) || this.#names.has(instanceId);
+    return memberId.endsWith(MEMBER_ID_SUFFIX) || this.#members.has(memberId) || this.#names.has(instanceId);
   }
 
   /** Whether this process has read all notes that are in the topic. */

@@ -9,11 +9,12 @@ import { findOtherProcesses } from "./other-processes.ts";
 import { HeldTopicWriters } from "./writers.ts";
 
 test("a process that was restarted with an earlier version is recognized by its member id, although its name is the same", async () => {
+  let isUpToDate = true;
   const areOlder = async (...memberIds: string[]): Promise<boolean> => {
     const members = memberIds.map((memberId) => ({ memberId, instanceId: "one", assigned: [] }) as unknown as GroupMember);
     const admin = { describeGroups: () => Promise.resolve([{ members }]), listTopics: () => Promise.resolve([]) };
     const hasAnnounced = ({ memberId }: GroupMember): boolean => ["first", "second"].includes(memberId);
-    const log = { hasAnnounced, isUpToDate: () => Promise.resolve(true) } as unknown as NoteLog;
+    const log = { hasAnnounced, isUpToDate: () => Promise.resolve(isUpToDate) } as unknown as NoteLog;
     const layout = {
       traits: traitsOf("grpc"),
       savesOffsets: false,
@@ -39,4 +40,6 @@ test("a process that was restarted with an earlier version is recognized by its 
   };
   expect(await areOlder("first", "second")).toBe(false);
   expect(await areOlder("first", "third")).toBe(true);
+  isUpToDate = false;
+  expect(await areOlder("first", "third"), "while announcements may be unread").toBe(false);
 });

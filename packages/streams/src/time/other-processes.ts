@@ -41,9 +41,14 @@ export async function findOtherProcesses({ ottla, clock, id, layout, writers, lo
   if (members === null) return { hasOlderVersion: true, stopped: new Set() };
   const haveAllAnnounced = (): boolean => members.every((member) => log.hasAnnounced(member));
   // Each process announces itself before it joins the group, so reading up to the current end is enough.
-  for (let left = MAX_CHECKS; left > 0 && !haveAllAnnounced() && !(await log.isUpToDate(signal)); left--)
-    await delay(clock, RECHECK_MS, signal);
+  let isUpToDate = false;
+  for (let left = MAX_CHECKS; left > 0 && !isUpToDate && !haveAllAnnounced(); left--) {
+    isUpToDate = await log.isUpToDate(signal);
+    if (!isUpToDate) await delay(clock, RECHECK_MS, signal);
+  }
+  // In doubt stream time waits, and a process that waits looks again. Time that has run ahead cannot be taken back.
+  const hasOlderVersion = isUpToDate && !haveAllAnnounced();
   const existing = new Set(topics);
   const stopped = ownedTasks(members, layout.inputs).filter(({ stage }) => writers.topicsOf(stage).some((topic) => !existing.has(topic)));
-  return { hasOlderVersion: !haveAllAnnounced(), stopped: new Set(stopped.map((task) => writers.nameOf(task))) };
+  return { hasOlderVersion, stopped: new Set(stopped.map((task) => writers.nameOf(task))) };
 }

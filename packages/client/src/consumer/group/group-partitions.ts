@@ -158,6 +158,10 @@ export class GroupPartitions implements PartitionSource {
     if (this.#member instanceof HeartbeatMember) this.#member.tasks = tasks;
   }
 
+  markMemberIds(suffix: string): void {
+    if (this.#member instanceof HeartbeatMember) this.#member.markIds(suffix);
+  }
+
   /** For `@ottla/streams`: starts a rebalance of a classic group. */
   rejoin(): void {
     if (this.#member instanceof ClassicMember) this.#member.rejoin();

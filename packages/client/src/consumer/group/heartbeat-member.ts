@@ -29,6 +29,7 @@ export class HeartbeatMember implements Member {
   readonly #options: MemberOptions;
   readonly #requests: HeartbeatRequests;
   #id: string;
+  #idSuffix = "";
   #epoch = JOIN_EPOCH;
   #busy = false;
   #intervalMs = MAX_WAIT_MS;
@@ -87,6 +88,12 @@ export class HeartbeatMember implements Member {
   set tasks(tasks: pb.Tasks) {
     this.#requests.tasks = tasks;
     this.#wake();
+  }
+
+  /** Called once, before the first join. */
+  markIds(suffix: string): void {
+    this.#idSuffix = suffix;
+    this.#id += suffix;
   }
 
   reportHeld(held: readonly pb.TopicPartitions[]): void {
@@ -248,7 +255,7 @@ export class HeartbeatMember implements Member {
   }
 
   #newId(): string {
-    return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid()));
+    return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid())) + this.#idSuffix;
   }
 
   /** Resolves once the topics are known. They are watched until the heartbeats end. */
