@@ -33,6 +33,7 @@ export class Partitions {
   /** The partitions that may have records or an error to deliver. It picks the next one and decodes its records. */
   readonly #ready: ReadyPartitions;
   #all: Partition[] = [];
+  #lostInProgress: Partition[] = [];
   #allPaused = false;
   /**
    * Whether each partition that the application has named in `pause` or `resume` is paused, by label (`orders-0`). An entry is kept even
@@ -74,6 +75,11 @@ export class Partitions {
 
   get all(): readonly Partition[] {
     return this.#all;
+  }
+
+  /** The removed partitions whose callbacks still run, and occupy the reader. */
+  get lostInProgress(): readonly Partition[] {
+    return this.#lostInProgress.filter(({ processing }) => processing.isActive);
   }
 
   /** Makes the reader get batches that decode their records on demand. Called by `Consumer.unread`. */
@@ -120,6 +126,7 @@ export class Partitions {
       partition.revoke();
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }
+    this.#lostInProgress = [...this.#lostInProgress, ...partitions].filter(({ processing }) => processing.isActive);
     this.onChange();
     this.#wake();
   }

@@ -61,7 +61,7 @@ export class StallWatch {
     const before = this.#seen;
     this.#seen = new Map();
     const news = new Map<Cause["cause"], { readonly partition: Partition; readonly reason: string; count: number }>();
-    const { all } = this.#source.partitions;
+    const all = [...this.#source.partitions.all, ...this.#source.partitions.lostInProgress];
     const isReaderBusy = all.some(({ processing, ready }) => processing.isActive || ready);
     for (const partition of all) {
       const cause = causeOf(partition, isReaderBusy);

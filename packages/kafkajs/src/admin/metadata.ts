@@ -1,5 +1,6 @@
-import { errors, type pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import { listOf, nameOf } from "../session/options.ts";
+import { toPartitionMetadata } from "../session/topics.ts";
 import { type Call, type Given, type Result, throwFirst } from "./call.ts";
 
 /** @param names null for all topics, which includes internal ones, unlike in the client's admin */
@@ -28,10 +29,7 @@ export async function fetchTopicMetadata(call: Call, query?: Given<"fetchTopicMe
   const names = listOf("topics", query?.topics ?? []);
   const topics = (await metadataOf(call, names.length > 0 ? names : null)).topics.map(({ name, partitions }) => ({
     name,
-    partitions: partitions.map(({ partition, leader, replicas, isr, offline }) => {
-      const partitionErrorCode = leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0;
-      return { partitionErrorCode, partitionId: partition, leader, replicas, isr, offlineReplicas: offline };
-    }),
+    partitions: partitions.map(toPartitionMetadata),
   }));
   return { topics };
 }

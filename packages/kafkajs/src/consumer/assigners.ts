@@ -1,4 +1,5 @@
 import { kafka } from "@ottla/protocol";
+import { pushTo } from "@ottla/runtime";
 import type { Assignment, ISerializer, MemberAssignment, MemberMetadata, PartitionAssigner } from "../api/consumer.ts";
 
 const NO_BYTES = Buffer.alloc(0);
@@ -66,6 +67,6 @@ export const PartitionAssigners: { roundRobin: PartitionAssigner } = { roundRobi
 
 export function toAssignment(partitions: readonly { topic: string; partition: number }[]): Assignment {
   const byTopic = new Map<string, number[]>();
-  for (const { topic, partition } of partitions) if (byTopic.get(topic)?.push(partition) === undefined) byTopic.set(topic, [partition]);
+  for (const { topic, partition } of partitions) pushTo(byTopic, topic, partition);
   return Object.fromEntries(byTopic);
 }

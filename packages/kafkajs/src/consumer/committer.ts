@@ -1,6 +1,7 @@
 import { performance } from "node:perf_hooks";
+import type { TopicPartitionOffset } from "@ottla/client";
 import type { Commits, OffsetToStore } from "@ottla/client/internal";
-import { messageOf } from "@ottla/runtime";
+import { getOrCreate, messageOf } from "@ottla/runtime";
 import type { Offsets, TopicPartitionOffsetAndMetadata, Unchecked } from "../api/client.ts";
 import { groupOffsets, parseOffsets } from "../session/offset-lists.ts";
 import type { Session } from "../session/session.ts";
@@ -11,6 +12,8 @@ import type { RunSettings } from "./settings.ts";
 
 /** Short, because `stop` and rebalances wait for such a commit. */
 const IDLE_COMMIT_TIMEOUT_MS = 5_000;
+
+type Kind = "resolved" | "idle" | "chosen";
 
 export interface CommitterOptions {
   readonly session: Session;
@@ -29,8 +32,11 @@ export class Committer {
   readonly #options: CommitterOptions;
   #committedMs = performance.now();
   #last: Promise<unknown> = Promise.resolve();
-  /** The commits that have not begun. Concurrent callers share them. */
-  readonly #queued = new Map<"resolved" | "idle", Promise<void>>();
+  /** The commits that have not begun. Concurrent callers share them, so at most one of each kind waits. */
+  readonly #queued = new Map<Kind, Promise<void>>();
+  /** The offsets of the next `chosen` commit by partition label, and the same as the program wrote them, for the event. */
+  readonly #chosen = new Map<string, TopicPartitionOffset & { readonly owned: Owned | undefined }>();
+  readonly #reported = new Map<string, TopicPartitionOffsetAndMetadata>();
 
   constructor(options: CommitterOptions) {
     this.#options = options;
@@ -68,15 +74,21 @@ export class Committer {
   /** Commits what the program says, also for partitions of other members. */
   async commit(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void> {
     const { assigned, topics, session } = this.#options;
-    const parsed = parseOffsets(offsets);
     const byLabel = new Map(assigned.all.map((owned) => [owned.state.label, owned]));
-    await this.#inTurn(async () => {
-      const toStore = parsed.map(async ({ topic, partition, offset, metadata }) => {
-        const owned = byLabel.get(`${topic}-${partition}`);
+    for (const { topic, partition, offset, metadata = "" } of parseOffsets(offsets)) {
+      const label = `${topic}-${partition}`;
+      this.#chosen.set(label, { topic, partition, offset, metadata, owned: byLabel.get(label) });
+    }
+    for (const each of offsets) this.#reported.set(`${each.topic}-${each.partition}`, each);
+    await this.#inTurn("chosen", async () => {
+      const reported = groupOffsets([...this.#reported.values()]);
+      const toStore = [...this.#chosen.values()].map(async ({ topic, partition, offset, metadata, owned }) => {
         if (owned !== undefined) owned.isOverridden = true;
         return { partition: owned?.state ?? (await topics.unreadPartition(topic, partition)), offset, metadata };
       });
-      await this.#store(await Promise.all(toStore), groupOffsets(offsets), session.timeoutMs);
+      this.#chosen.clear();
+      this.#reported.clear();
+      await this.#store(await Promise.all(toStore), reported, session.timeoutMs);
     });
   }
 
@@ -93,30 +105,28 @@ export class Committer {
     );
   }
 
-  #commitMoved(kind: "resolved" | "idle", include: (owned: Owned) => boolean, timeoutMs: number): Promise<void> {
-    const queued =
-      this.#queued.get(kind) ??
-      this.#inTurn(() => {
-        this.#queued.delete(kind);
-        const moved = this.#moved(include);
-        if (kind === "resolved") {
-          this.resolvedCount = 0;
-          this.#committedMs = performance.now();
-        }
-        return this.#store(
-          moved.map(({ state }) => ({ partition: state, offset: state.processed })),
-          offsetsOf(moved),
-          timeoutMs,
-        );
-      });
-    this.#queued.set(kind, queued);
-    return queued;
+  #commitMoved(kind: Kind, include: (owned: Owned) => boolean, timeoutMs: number): Promise<void> {
+    return this.#inTurn(kind, () => {
+      const moved = this.#moved(include);
+      if (kind === "resolved") {
+        this.resolvedCount = 0;
+        this.#committedMs = performance.now();
+      }
+      const toStore = moved.map(({ state }) => ({ partition: state, offset: state.processed }));
+      return this.#store(toStore, offsetsOf(moved), timeoutMs);
+    });
   }
 
-  #inTurn(commit: () => Promise<void>): Promise<void> {
-    const committed = this.#last.then(commit).catch((error: unknown) => Promise.reject(this.#options.session.translate(error)));
-    this.#last = committed.catch(() => {});
-    return committed;
+  #inTurn(kind: Kind, commit: () => Promise<void>): Promise<void> {
+    return getOrCreate(this.#queued, kind, () => {
+      const begin = (): Promise<void> => {
+        this.#queued.delete(kind);
+        return commit();
+      };
+      const committed = this.#last.then(begin).catch((error: unknown) => Promise.reject(this.#options.session.translate(error)));
+      this.#last = committed.catch(() => {});
+      return committed;
+    });
   }
 
   async #store(offsets: readonly OffsetToStore[], reported: Offsets, timeoutMs: number): Promise<void> {

@@ -94,6 +94,7 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
         metadata,
       }));
       const run = requireRun("commit");
+      if (!run.hasStarted) await run.started;
       if (run.member === null) throw notRunning("commit");
       await run.member.committer.commit(offsets);
     },

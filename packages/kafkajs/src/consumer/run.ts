@@ -18,6 +18,7 @@ export class Run {
   member: Member | null = null;
   /** False after a stop, and after a crash until the restart. */
   isConsuming = false;
+  hasStarted = false;
   hasEnded = false;
   readonly #options: RunOptions;
   readonly #previous: Promise<void>;
@@ -30,7 +31,7 @@ export class Run {
   constructor(options: RunOptions, previous: Promise<void>) {
     this.#options = options;
     this.#previous = previous;
-    this.started = new Promise((resolve) => (this.#onStarted = resolve));
+    this.started = new Promise<void>((resolve) => (this.#onStarted = resolve)).then(() => void (this.hasStarted = true));
     void this.#runAndRestart();
   }
 
@@ -54,7 +55,7 @@ export class Run {
     while (!signal.aborted && !this.hasEnded) {
       this.#left = this.#runMember();
       const error = await this.#left;
-      if (error !== null && !signal.aborted) await this.#onCrash(error);
+      if (error !== null) await this.#onCrash(error);
     }
     this.hasEnded = true;
     this.#onStarted();
@@ -72,7 +73,7 @@ export class Run {
       await this.member.consume();
       return null;
     } catch (error) {
-      return session.translate(error) as Error;
+      return this.#stopping.signal.aborted ? null : (session.translate(error) as Error);
     } finally {
       this.isConsuming = false;
       this.member = null;
@@ -85,8 +86,9 @@ export class Run {
     const { signal } = this.#stopping;
     const groupId = settings.client.group;
     session.logger.error(`The consumer has crashed: ${crash.name}: ${crash.message}`, { groupId, stack: crash.stack });
-    await session.disconnect();
-    const restart = mayRecover(crash) && (await this.#wantsRestart(crash)) && !signal.aborted;
+    // A listener of STOP may have stopped this run, and begun another one with the same client.
+    if (!signal.aborted) await session.disconnect();
+    const restart = !signal.aborted && mayRecover(crash) && (await this.#wantsRestart(crash)) && !signal.aborted;
     this.hasEnded = !restart;
     session.events.emit("CRASH", { error: crash, groupId, restart });
     this.#onStarted();

@@ -33,16 +33,14 @@ export function consumerSettings(session: Session, config: ConsumerConfig): Cons
   const { ignored } = session.shared;
   ignored.check(config, [...SESSION_OPTIONS, ...GROUP_OPTIONS, ...FETCH_OPTIONS]);
   const group = nameOf("groupId", config.groupId);
-  const limited = (name: keyof ConsumerConfig, byDefault: number, min: number, max: number): number => {
-    const given = Math.ceil(numberOption(name, config[name], byDefault));
-    const used = Math.min(Math.max(min, given), max);
-    if (used !== given) ignored.add(`${name}: ${given}`, `its limit is ${used}`);
-    return used;
-  };
+  const limited = (name: keyof ConsumerConfig, byDefault: number, min: number, max: number): number =>
+    ignored.limited(name, config[name] ?? byDefault, { min, max });
   const sessionTimeoutMs = limited("sessionTimeout", 30_000, 1_000, 3_600_000);
   const heartbeatIntervalMs = limited("heartbeatInterval", 3_000, 10, Infinity);
   if (heartbeatIntervalMs >= sessionTimeoutMs)
     throw invalid("heartbeatInterval", heartbeatIntervalMs, `below sessionTimeout, ${sessionTimeoutMs}`);
+  if (config.heartbeatInterval != null && heartbeatIntervalMs > sessionTimeoutMs / 6)
+    ignored.add(`heartbeatInterval: ${heartbeatIntervalMs}`, "its limit is a sixth of sessionTimeout");
   const minBytes = limited("minBytes", 1, 0, 8 * MIB);
   const maxWaitMs = limited("maxWaitTimeInMs", 5_000, 0, 60_000);
   const assignors = customAssigners(session, config);

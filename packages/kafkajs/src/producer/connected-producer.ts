@@ -1,4 +1,5 @@
 import type { Producer, SendOptions } from "@ottla/client";
+import { groupBy } from "@ottla/runtime";
 import type { ProducerBatch, ProducerConfig, RecordMetadata, Sender, TopicMessages } from "../api/producer.ts";
 import { invalid, listOf, nameOf, numberOption } from "../session/options.ts";
 import type { Connection, Session } from "../session/session.ts";
@@ -64,11 +65,15 @@ export class ConnectedProducer {
     const first = parts[0];
     if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);
     const { topics } = this.connection;
-    const merged = [...mergeTopics(parts.filter(({ messages }) => messages.length > 0))];
+    const filled = parts.filter(({ messages }) => messages.length > 0);
+    const merged = Array.from(
+      groupBy(filled, ({ topic }) => topic),
+      ([topic, some]) => [topic, some.flatMap(({ messages }) => messages)] as const,
+    );
     // If one topic is missing, nothing is sent: each retry of the program would duplicate the messages of the others.
     const loads = merged.flatMap(([topic]) => (topics.known(topic) ? [] : [topics.load(topic)]));
     const loaded = loads.length === 0 ? undefined : Promise.all(loads);
-    const sends = merged.map(async ([topic, lists]) => this.#senderOf(topic).send(route, lists.flat(), options, loaded));
+    const sends = merged.map(async ([topic, messages]) => this.#senderOf(topic).send(route, messages, options, loaded));
     return Promise.all(sends).then((results) => results.flat());
   }
 
@@ -98,12 +103,6 @@ function sendOptionsOf({ compression: type, timeout }: ProducerBatch): SendOptio
   const compression = CODEC_NAMES[type ?? 0];
   if (compression === undefined) throw invalid("compression", type, "one of CompressionTypes");
   return { overrides: { compression, ackTimeoutMs: Math.ceil(numberOption("timeout", timeout || null, 30_000)) } };
-}
-
-function mergeTopics(parts: readonly TopicMessages[]): Map<string, TopicMessages["messages"][]> {
-  const byTopic = new Map<string, TopicMessages["messages"][]>();
-  for (const { topic, messages } of parts) if (byTopic.get(topic)?.push(messages) === undefined) byTopic.set(topic, [messages]);
-  return byTopic;
 }
 
 /** `send` and `sendBatch`, which reject where `send` throws. Neither calls the other, or a tracer that wraps both would count twice. */

@@ -15,7 +15,7 @@ export class TransactionHandle {
   readonly #connected: ConnectedProducer;
   /** The calls that are pending or have failed. The client does not know those that wait or fail in this layer. */
   readonly #unconfirmed = new Set<Promise<unknown>>();
-  #state: "active" | "ending" | "ended" | "failed" = "active";
+  #state: "active" | "ended" | "failed" = "active";
   #decide: (commits: boolean) => void = () => {};
   #ended: Promise<void> = Promise.resolve();
 
@@ -78,10 +78,9 @@ export class TransactionHandle {
 
   async #end({ commits }: { readonly commits: boolean }): Promise<void> {
     this.#checkActive();
-    this.#state = "ending";
+    this.#state = "ended";
     this.#decide(commits);
     await this.#ended;
-    this.#state = "ended";
   }
 
   async #sendOffsets(target: ClientTransaction, given: OffsetsOfGroup): Promise<void> {

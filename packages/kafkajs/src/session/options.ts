@@ -27,6 +27,14 @@ export class IgnoredOptions {
       if (value != null && !used.includes(name)) this.add(name, WITHOUT_EFFECT.get(name) ?? "kafkajs does not know it either");
   }
 
+  /** The nearest number that the client accepts. */
+  limited(name: string, value: unknown, { min, max }: { readonly min: number; readonly max: number }): number {
+    const given = Math.ceil(numberOption(name, value, 0));
+    const used = Math.min(Math.max(min, given), max);
+    if (used !== given) this.add(`${name}: ${given}`, `its limit is ${used}`);
+    return used;
+  }
+
   add(option: string, why: string): void {
     if (this.#named.has(option)) return;
     this.#named.add(option);

@@ -4,7 +4,7 @@ import { abortable } from "@ottla/runtime";
 import type { KafkaConfig, Logger, RetryOptions } from "../api/client.ts";
 import { Events, type Role } from "./events.ts";
 import { asClientLogger } from "./logger.ts";
-import { type IgnoredOptions, listOf, numberOption } from "./options.ts";
+import { type IgnoredOptions, listOf } from "./options.ts";
 import { MAX_TIMEOUT_MS, RETRY_OPTIONS, RetryPolicy } from "./retry-policy.ts";
 import { credentialsOf, socketFactoryOf } from "./security.ts";
 import { Topics } from "./topics.ts";
@@ -66,8 +66,8 @@ export class Session<R extends Role = Role> {
     this.logger = shared.logger.namespace(NAMESPACES[role]);
     this.events = new Events(role, this.logger);
     this.retry = new RetryPolicy(retry);
-    this.#requestTimeoutMs = within(numberOption("requestTimeout", shared.config.requestTimeout || null, 30_000), HOUR_MS);
-    this.timeoutMs = within(this.#requestTimeoutMs + this.retry.totalMs, MAX_TIMEOUT_MS);
+    this.#requestTimeoutMs = shared.ignored.limited("requestTimeout", shared.config.requestTimeout || 30_000, { min: 100, max: HOUR_MS });
+    this.timeoutMs = Math.min(this.#requestTimeoutMs + this.retry.totalMs, MAX_TIMEOUT_MS);
   }
 
   /** Opens the client if necessary. */
@@ -172,7 +172,7 @@ export class Session<R extends Role = Role> {
       socketFactory: socketFactoryOf(config),
       logger: asClientLogger(this.logger),
       requestTimeoutMs: this.#requestTimeoutMs,
-      metadataMaxAgeMs: within(numberOption("metadataMaxAge", metadataMaxAge, 300_000), MAX_TIMEOUT_MS),
+      metadataMaxAgeMs: this.shared.ignored.limited("metadataMaxAge", metadataMaxAge ?? 300_000, { min: 100, max: MAX_TIMEOUT_MS }),
     });
     const { cluster } = ottla.context;
     return { ottla, cluster, topics: new Topics(cluster, { mayCreate, timeoutMs: this.timeoutMs }) };
@@ -199,9 +199,4 @@ export class Session<R extends Role = Role> {
     if (responseBytes === null) this.events.emit("REQUEST_TIMEOUT", request);
     else this.events.emit("REQUEST", Object.assign(request, { size: responseBytes, duration: Date.now() - sentMs }));
   }
-}
-
-/** The nearest time that the client accepts. */
-function within(ms: number, maxMs: number): number {
-  return Math.ceil(Math.min(Math.max(100, ms), maxMs));
 }

@@ -1,6 +1,6 @@
 import { type Cluster, Partition, type TopicInfo } from "@ottla/client/internal";
 import { errors, ProtocolError } from "@ottla/protocol";
-import { deadline } from "@ottla/runtime";
+import { deadline, getOrCreate } from "@ottla/runtime";
 import type { PartitionMetadata } from "../api/client.ts";
 
 const MAX_NAME_LENGTH = 249;
@@ -37,24 +37,11 @@ export class Topics {
 
   /** Fetches the metadata, which creates a missing topic if the program and the brokers allow that. */
   load(name: string): Promise<TopicInfo> {
-    const loading = this.#loading.get(name) ?? this.#load(name).finally(() => this.#loading.delete(name));
-    this.#loading.set(name, loading);
-    return loading;
+    return getOrCreate(this.#loading, name, () => this.#load(name).finally(() => this.#loading.delete(name)));
   }
 
   partitionMetadata(topic: TopicInfo): PartitionMetadata[] {
-    const cached = this.#converted.get(topic);
-    if (cached !== undefined) return cached;
-    const converted = topic.partitions.map(({ partition, leader, replicas, isr, offline }) => ({
-      partitionErrorCode: leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0,
-      partitionId: partition,
-      leader,
-      replicas: [...replicas],
-      isr: [...isr],
-      offlineReplicas: [...offline],
-    }));
-    this.#converted.set(topic, converted);
-    return converted;
+    return getOrCreate(this.#converted, topic, () => topic.partitions.map(toPartitionMetadata));
   }
 
   /** Stands for a partition in a commit, if this client does not read it. */
@@ -81,4 +68,9 @@ export class Topics {
       limit.cancel();
     }
   }
+}
+
+export function toPartitionMetadata({ partition, leader, replicas, isr, offline }: TopicInfo["partitions"][number]): PartitionMetadata {
+  const partitionErrorCode = leader < 0 ? errors.LEADER_NOT_AVAILABLE.code : 0;
+  return { partitionErrorCode, partitionId: partition, leader, replicas: [...replicas], isr: [...isr], offlineReplicas: [...offline] };
 }

@@ -265,6 +265,15 @@ export class GroupPartitions implements PartitionSource {
     if (count === 0) return;
     const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which will rejoin: ${reason.message}`;
     cluster.logger.error({ group: group.group, partitions: count, error: reason.message }, what);
+    if (group.hooks !== undefined && !this.#isLeaving && this.partitions.lostInProgress.length > 0) void this.#rejoinAfterCallbacks();
+  }
+
+  /** As kafkajs does. A member whose callback hangs would get partitions that it never reads, and that callback could commit again. */
+  async #rejoinAfterCallbacks(): Promise<void> {
+    // If the group is not told, the session expires.
+    await this.#member.leave().catch(() => {});
+    await Promise.all(this.partitions.lostInProgress.map(({ processing }) => processing.idle()));
+    if (!this.#options.signal.aborted) this.#member.join();
   }
 
   #onRefused(reason: GroupError): void {

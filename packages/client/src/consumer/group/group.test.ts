@@ -148,6 +148,8 @@ describe("the members of a group", () => {
     await cluster.clock.advance(30_000);
     expect(events).toEqual(["lost 2"]);
     expect(errors).toContainEqual(expect.stringMatching(/^group "g" took 2 partitions from this consumer, which will rejoin: /));
+    await cluster.clock.advance(10_000);
+    expect(stuck.stalls().map(({ cause }) => cause)).toEqual(["processing", "processing"]);
     await cluster.run(stuck.close());
     await cluster.run(running);
     await cluster.clock.advance(5_000);

@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { outcomeOf, useBoth } from "./both.ts";
+import { append, collect, payloadsOf, subscriber, until, untilCommitted, watchPartitions } from "./consuming.ts";
+
+const { onOttla } = useBoth();
+
+test.concurrent("a member whose callback hangs stays out of its group, cannot commit, and rejoins when the callback ends", () =>
+  onOttla(async (scene) => {
+    const topic = await scene.topic("t", { partitions: 2, records: 3 });
+    const stuck = await subscriber(scene, topic, { rebalanceTimeout: 2_000 });
+    const partitionsOfStuck = watchPartitions(stuck, topic);
+    let release = () => {};
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const seen = await collect(stuck, { eachMessage: () => released });
+    try {
+      await until(() => seen.length, 1);
+      await collect(await subscriber(scene, topic));
+      await Promise.all([append(scene, topic, ["new"], 0), append(scene, topic, ["new"], 1)]);
+      await untilCommitted(scene, { "t-0": 4, "t-1": 4 });
+      expect(await outcomeOf(() => stuck.commitOffsets([{ topic, partition: 0, offset: "1" }]))).toMatchObject({
+        type: "UNKNOWN_MEMBER_ID",
+      });
+    } finally {
+      release();
+    }
+    await until(() => partitionsOfStuck()?.length, 1);
+    expect(await scene.committed()).toEqual({ "t-0": 4, "t-1": 4 });
+  }));
+
+test.concurrent("commits wait for a run that is not awaited, and share one request", () =>
+  onOttla(async (scene) => {
+    const topic = await scene.topic("t");
+    const consumer = await subscriber(scene, topic);
+    const commits = payloadsOf(consumer, "COMMIT_OFFSETS");
+    void collect(consumer, { autoCommit: false });
+    await Promise.all(["7", "9", "8"].map((offset) => consumer.commitOffsets([{ topic, partition: 0, offset }])));
+    expect([commits.length, await scene.committed()]).toEqual([1, { "t-0": 8 }]);
+  }));
+
+test.concurrent("a crash is reported although a listener of STOP disconnects", () =>
+  onOttla(async (scene) => {
+    const consumer = await subscriber(scene, await scene.topic("t", { records: 1 }));
+    const crashes = payloadsOf(consumer, "CRASH");
+    consumer.on(consumer.events.STOP, () => void consumer.disconnect());
+    await collect(consumer, { eachMessage: () => Promise.reject(new TypeError("a mistake")) });
+    await until(() => crashes.length, 1);
+    expect(crashes).toMatchObject([{ restart: false, error: { message: "a mistake" } }]);
+  }));
