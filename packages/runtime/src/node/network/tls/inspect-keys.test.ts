@@ -1,3 +1,4 @@
+import { createCipheriv, createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { TestAuthority } from "./certificates.test.kit.ts";
 import { inspectKeys } from "./inspect-keys.ts";
@@ -19,4 +20,14 @@ test("says what is wrong with keys", async () => {
   expect(inspectKeys({ pfx: serverPkcs12, passphrase: "hunter2" })?.subject).toBe("CN=server");
   expect(() => inspectKeys({ pfx: serverPkcs12, passphrase: "other" })).toThrow("the password is missing or wrong");
   expect(() => inspectKeys({ pfx: new Uint8Array(10) })).toThrow("it is damaged, or its format does not match its declared type");
+});
+
+test("names a wrong password that happens to decrypt the key to nonsense with valid padding", () => {
+  const iv = Buffer.alloc(16);
+  // This is how PEM derives a key from a password.
+  const cipher = createCipheriv("aes-128-cbc", createHash("md5").update("wrong").update(iv.subarray(0, 8)).digest(), iv);
+  const body = Buffer.concat([cipher.update("nonsense"), cipher.final()]).toString("base64");
+  const headers = `Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,${iv.toString("hex")}`;
+  const key = `-----BEGIN EC PRIVATE KEY-----\n${headers}\n\n${body}\n-----END EC PRIVATE KEY-----\n`;
+  expect(() => inspectKeys({ cert: mine.cert, key, passphrase: "wrong" })).toThrow("the password is missing or wrong");
 });

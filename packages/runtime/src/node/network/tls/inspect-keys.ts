@@ -63,7 +63,9 @@ export function inspectKeys(keys: TlsKeys): OwnCertificate | null {
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
     const problem = problems.find(([pattern]) => pattern.test(code) || pattern.test(message));
-    if (problem?.[1] === WRONG_PASSWORD) throw new KeyPasswordError(WRONG_PASSWORD, { cause: error });
+    // One wrong password in 256 gives valid padding, so that OpenSSL only fails when it decodes the result.
+    const decryptedToNonsense = message.includes("DECODER routines") && keys.key?.includes("ENCRYPTED") === true;
+    if (problem?.[1] === WRONG_PASSWORD || decryptedToNonsense) throw new KeyPasswordError(WRONG_PASSWORD, { cause: error });
     throw new Error(problem?.[1] ?? message, { cause: error });
   }
 }
