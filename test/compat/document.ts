@@ -157,6 +157,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 ### Groups
 
 - The topics \`__consumer_offsets\`, \`__transaction_state\` and \`__share_group_state\` do not exist and are never created, because the controllers store that data. Tools that read offsets from the topic wait forever. In KMinion, set \`minion.consumerGroups.scrapeMode\` to \`adminApi\`. Instead of Burrow, use \`/metrics\`, \`ottla group list --behind\` or kafka_exporter.
+- A commit of offset -1, as by kafkajs's \`resetOffsets\`, removes the committed offset. So a request for all offsets of the group lacks that partition.
 - A group id has at most 249 characters.
 - A group's session timeout only has to exceed its heartbeat interval, and the limits of a share group can be any number. Kafka's broker-side bounds, such as \`group.share.max.delivery.count.limit\`, do not apply.
 - Settings for streams groups are stored but have no effect.
