@@ -17,6 +17,9 @@ const { compileFunction } = require("node:vm");
 // Records pass as buffers outside of V8's heap, and those set off its collections: some ten a second under load, of a heap of a few megabytes.
 // Marking it in one go takes a few milliseconds; marking it concurrently took a third of all CPU time.
 setFlagsFromString("--no-incremental-marking");
+// Under that flag, a compiler thread that reaches the heap's limit waits for the main thread to collect. On Node 24, process.exit() would
+// wait for that thread in turn, forever: https://github.com/nodejs/node/issues/54918
+process.on("exit", () => setFlagsFromString("--incremental-marking"));
 
 // Most of what a node allocates while it starts stays alive. V8 would take that as a reason to enlarge its young generation, which an idle
 // node does not need.
