@@ -1,6 +1,18 @@
 import { verify } from "@ottla/mirror";
 import { expect, test } from "vitest";
-import { COMPACTED, numbered, ORDERS, placed, send, startAndCatchUp, untilNotice, untilStatus, withOrders } from "./mirror.test.kit.ts";
+import {
+  COMPACTED,
+  numbered,
+  ORDERS,
+  placed,
+  send,
+  startAndCatchUp,
+  transact,
+  untilNotice,
+  untilStatus,
+  withOrders,
+} from "./mirror.test.kit.ts";
+import type { Site } from "./simulated/two-clusters.ts";
 
 const stopped = (why: string) => ({ topic: "orders", state: "stopped", problem: expect.stringContaining(why) });
 
@@ -73,9 +85,34 @@ test.each(["runs", "is restarted"])("a source that loses records and grows again
   }),
 );
 
+const hidden = {
+  "aborted records": { configs: {}, hide: (source) => transact(source, numbered(100), "abort") },
+  compaction: { configs: COMPACTED, hide: (source) => send(source, numbered(100, "k=")) },
+} satisfies Record<string, { configs: object; hide: (source: Site) => Promise<void> }>;
+
+test.each(Object.entries(hidden))("a restarted mirror notices a loss that is hidden by %s", (_, { configs, hide }) =>
+  withOrders({ configs: { ...configs, "flush.policy": "os", "segment.bytes": "1048576" } }, async (both, source) => {
+    await send(source, ["lost=1"]);
+    await hide(source);
+    await startAndCatchUp(both);
+    both.kill();
+    source.cluster.machine(1).losePower("none");
+    await both.heal();
+    await source.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os", ...configs } }]);
+    await send(source, ["k=new"]);
+    await both.until(async () => {
+      await hide(source);
+      expect((await source.read("orders")).filter(({ offset }) => offset > 0 && offset < 110)).toEqual([]);
+    });
+    await hide(source);
+    both.start();
+    await untilStatus(both, { topics: [stopped("has lost records that were copied")] });
+  }),
+);
+
 test("a mirror that may have missed a tombstone stops, and verify finds the key if it is forced on", () =>
   withOrders({ configs: { ...COMPACTED, "delete.retention.ms": "5000" } }, async (both, source) => {
-    await send(source, ["gone=1"]);
+    await send(source, ["gone=1", "kept=1"]);
     await startAndCatchUp(both);
     both.kill();
     await send(source, ["gone="]);

@@ -1,16 +1,14 @@
 // Finds where the copy of a partition continues, and checks that it may.
 import { forEachConcurrently } from "@ottla/runtime";
-import { compareRange } from "../records/compare.ts";
+import { requireSameTail } from "../records/compare-tail.ts";
 import { DivergedError } from "../records/plan-import.ts";
 import { readRange } from "../records/read.ts";
 import type { Route } from "../route.ts";
-import { isCompacted, offsetIn } from "../side.ts";
+import { offsetIn } from "../side.ts";
 import { importBatches } from "./import.ts";
 import type { PartitionCopy } from "./topic-copy.ts";
 import { isRepartitionTopic } from "../topics/repartition.ts";
 
-/** The last offsets of the copy that are compared, to notice a source that was truncated and has grown again. */
-const TAIL_OFFSETS = 32;
 const TAIL_FETCH_BYTES = 64 * 1024;
 const CONCURRENCY = 4;
 
@@ -55,9 +53,7 @@ async function continueAt(route: Route, each: PartitionCopy, original: Bounds, c
     for await (const { hasRecords, header } of readRange(route.target, range)) if (hasRecords && header.baseOffset < copy.end) throw lost;
     each.isEmpty = true;
   }
-  const from = Math.max(original.start, copy.start, copy.end - TAIL_OFFSETS);
-  const { difference, lastEpoch } = await compareRange(route, { ...range, from }, isCompacted(topic));
-  if (difference !== null) throw new DivergedError(`the source has lost records that were copied: ${difference}`);
+  const lastEpoch = await requireSameTail(route, topic, { ...range, from: Math.max(original.start, copy.start) });
   each.offset = original.start;
   each.sourceEnd = original.end;
   each.moveTo(copy.end, lastEpoch);

@@ -9,6 +9,8 @@ import { type Range, readRange } from "./read.ts";
 /** About 50 MB. A partition with more keys is read several times. */
 const KEYS_PER_PASS = 250_000;
 const MAX_UNHASHED_KEY_BYTES = 31;
+/** While later records are read, still newer ones may replace them. */
+const LATER_ROUNDS = 3;
 
 /** @param records about how many the range has
  * @returns the first difference as a sentence, or null */
@@ -24,10 +26,12 @@ export async function compareKeys({ source, target }: Route, range: Range, recor
       await forEachKey(side, range, isInPass, (key, { offset, value }) => (value === null ? latest.delete(key) : latest.set(key, offset)));
     const differing = new Map([...originals, ...copies].filter(([key]) => originals.get(key) !== copies.get(key)));
     // A later record lets compaction remove all that the range had of its key.
-    for (const side of differing.size === 0 ? [] : [source, target])
-      await forEachKey(side, { ...range, from: range.until, until: await side.offset(range, "stable") }, isInPass, (key) =>
-        differing.delete(key),
-      );
+    for (const side of [source, target])
+      for (let round = 0, from = range.until; round < LATER_ROUNDS && differing.size > 0; round++) {
+        const until = await side.offset(range, "stable");
+        await forEachKey(side, { ...range, from, until }, isInPass, (key) => differing.delete(key));
+        from = Math.max(from, until);
+      }
     for (const offset of differing.values()) return `the key of the record at offset ${offset} has another latest value on each side`;
   }
   return null;

@@ -10,6 +10,8 @@ export type OnRecords = (count: number, bytes: number) => void;
 export interface Comparison {
   /** How many records both sides have. */
   equalRecords: number;
+  /** Whether one side has further records after the last of those. */
+  endsUnmatched: boolean;
   /** The first one, as a sentence. */
   difference: string | null;
   /** The leader epoch of the source's last batch in the range. */
@@ -18,7 +20,7 @@ export interface Comparison {
 
 /** @param isCompacted lets either side lack records, because each compacts by itself */
 export async function compareRange({ source, target }: Route, range: Range, isCompacted: boolean, onRead?: OnRecords): Promise<Comparison> {
-  const result: Comparison = { equalRecords: 0, difference: null, lastEpoch: undefined };
+  const result: Comparison = { equalRecords: 0, endsUnmatched: false, difference: null, lastEpoch: undefined };
   const { codecs } = source.cluster.host;
   const [sources, targets] = [readRange(source, range), readRange(target, range)];
   const next = async (batches: AsyncGenerator<ReadBatch>): Promise<ReadBatch | null> => {
@@ -37,9 +39,10 @@ export async function compareRange({ source, target }: Route, range: Range, isCo
     const isSourceBehind = one !== undefined && one.lastOffset < (other?.baseOffset ?? Infinity);
     const isTargetBehind = other !== undefined && other.lastOffset < (one?.baseOffset ?? Infinity);
     if (original === null || copy === null || isSourceBehind || isTargetBehind) {
+      result.endsUnmatched = true;
       if (!isCompacted) result.difference = onlyIn(one?.baseOffset, other?.baseOffset);
     } else if (one?.lastOffset !== other?.lastOffset) result.difference = `the batches at offset ${one?.baseOffset} differ`;
-    else if (isSameBytes(original.bytes, copy.bytes)) result.equalRecords += original.header.recordCount;
+    else if (isSameBytes(original.bytes, copy.bytes)) countEqual(result, original.header.recordCount);
     else await compareRecords([original, copy], { range, codecs, isCompacted }, result);
     if (!isTargetBehind) original = await next(sources);
     if (!isSourceBehind) copy = await next(targets);
@@ -57,12 +60,18 @@ async function compareRecords(
   while ((original !== undefined || copy !== undefined) && result.difference === null) {
     const offset = Math.min(original?.offset ?? Infinity, copy?.offset ?? Infinity);
     if (original?.offset !== offset || copy?.offset !== offset) {
+      result.endsUnmatched = true;
       if (!isCompacted) result.difference = onlyIn(original?.offset, copy?.offset);
-    } else if (isSameRecord(original, copy)) result.equalRecords++;
+    } else if (isSameRecord(original, copy)) countEqual(result, 1);
     else result.difference = `the records at offset ${offset} differ`;
     if (original?.offset === offset) original = originals.next().value;
     if (copy?.offset === offset) copy = copies.next().value;
   }
+}
+
+function countEqual(result: Comparison, records: number): void {
+  result.equalRecords += records;
+  result.endsUnmatched = false;
 }
 
 function onlyIn(sourceOffset = Infinity, targetOffset = Infinity): string {

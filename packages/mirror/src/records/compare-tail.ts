@@ -1,0 +1,30 @@
+import type { Route } from "../route.ts";
+import { isCompacted, type Topic } from "../side.ts";
+import { compareKeys } from "./compare-keys.ts";
+import { compareRange } from "./compare.ts";
+import { DivergedError } from "./plan-import.ts";
+import type { Range } from "./read.ts";
+
+const FIRST_TAIL_OFFSETS = 32;
+const TAIL_GROWTH = 16;
+
+/**
+ * Notices a source that was truncated and has grown again. A truncation replaces all that follows it, so the logs are compared back to the
+ * last record that both have.
+ * @returns the leader epoch of the source's last batch in the range
+ * @throws DivergedError
+ */
+export async function requireSameTail(route: Route, topic: Topic, range: Range): Promise<number | undefined> {
+  const lost = "the source has lost records that were copied";
+  for (let offsets = FIRST_TAIL_OFFSETS; ; offsets *= TAIL_GROWTH) {
+    const tail = { ...range, from: Math.max(range.from, range.until - offsets) };
+    let records = 0;
+    const compared = await compareRange(route, tail, isCompacted(topic), (count) => (records += count));
+    if (compared.difference !== null) throw new DivergedError(`${lost}: ${compared.difference}`);
+    if (compared.equalRecords === 0 && tail.from > range.from) continue;
+    // Compaction explains a record that only one side has, unless it is the latest of its key.
+    const difference = compared.endsUnmatched ? await compareKeys(route, tail, records) : null;
+    if (difference !== null) throw new DivergedError(`${lost}, or has removed a tombstone before it was copied: ${difference}`);
+    return compared.lastEpoch;
+  }
+}
