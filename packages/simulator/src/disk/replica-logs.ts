@@ -186,8 +186,10 @@ export class ReplicaLogs implements DiskObserver {
   #loadLog(name: string, segments: ReadonlyMap<string, Uint8Array>, former: ReplicaLog | undefined, durable: boolean): void {
     const log = new ReplicaLog();
     this.logs.set(name, log);
-    for (const [path, bytes] of [...segments].sort(([a], [b]) => baseOf(a) - baseOf(b))) {
-      const continuesLog = (): boolean => log.batches.length === 0 || baseOf(path) === log.endOffset;
+    for (const [index, [path, bytes]] of [...segments].sort(([a], [b]) => baseOf(a) - baseOf(b)).entries()) {
+      // A first segment that was never synced can be lost whole. That is a gap too, and not a later start.
+      const mayBegin = index === 0 || baseOf(path) <= (former?.durableOffset ?? 0);
+      const continuesLog = (): boolean => (log.batches.length === 0 ? mayBegin : baseOf(path) === log.endOffset);
       // Compaction leaves a gap if the power fails after it has removed old segments but before it has renamed the `.cleaned` file. That
       // file fills the gap.
       if (!continuesLog()) for (const batches of this.#compacted.batchesIn(path.slice(0, path.lastIndexOf("/")))) log.replace(batches);
