@@ -30,6 +30,8 @@ interface Run {
   readonly records: Entry[];
   /** How often it has logged the error with which a mirror rejects producers. */
   rejections: number;
+  /** Where kafkajs has crashed because a broker died before it could commit: the error, and how many records it then read again. */
+  readonly crashes: { readonly error: string; repeats: number }[];
 }
 
 /** The applications that move, and what they have done. */
@@ -50,7 +52,7 @@ export class Applications {
 
   async start(names: readonly Name[], { kafkaBootstrap }: Cluster): Promise<void> {
     for (const name of names) {
-      const started: Run = { name, bootstrap: kafkaBootstrap, records: [], rejections: 0 };
+      const started: Run = { name, bootstrap: kafkaBootstrap, records: [], rejections: 0, crashes: [] };
       this.#runs.push(started);
       this.#stops.set(name, await this.#launch(started));
     }
@@ -110,15 +112,31 @@ function collect(into: Run, line: string): void {
   else if (line.includes("NOT_ENOUGH_REPLICAS")) into.rejections += 1;
 }
 
-async function startKafkajs({ name, bootstrap, records }: Run): Promise<Stop> {
+async function startKafkajs({ name, bootstrap, records, crashes }: Run): Promise<Stop> {
   const retry = { retries: 10, maxRetryTime: 500 };
   const kafka = new Kafka({ brokers: bootstrap.split(","), logLevel: logLevel.NOTHING, connectionTimeout: 10_000, retry });
   // A large minBytes makes it fetch and commit twice a second, instead of for every batch.
   const consumer = kafka.consumer({ groupId: name, minBytes: 1 << 20, maxWaitTimeInMs: 500, metadataMaxAge: 2_000, retry });
   await consumer.subscribe({ topics: READ_TOPICS, fromBeginning: true });
+  const uncommitted = new Set<string>();
+  let abandoned = new Set<string>();
+  consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload }) => {
+    for (const { topic: from, partitions } of payload.topics)
+      for (const { partition } of partitions)
+        for (const place of uncommitted) if (place.startsWith(`${from} ${partition} `)) uncommitted.delete(place);
+  });
+  consumer.on(consumer.events.CRASH, ({ payload }) => {
+    crashes.push({ error: payload.error.message, repeats: 0 });
+    abandoned = new Set(uncommitted);
+  });
   await consumer.run({
-    eachMessage: async ({ message, ...from }) =>
-      void records.push({ topic: from.topic, partition: from.partition, key: String(message.key), value: String(message.value) }),
+    async eachMessage({ message, ...from }) {
+      const place = `${from.topic} ${from.partition} ${message.offset}`;
+      const crash = crashes.at(-1);
+      uncommitted.add(place);
+      if (crash !== undefined && abandoned.delete(place)) crash.repeats += 1;
+      else records.push({ topic: from.topic, partition: from.partition, key: String(message.key), value: String(message.value) });
+    },
   });
   return () => consumer.disconnect();
 }

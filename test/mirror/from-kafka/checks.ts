@@ -61,7 +61,7 @@ export async function checkCounts({ applications, programs, ottla }: Move): Prom
 }
 
 /** The producers must have stopped. */
-export async function checkGroups({ applications, programs }: Move): Promise<void> {
+export async function checkGroups({ kafka, applications, programs }: Move): Promise<void> {
   const expected = byPartition(applications.acknowledged(READ_TOPICS));
   const lastKeys = [...new Map(expected.map(({ topic, partition, key }) => [`${topic}-${partition}`, key])).values()];
   for (const name of GROUPS) {
@@ -69,13 +69,14 @@ export async function checkGroups({ applications, programs }: Move): Promise<voi
       lastKeys.every((last) => applications.recordsOf(name).some(({ key }) => key === last)),
     );
     await applications.stop([name]);
-    // A member that loses its coordinator may read again what it could not commit, with or without a mirror. A move must repeat nothing.
-    const runs = applications.runsOf(name).map(({ records }) => [...new Map(records.map((each) => [textOf(each), each])).values()]);
-    requireSame(`What ${name} has read`, byPartition(runs.flat()), expected);
-    const repeats = applications.recordsOf(name).length - expected.length;
-    print(
-      `${name}: read ${runs.map(({ length }) => length).join(" + ")} records; none skipped or repeated by a move, ${repeats} repeated otherwise`,
-    );
+    const runs = applications.runsOf(name);
+    requireSame(`What ${name} has read`, byPartition(applications.recordsOf(name)), expected);
+    print(`${name}: read ${runs.map(({ records }) => records.length).join(" + ")} records; none skipped or repeated by a move`);
+    for (const { bootstrap, crashes } of runs)
+      for (const { error, repeats } of crashes)
+        print(
+          `  it crashed on ${bootstrap === kafka.kafkaBootstrap ? "Kafka" : "Ottla"}, and read ${repeats} uncommitted records again: ${error}`,
+        );
   }
 }
 
