@@ -290,6 +290,8 @@ class Simulation {
     if (damage !== null) await this.#healing.damageAllReplicas(`${TOPIC}-${damage.partition}`, new SeededRandom(damage.seed));
     this.#streams?.endFaults();
     const names = Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`);
+    // Such readers can be slower than the producers, and then each wait below would be longer than the one before it.
+    if (this.#readersTakeTurns) clock.after(2 * SHARED_WITHIN_MS, () => (this.#driver.objectStores.shared.latencyMs = 2));
     await this.#healing.awaitReaders(names, { takeTurns: this.#readersTakeTurns });
     if (this.#workers.length > 0) await this.#awaitWorkers();
     if (this.#sharers.length > 0) await this.#awaitSharers();

@@ -30,3 +30,12 @@ test("a download whose reader keeps asking stays for that reader", async () => {
   await clock.advance(3_000);
   expect(next.bytes).toBe(null);
 });
+
+test("a reader does not wait for the room that a blob takes which was only read ahead", async () => {
+  const { clock } = memoryHost({ seed: 1 });
+  const cache = new BlobCache(clock, (ref) => delay(clock, 100).then(() => new Uint8Array(ref!.length)), 1024);
+  expect(cache.readAhead(pb.BlobRef.create({ key: "later", length: 300 }))).not.toBe(null);
+  const wanted = cache.hold(blob("wanted"));
+  await clock.advance(300);
+  expect(wanted.bytes).toHaveLength(1000);
+});

@@ -40,6 +40,8 @@ class Entry implements Download {
   /** Whether a reader is expected to come back for it. */
   isHeld = false;
   heldUntilMs = 0;
+  /** Whether a reader has got as far as this blob. One that is only read ahead makes room for those that readers wait for. */
+  isReached = false;
   usedMs = 0;
 
   constructor(id: string, blob: pb.BlobRef, chargedBytes: number) {
@@ -90,9 +92,8 @@ export class BlobCache {
 
   /** Downloads a blob for a reader that comes back later, and keeps it until {@link release}, or for some seconds. */
   hold(blob: pb.BlobRef): Download {
-    const entry = this.#request(blob, this.#holds);
-    entry.isHeld = true;
-    entry.heldUntilMs = this.#clock.monotonicMs() + HOLD_MS;
+    const entry = this.#hold(blob);
+    entry.isReached = true;
     return entry;
   }
 
@@ -101,12 +102,14 @@ export class BlobCache {
     if (this.queuedCount > 0 || this.#running >= REQUESTS_MAX) return null;
     const nowMs = this.#clock.monotonicMs();
     const unreadBytes = this.#bytesOf((entry) => !isSpent(entry, nowMs));
-    return unreadBytes + this.#charge(blob) > this.capacityBytes * UNREAD_SHARE ? null : this.hold(blob);
+    return unreadBytes + this.#charge(blob) > this.capacityBytes * UNREAD_SHARE ? null : this.#hold(blob);
   }
 
   touch(blob: pb.BlobRef): void {
     const entry = this.#entries.get(idOf(blob));
-    if (entry !== undefined) this.#touch(entry);
+    if (entry === undefined) return;
+    entry.isReached = true;
+    this.#touch(entry);
   }
 
   /** Makes a held blob one of the first to be evicted. */
@@ -122,6 +125,14 @@ export class BlobCache {
     this.#closed = reason;
     this.#timer?.cancel();
     this.#admit();
+  }
+
+  #hold(blob: pb.BlobRef): Entry {
+    const entry = this.#request(blob, this.#holds);
+    entry.isReached &&= entry.isHeld;
+    entry.isHeld = true;
+    entry.heldUntilMs = this.#clock.monotonicMs() + HOLD_MS;
+    return entry;
   }
 
   #request(blob: pb.BlobRef, queue: Fifo<Entry>): Entry {
@@ -222,6 +233,6 @@ function isSpent({ bytes, isHeld, usedMs }: Entry, nowMs: number): boolean {
   return bytes !== null && (!isHeld || nowMs - usedMs > IDLE_MS);
 }
 
-function isEvictable({ bytes, isHeld, heldUntilMs }: Entry, nowMs: number): boolean {
-  return bytes !== null && (!isHeld || nowMs >= heldUntilMs);
+function isEvictable({ bytes, isHeld, isReached, heldUntilMs }: Entry, nowMs: number): boolean {
+  return bytes !== null && (!isHeld || !isReached || nowMs >= heldUntilMs);
 }
