@@ -5,6 +5,7 @@ import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
 import type { ReceivedRecord } from "../records.ts";
 import { checkedName, topicName, type Topic } from "../topic/topic.ts";
+import { type RateLimit, rateLimitSetting } from "./rate-limit.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
 export const EXTRA_DELIVERIES_FOR_CRASHES = 5;
@@ -44,6 +45,8 @@ export interface ShareRunOptions<R> {
   readonly eachRecord: (record: R, delivery: Delivery) => void | Promise<void>;
   /** The most callbacks that run at the same time. 1 by default. */
   readonly concurrency?: number;
+  /** Limits this worker, retries included. While it waits it holds no records, so other workers can take them. */
+  readonly rateLimit?: RateLimit;
   /**
    * With `key`, a record waits until all earlier ones with its key are finished, by any member and including their retries. Without `key`,
    * records may overtake each other. The order is a setting of the whole group (`share.order`), which the member that creates the group
@@ -82,6 +85,7 @@ export interface ShareSettings {
 export interface ShareRunSettings {
   readonly callback: (record: unknown, delivery: Delivery) => void | Promise<void>;
   readonly concurrency: number;
+  readonly rateLimit: RateLimit | null;
   readonly keepsOrder: boolean;
   readonly retry: RetrySettings;
   readonly timeoutMs: number | null;
@@ -124,7 +128,16 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
 
 /** @throws OptionError */
 export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettings {
-  rejectUnknownOptions("run", options, ["eachRecord", "concurrency", "order", "retry", "timeoutMs", "deadLetterTopic", "signal"]);
+  rejectUnknownOptions("run", options, [
+    "eachRecord",
+    "concurrency",
+    "rateLimit",
+    "order",
+    "retry",
+    "timeoutMs",
+    "deadLetterTopic",
+    "signal",
+  ]);
   const { eachRecord, deadLetterTopic } = options;
   if (typeof eachRecord !== "function")
     throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
@@ -132,6 +145,7 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettin
     // The cast is safe: the topics' codecs have decoded the record, and `R` is derived from their types.
     callback: (record, delivery) => eachRecord(record as R & ReceivedRecord, delivery),
     concurrency: wholeNumberOption("concurrency", options.concurrency, 1, { min: 1, max: 2_000 }),
+    rateLimit: rateLimitSetting(options.rateLimit),
     keepsOrder: enumOption<"key" | "none">("order", options.order, "none", ["key"]) === "key",
     retry: retrySettings(options.retry, 5),
     timeoutMs: timeoutSetting(options.timeoutMs),

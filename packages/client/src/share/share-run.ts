@@ -12,6 +12,7 @@ import { Membership } from "./membership.ts";
 import type { ShareSettings, ShareRunSettings } from "./options.ts";
 import { Acknowledger } from "./outcomes.ts";
 import { RecordProcessor } from "./processing.ts";
+import { RateWindow } from "./rate-limit.ts";
 import { StartedRecords } from "./started-records.ts";
 import { ThreadMembership } from "./thread-membership.ts";
 
@@ -35,6 +36,7 @@ export class ShareRun {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #concurrency: number;
+  readonly #rate: RateWindow | null;
   readonly #membership: Membership;
   readonly #acknowledger: Acknowledger;
   readonly #locks: LockRenewer;
@@ -75,6 +77,7 @@ export class ShareRun {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
+    this.#rate = work.rateLimit && new RateWindow(cluster.host.clock, work.rateLimit, () => this.#startNext());
     this.#membership = new Membership(cluster, subscription, work);
     this.#acknowledger = new Acknowledger(cluster, subscription.group, this.#membership.id);
     this.#started = StartedRecords.withCapacity(work.concurrency + MAX_UNCONFIRMED);
@@ -156,6 +159,7 @@ export class ShareRun {
     );
     await Promise.all(this.#running);
     slowClose.cancel();
+    this.#rate?.close();
     await this.#acknowledger.flush();
     await this.#fetcher.end();
     // The last fetches may have returned records, which were released at once: those acknowledgements are flushed too.
@@ -167,11 +171,15 @@ export class ShareRun {
     return !this.#ending.signal.aborted && !this.#isProcessingSuspect;
   }
 
+  get #startsLeft(): number {
+    return this.#rate?.available ?? Infinity;
+  }
+
   /** How many more records this consumer can accept now. */
   #room(): number {
     const prefetch = this.#averageCallbackMs < FAST_CALLBACK_MS ? this.#concurrency : 0;
     const mayFetch = this.#acceptsRecords && this.#started.epoch === this.#epoch;
-    return mayFetch ? this.#concurrency + prefetch - this.#running.size - this.#queue.length : 0;
+    return mayFetch ? Math.min(this.#concurrency + prefetch - this.#running.size, this.#startsLeft) - this.#queue.length : 0;
   }
 
   #received(records: readonly HeldRecord[], lockMs: number, epoch: number): void {
@@ -190,7 +198,7 @@ export class ShareRun {
     // Release the surplus, so that other members can start on it at once. If callbacks are slow, or no record may be started, the whole
     // queue is surplus.
     const mayQueue = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS;
-    const maxQueued = mayQueue ? MAX_QUEUED_PER_CALLBACK * this.#concurrency : 0;
+    const maxQueued = mayQueue ? Math.min(MAX_QUEUED_PER_CALLBACK * this.#concurrency, this.#startsLeft) : 0;
     for (const held of this.#queue.splice(maxQueued)) void this.#release(held);
     this.#watchQueue();
   }
@@ -228,7 +236,7 @@ export class ShareRun {
   }
 
   #startNext(): void {
-    while (this.#acceptsRecords && this.#running.size < this.#concurrency) {
+    while (this.#acceptsRecords && this.#running.size < this.#concurrency && this.#startsLeft > 0) {
       const held = this.#queue.shift();
       if (held === undefined) break;
       // A record is lost when this member no longer has its lock.
@@ -248,6 +256,7 @@ export class ShareRun {
     if (!this.#started.tryStart(held, epoch)) return await this.#release(held);
     const { clock } = this.#cluster.host;
     const startedMs = clock.monotonicMs();
+    this.#rate?.countStart();
     await this.#processor.process(held);
     this.#averageCallbackMs = 0.9 * this.#averageCallbackMs + 0.1 * (clock.monotonicMs() - startedMs);
   }
