@@ -32,6 +32,7 @@ const processes = [
 /** The tests of the client's behavior on simulated nodes. The project "kafka" runs them again, over the Kafka protocol. */
 const eachProtocol = [
   "test/cluster/{attempts,closing,codec-steps,deleted-topic,group-members,no-fixed-waits,progress,request-size,restore,three-nodes,transactions}.test.ts",
+  "test/sql/*.test.ts",
 ];
 
 // `npm test` runs the project "quick", and `npm run suite processes` the second one. Of a sweep, which fails a disk at each operation,

@@ -12,6 +12,7 @@ const REPORTED = [
   "@ottla/kafkajs",
   "@ottla/streams",
   "@ottla/schemas",
+  "@ottla/sql",
   "@ottla/node",
   "@ottla/test",
   "@ottla/host",

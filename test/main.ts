@@ -45,6 +45,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
   kills: { about: "a node that is killed under load", needsBuild: true, run: () => import("./fault/kills.ts") },
   "exactly-once": { about: "programs with transactions that are killed", needsBuild: true, run: () => import("./fault/exactly-once.ts") },
   jobs: { about: "share groups whose workers and nodes are killed", needsBuild: true, run: () => import("./fault/jobs.ts") },
+  sql: { about: "@ottla/sql with each driver, and a bank under kills", needsBuild: true, run: () => import("./sql/servers/main.ts") },
   judges: { about: "the programs of Kafka's system tests, under faults", needsBuild: true, run: () => import("./judges/main.ts") },
   backup: { about: "a lost cluster that is restored from S3, and tiered storage", needsBuild: true, run: () => import("./backup/main.ts") },
   soak: {

@@ -35,7 +35,7 @@ test("each record is one row, although the loader is killed, and a second loader
   const start = (): Promise<Program> => Program.start("feed-warehouse/load.ts", ["strikes", file], node.bootstrap);
   await send(10_000);
   const killed = await start();
-  await killed.printed(/is stored/);
+  await killed.printed(/Storing/);
   await send(10_000); // the loader has some of them, and has not stored them
   await killed.end("SIGKILL");
 
@@ -46,8 +46,8 @@ test("each record is one row, although the loader is killed, and a second loader
   expect(second.output).toMatch(/Could not set lock on file/);
 
   await send(100); // some for each partition
-  const ends = await ottla.admin().listOffsets([0, 1, 2].map((partition) => ({ topic: "strikes", partition, at: "latest" })));
-  for (const { partition, offset } of ends) await next.printed(new RegExp(`strikes-${partition} is stored up to offset ${offset - 1}\n`));
+  const committed = async () => (await ottla.admin().fetchGroupOffsets("warehouse")).reduce((sum, { offset }) => sum + offset, 0);
+  await expect.poll(committed).toBe(sent);
   await next.end("SIGTERM");
 
   const query = 'select count(*), count(distinct value), count(distinct ("partition", "offset")) from strikes';

@@ -4,12 +4,10 @@
 //
 // The program may be killed at any moment: rows, and the offsets where the next ones begin, are stored in the same transaction.
 import { DuckDBInstance, DuckDBTimestampMillisecondsValue, type DuckDBConnection } from "@duckdb/node-api";
-import { Ottla, type Consumer, type ConsumerBatch, type ReceivedRecord } from "@ottla/client";
+import { Ottla, type ConsumerBatch, type ReceivedRecord } from "@ottla/client";
+import { Database } from "@ottla/sql";
 
 const [topic = "strikes", file = "warehouse.duckdb"] = process.argv.slice(2);
-/** A transaction has the records that arrive within this time, or so many. */
-const transactionMs = 1_000;
-const transactionRows = 100_000;
 
 await load().catch((error: Error) => {
   console.error(error.message);
@@ -20,55 +18,50 @@ async function load(): Promise<void> {
   await using ottla = new Ottla({ bootstrap: process.env.OTTLA_BOOTSTRAP ?? "localhost:9093" });
   await ottla.connect({ timeoutMs: 5_000 });
   // DuckDB lets one process at a time open the file, so that a second loader ends here.
-  const database = await (await DuckDBInstance.create(file)).connect();
-  await database.run(`
-    create table if not exists "${topic}" ("partition" integer, "offset" bigint, written timestamp_ms, key varchar, value varchar);
-    create table if not exists offsets (topic varchar, "partition" integer, next bigint, primary key (topic, "partition"));
-  `);
+  const duck = await DuckDBInstance.create(file);
+  const setup = await duck.connect();
+  const database = fromDuckDb(duck);
+  await database.createTables("offsets");
+  await setup.run(
+    `create table if not exists "${topic}" ("partition" integer, "offset" bigint, written timestamp_ms, key varchar, value varchar)`,
+  );
 
-  // Partitions without a stored offset are read from their beginning.
-  await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest" });
-  const stored = await database.runAndReadAll('select "partition", next from offsets where topic = ?', [topic]);
-  for (const [partition, next] of stored.getRowsJS()) await consumer.seek({ topic, partition: Number(partition) }, Number(next));
-
+  // Only for a table that was filled in another way: offsets that @ottla/sql has stored come first.
+  const filled = await setup.runAndReadAll(`select "partition", max("offset") + 1 from "${topic}" group by all`);
+  const starts = filled.getRowsJS().map(([partition, offset]) => ({ topic, partition: Number(partition), offset: Number(offset) }));
+  const consumer = ottla.consumer({ group: "warehouse", assign: [topic, ...starts], offsetReset: "earliest" });
   console.log(`Loading ${topic} into ${file}`);
-  for (;;) {
-    const batches = await read(consumer);
-    if (batches.length > 0) await insert(database, batches);
-  }
+  await consumer.runExactlyOnce({ database, eachBatch: append });
 }
 
-async function read(consumer: Consumer<ReceivedRecord>): Promise<ConsumerBatch<ReceivedRecord>[]> {
-  const batches: ConsumerBatch<ReceivedRecord>[] = [];
-  let rows = 0;
-  const enough = new AbortController();
-  const timer = setTimeout(() => enough.abort(), transactionMs);
-  await consumer.run({
-    signal: enough.signal,
-    eachBatch: (batch) => {
-      batches.push(batch);
-      rows += batch.records.length;
-      if (rows >= transactionRows) enough.abort();
-    },
-  });
-  clearTimeout(timer);
-  return batches;
-}
-
-async function insert(database: DuckDBConnection, batches: readonly ConsumerBatch<ReceivedRecord>[]): Promise<void> {
-  const next = new Map<number, number>();
-  await database.run("begin");
-  const rows = await database.createAppender(topic);
-  for (const { partition, offset, timestamp, key, value } of batches.flatMap(({ records }) => records)) {
+async function append({ partition, records }: ConsumerBatch<ReceivedRecord>, tx: DuckDBConnection): Promise<void> {
+  const rows = await tx.createAppender(topic);
+  for (const { offset, timestamp, key, value } of records) {
     rows.appendInteger(partition);
     rows.appendBigInt(BigInt(offset));
     rows.appendTimestampMilliseconds(new DuckDBTimestampMillisecondsValue(BigInt(timestamp)));
     for (const bytes of [key, value]) rows.appendValue(bytes === null ? null : bytes.toString());
     rows.endRow();
-    next.set(partition, offset + 1);
   }
   rows.closeSync();
-  for (const [partition, offset] of next) await database.run("insert or replace into offsets values (?, ?, ?)", [topic, partition, offset]);
-  await database.run("commit");
-  console.log([...next].map(([partition, offset]) => `${topic}-${partition} is stored up to offset ${offset - 1}`).join("\n"));
+  console.log(`Storing ${topic}-${partition} up to offset ${records.at(-1)?.offset}`);
+}
+
+/** DuckDB understands the statements for SQLite that a consumer needs. */
+function fromDuckDb(duck: DuckDBInstance): Database<DuckDBConnection> {
+  return new Database({
+    dialect: "sqlite",
+    async transaction(callback) {
+      const tx = await duck.connect();
+      try {
+        await tx.run("begin");
+        const result = await callback(tx);
+        await tx.run("commit");
+        return result;
+      } finally {
+        tx.closeSync();
+      }
+    },
+    query: async (tx, sql, values) => (await tx.runAndReadAll(sql, values.map(String))).getRowObjectsJS(),
+  });
 }

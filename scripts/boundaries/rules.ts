@@ -20,6 +20,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
   ["@ottla/mirror", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/kafkajs", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/schemas", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
+  ["@ottla/sql", ["@ottla/runtime", "@ottla/protocol", "@ottla/client"]],
   ["@ottla/registry", ["@ottla/host", "@ottla/protocol", "@ottla/metadata", "@ottla/schemas"]],
   ["@ottla/certificates", []],
   ["@ottla/console", []],

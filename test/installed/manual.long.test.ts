@@ -29,7 +29,7 @@ let compilerErrors: string;
 beforeAll(async () => {
   installation = await installPackedFile();
   const { devDependencies }: { devDependencies: Record<string, string> } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-  const tools = ["kafkajs", "vitest", "zod", "@opentelemetry/api", "@opentelemetry/sdk-trace-node"];
+  const tools = ["kafkajs", "vitest", "zod", "@electric-sql/pglite", "@opentelemetry/api", "@opentelemetry/sdk-trace-node"];
   await npmInstall(installation.folder, ...FRAMEWORKS, ...tools.map((name) => `${name}@${devDependencies[name]}`));
   await copyFile(join(root, "examples/bill-orders/billing.ts"), join(installation.folder, "billing.ts"));
   for (const { file, source } of all) await writeFile(join(installation.folder, file), source);

@@ -30,6 +30,8 @@ export const KINDS: readonly Kind[] = [
   timedSuite("kills", "kills -- --count 30 --seed", { kills: 30 }),
   timedSuite("exactly-once", "exactly-once -- --kills 20 --seed", { kills: 20 }),
   timedSuite("jobs", "jobs -- --kills 10 --seed", { kills: 10 }),
+  timedSuite("sql", "sql -- --only bank --seed", { "banks under faults": 3 }),
+  timedSuite("sql-kafka", "sql -- --only bank --kafka 4.4.0 --seed", { "banks under faults": 3 }),
   timedSuite("backup", "backup -- --kills 6 --earlier 1 --seed", { kills: 6 }),
   timedSuite("mirror-kafka", "mirror -- --kills 6 --seed", { kills: 6 }),
   timedSuite("mirror-kafka-3.9", "mirror -- --kafka 3.9.1 --kills 6 --seed", { kills: 6 }),

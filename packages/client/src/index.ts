@@ -79,6 +79,7 @@ export type {
   SeekTarget,
 } from "./consumer/api.ts";
 export type { ConsumerOptions, GroupConsumerOptions } from "./consumer/options.ts";
+export type { DatabaseRunOptions, OffsetDatabase } from "./consumer/database.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export {
   AdminError,
@@ -122,6 +123,7 @@ export type {
   TransactionOptions,
 } from "./producer/api.ts";
 export type { Delivery, ShareConsumerOptions, ShareRunOptions } from "./share/options.ts";
+export type { RateLimit } from "./share/rate-limit.ts";
 export { ShareConsumer } from "./share/share-consumer.ts";
 export { Producer } from "./producer/producer.ts";
 export type { OpenTelemetryApi } from "./telemetry/api.ts";

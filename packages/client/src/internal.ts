@@ -32,3 +32,16 @@ export { type PartitionRequest, requestFromLeaders } from "./connection/leader-r
 export { listOffsets } from "./connection/list-offsets.ts";
 export { errorOfResponse } from "./response-error.ts";
 export { AbortedRecords } from "./transport/aborted-records.ts";
+
+// For @ottla/sql.
+export type { ClientContext } from "./client-context.ts";
+export type { ConsumerParts } from "./consumer/database.ts";
+export { DeliveryTracker } from "./consumer/delivery-tracker.ts";
+export type { RawRecord } from "./consumer/partition.ts";
+export { deadLetterHeaders } from "./consumer/run/dead-letters.ts";
+export { backoffAfter, type RetrySettings, retrySettings } from "./consumer/run/retry.ts";
+export { isUnrecoverable } from "./errors.ts";
+export { enumOption, wholeNumberOption } from "./options.ts";
+export { completeRecord, copyOfRecord, type SerializedRecord, serializeRecord, withHeaders } from "./producer/outgoing.ts";
+export { topicName } from "./topic/topic.ts";
+export { needsExtensionsError } from "./transport/unsupported.ts";

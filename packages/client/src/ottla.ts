@@ -143,7 +143,7 @@ export class Ottla implements AsyncDisposable {
     await this.#cluster.connect(timeoutMs, signal);
   }
 
-  /** For `@ottla/kafkajs`.
+  /** For `@ottla/kafkajs` and `@ottla/sql`.
    * @internal */
   get context(): ClientContext {
     return this.#client;

@@ -38,8 +38,8 @@ export async function startKafka(directory: string, version: string): Promise<Cl
   return withClient({ name: "Kafka", nodes, bootstrap: nodes.bootstrap, kafkaBootstrap: nodes.bootstrap });
 }
 
-export async function startOttla(directory: string): Promise<Cluster> {
-  const nodes = await ClusterProcesses.start({ directory: join(directory, "ottla"), nodes: NODES, settings: SETTINGS });
+export async function startOttla(directory: string, settings: Readonly<Record<string, string>> = {}): Promise<Cluster> {
+  const nodes = await ClusterProcesses.start({ directory: join(directory, "ottla"), nodes: NODES, settings: { ...SETTINGS, ...settings } });
   return withClient({ name: "Ottla", nodes, bootstrap: nodes.bootstrap.join(), kafkaBootstrap: nodes.kafkaBootstrap.join() });
 }
 

@@ -56,6 +56,8 @@ export class Commits {
   retentionMs = 0;
   /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
   findUncommitted: ((partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>) | null = null;
+  /** Set by @ottla/sql: the metadata for automatic commits, which then leave out the partitions without any. */
+  metadataOf: ((partition: Partition) => string | undefined) | null = null;
   #lastCommit: Promise<unknown> = Promise.resolve();
   readonly #released = new WeakSet<Partition>();
   readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets<OffsetWithEpoch>>();
@@ -68,6 +70,10 @@ export class Commits {
     this.#cluster = cluster;
     this.#group = group;
     this.#rollback = new OffsetRollback(cluster, group, (partitions, limits) => this.#fetch(partitions, limits));
+  }
+
+  get group(): string {
+    return this.#group;
   }
 
   set committer(member: Committer) {
@@ -144,7 +150,8 @@ export class Commits {
     if (this.#inTransaction) return;
     const offsets = partitions
       .filter(({ processed, committed }) => processed >= 0 && processed !== committed)
-      .map((partition) => ({ partition, offset: partition.processed }));
+      .map((partition) => ({ partition, offset: partition.processed, metadata: this.metadataOf?.(partition) }))
+      .filter(({ metadata }) => this.metadataOf === null || metadata !== undefined);
     await this.commitOffsets(offsets, limits);
   }
 

@@ -15,6 +15,7 @@ import type { ConsumerLag, ConsumerStall, ExactlyOnceOptions, RunOptions, SeekTa
 import { measureLag } from "./measure-lag.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
 import { Commits, type OffsetToStore } from "./commits.ts";
+import type { DatabaseRunOptions } from "./database.ts";
 import { AssignedPartitions } from "./assigned-partitions.ts";
 import { GroupPartitions } from "./group/group-partitions.ts";
 import { offsetsAt } from "./locate.ts";
@@ -141,6 +142,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   /**
+   * Calls a function for each record or batch in a transaction of a SQL database, which also stores the offsets. What the callback writes
+   * with `tx` takes effect exactly once. The stored offsets decide where reading continues, whatever the group or `seek` say.
+   * @throws the error of the callback; SqlError of `@ottla/sql`
+   */
+  runExactlyOnce<Tx>(options: DatabaseRunOptions<R, Tx>): Promise<void>;
+  /**
    * Calls a function for each record or batch, with a transaction that commits the records that it sends together with the offset of the
    * processed record: the results of each record are written exactly once, even if programs and brokers die. If the callback throws,
    * `runExactlyOnce` rejects with its error, and the next call begins with the same record. What the callback does elsewhere, such as in a
@@ -154,7 +161,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @throws TransactionError when another process uses the same `instanceId`, or a record takes longer than `transactionTimeoutMs`;
    *   ProduceError for a record that cannot be sent
    */
-  async runExactlyOnce(options: ExactlyOnceOptions<R>): Promise<void> {
+  runExactlyOnce(options: ExactlyOnceOptions<R>): Promise<void>;
+  async runExactlyOnce<Tx>(options: ExactlyOnceOptions<R> | DatabaseRunOptions<R, Tx>): Promise<void> {
     const commits = this.#requireCommits("run exactly once");
     const { isolation, membership, assignments } = this.#settings;
     // Isolation 1 is read_committed.
@@ -163,6 +171,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "isolation",
         'Cannot run exactly once with isolation: "read_uncommitted": it would also process records of aborted transactions',
       );
+    if ("database" in options) return await this.#reader.runIntoDatabase(options, commits, this.#settings);
     const { random } = this.#cluster.host;
     // The transactional id is the group id, followed by this suffix.
     const idSuffix =

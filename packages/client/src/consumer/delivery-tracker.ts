@@ -45,14 +45,14 @@ export class DeliveryTracker {
   #unfinished: UnfinishedDelivery | null = null;
   /** The partition whose record or batch the reader is processing. */
   #processing: Partition | null = null;
-  readonly #badRecords: BadRecords | null;
+  readonly #badRecords: Pick<BadRecords, "handle"> | null;
   readonly #closing: AbortSignal;
   /** The next record, if it cannot be decoded and `#badRecords` has to handle it before the reader gets another one. */
   #bad: BadRecord | null = null;
   /** Set after a batch has ended early. A callback that does so again and again without any I/O would block the event loop. */
   #mustYield = false;
 
-  constructor(source: PartitionSource, budget: RecordBudget, badRecords: BadRecords | null, closing: AbortSignal) {
+  constructor(source: PartitionSource, budget: RecordBudget, badRecords: Pick<BadRecords, "handle"> | null, closing: AbortSignal) {
     this.#badRecords = badRecords;
     this.#closing = closing;
     this.#source = source;
@@ -69,8 +69,8 @@ export class DeliveryTracker {
       : null;
   }
 
-  /** The partition of the record or batch in progress. */
-  get inProgress(): Pick<Cursor, "partition" | "generation"> {
+  /** The cursor of the record or batch in progress. */
+  get inProgress(): Readonly<Cursor> {
     if (this.#unfinished === null) throw new Error("Invariant broken: nothing is in progress");
     return this.#unfinished.cursor;
   }
@@ -141,11 +141,11 @@ export class DeliveryTracker {
 
   /** Returns all records of one partition that are available without waiting.
    * @throws RecordDecodeError when the first of them cannot be read */
-  nextBatch(): ConsumerBatch<AnyRecord> | undefined {
+  nextBatch(maxRecordsOf?: (partition: Partition) => number): ConsumerBatch<AnyRecord> | undefined {
     const cursor = this.#currentCursor();
     if (cursor === undefined) return undefined;
     const { partition, index, highWatermark } = cursor;
-    const { left } = this.#budget;
+    const left = Math.min(this.#budget.left, maxRecordsOf?.(partition) ?? Infinity);
     const raw = cursor.records.slice(index, left < cursor.records.length - index ? index + left : undefined);
     try {
       const records = partition.codecs === null ? raw : decodeRecords(partition, raw);

@@ -1,12 +1,13 @@
 import { isThenable, onAbort } from "@ottla/runtime";
 import type { ClientContext } from "../client-context.ts";
-import { ClosedError } from "../errors.ts";
+import { ClosedError, OptionError } from "../errors.ts";
 import type { ConsumerBatch } from "../records.ts";
 import { withProcessSpans } from "./run/process-spans.ts";
 import type { Delivered } from "../telemetry/telemetry.ts";
 import type { ExactlyOnceOptions, OnDecodeError, RunOptions } from "./api.ts";
 import { BadRecords } from "./bad-records.ts";
 import type { Commits } from "./commits.ts";
+import type { ConsumerParts, DatabaseRunOptions } from "./database.ts";
 import { DeliveryTracker, type RecordBudget } from "./delivery-tracker.ts";
 import { LoopIterator } from "./loop-iterator.ts";
 import type { Partition } from "./partition.ts";
@@ -111,6 +112,14 @@ export class Reader<R> {
     const delivery = this.#delivery;
     const run = { client, settings, source, delivery, commits, transactionalId, signals, onFenced };
     await this.#run(() => new ExactlyOnceRun(run).run());
+  }
+
+  async runIntoDatabase<Tx>(options: DatabaseRunOptions<R, Tx>, commits: Commits, settings: ConsumerParts["settings"]): Promise<void> {
+    const { client, source, closing } = this.#options;
+    if (typeof options.database?.consume !== "function")
+      throw new OptionError("database", "Cannot use this database: pass the result of an adapter of @ottla/sql, such as fromPg(pool)");
+    const parts = { client, group: commits.group, settings, source, commits, budget: this.#budget, closing };
+    await this.#run(() => options.database.consume(parts, options));
   }
 
   async #run(run: () => Promise<void>): Promise<void> {

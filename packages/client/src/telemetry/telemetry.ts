@@ -2,7 +2,7 @@ import { type Clock, isThenable } from "@ottla/runtime";
 import { DELIVER_AT, type Header, version } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import type { ConsumerBatch, ConsumerRecord } from "../records.ts";
-import type { Attributes, OpenTelemetryApi, Tracer } from "./api.ts";
+import type { Attributes, Meter, OpenTelemetryApi, Tracer } from "./api.ts";
 import {
   ATTEMPT,
   CLIENT_ID,
@@ -18,7 +18,7 @@ import {
 } from "./conventions.ts";
 import { PartitionGauge } from "./partition-gauge.ts";
 import { Operation } from "./operation.ts";
-import { contextOf } from "./propagation.ts";
+import { contextOf, headersOf } from "./propagation.ts";
 import { SendSpan, type SentRecord } from "./send-span.ts";
 
 const SCOPE = "@ottla/client";
@@ -40,6 +40,7 @@ export interface ProcessOptions {
 export class Telemetry {
   readonly lag: PartitionGauge;
   readonly stalled: PartitionGauge;
+  readonly meter: Meter;
   readonly #api: OpenTelemetryApi;
   readonly #clock: Clock;
   readonly #clientId: string;
@@ -57,7 +58,8 @@ export class Telemetry {
     this.#clock = clock;
     this.#clientId = clientId;
     this.#tracer = api.trace.getTracer(SCOPE, version);
-    this.#instruments = createInstruments(api.metrics.getMeter(SCOPE, version));
+    this.meter = api.metrics.getMeter(SCOPE, version);
+    this.#instruments = createInstruments(this.meter);
     this.lag = new PartitionGauge(this.#instruments.lag);
     this.stalled = new PartitionGauge(this.#instruments.stalled);
   }
@@ -134,6 +136,14 @@ export class Telemetry {
   /** Counts what a `for await` loop receives. The body of a loop is no function, so no span can be made active in it. */
   countDelivery(delivered: Delivered, group: string | null): void {
     this.#count(delivered, operationAttributes("receive", delivered.topic, group), false);
+  }
+
+  /** The headers that carry the active context, for a record that is sent later. None if it has a context of another trace. */
+  activeHeaders(own: readonly Header[]): readonly Header[] {
+    const api = this.#api;
+    const active = api.context.active();
+    const carried = api.trace.getSpanContext(contextOf(api, own));
+    return carried === undefined || carried.traceId === api.trace.getSpanContext(active)?.traceId ? headersOf(api, active) : [];
   }
 
   /** Calls a function in the context that a record's headers carry. */

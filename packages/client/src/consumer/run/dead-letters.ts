@@ -41,7 +41,7 @@ export class DeadLetterWriter {
         `Cannot process the record of ${topic}-${partition} at offset ${offset}: ${error}. It cannot be moved to the dead-letter topic "${topic}", because it was read from there: leave the dead-letter topic out of the topics that this consumer reads`,
         cause,
       );
-    const added = this.#headersFor(record, attempts, error);
+    const added = deadLetterHeaders(record, this.#group, attempts, error);
     try {
       await this.#send(record, added).catch((failure: unknown) => {
         if (!isTooLarge(failure)) throw failure;
@@ -71,19 +71,6 @@ export class DeadLetterWriter {
     return this.#producer.close();
   }
 
-  /** The headers that say where a record comes from, and why it could not be processed. */
-  #headersFor({ topic, partition, offset, timestamp }: RawRecord, attempts: number, error: string): readonly Header[] {
-    return [
-      ["dead-letter.topic", topic],
-      ["dead-letter.partition", String(partition)],
-      ["dead-letter.offset", String(offset)],
-      ["dead-letter.timestamp", String(timestamp)],
-      ...(this.#group === null ? [] : [["dead-letter.group", this.#group] as const]),
-      ["dead-letter.attempts", String(attempts)],
-      [ERROR_HEADER, error.slice(0, MAX_ERROR_LENGTH)],
-    ];
-  }
-
   /**
    * Sends the record with its own headers and the added ones. It gets the present time as its timestamp: with the original timestamp, the
    * retention of the dead-letter topic could delete it at once.
@@ -104,6 +91,24 @@ export class DeadLetterWriter {
       await write(undelayed);
     }
   }
+}
+
+/** The headers that say where a record comes from, and why it could not be processed. */
+export function deadLetterHeaders(
+  { topic, partition, offset, timestamp }: RawRecord,
+  group: string | null,
+  attempts: number,
+  error: string,
+): readonly Header[] {
+  return [
+    ["dead-letter.topic", topic],
+    ["dead-letter.partition", String(partition)],
+    ["dead-letter.offset", String(offset)],
+    ["dead-letter.timestamp", String(timestamp)],
+    ...(group === null ? [] : [["dead-letter.group", group] as const]),
+    ["dead-letter.attempts", String(attempts)],
+    [ERROR_HEADER, error.slice(0, MAX_ERROR_LENGTH)],
+  ];
 }
 
 function isTooLarge(failure: unknown): boolean {

@@ -1,0 +1,166 @@
+// Drivers are typed by their shape, so that this package depends on none.
+import { OptionError } from "@ottla/client";
+import { BoundedMap, deadline, getOrCreate, Limiter, nodeClock } from "@ottla/runtime";
+import { Database } from "../database.ts";
+import { type Adapter, hasRows, type Row, type Value } from "../sql/adapter.ts";
+import type { TableOptions } from "../sql/tables.ts";
+
+const CACHED_STATEMENTS = 32;
+
+interface PgClient {
+  query(sql: string, values?: Value[]): Promise<{ rows: Row[]; command: string }>;
+  release(destroy?: boolean): void;
+  on(event: "error", listener: () => void): unknown;
+  off(event: "error", listener: () => void): unknown;
+}
+
+/** For a `Pool` of pg. */
+export function fromPg<Tx extends PgClient>(
+  pool: { connect(): Promise<Tx>; connect(callback: never): void; readonly totalCount: number },
+  options?: TableOptions,
+): Database<Tx> {
+  requireShape(pool, "totalCount", "fromPg", "a Pool of pg, not a Client");
+  const adapter: Adapter<Tx> = {
+    dialect: "postgres",
+    async transaction(callback) {
+      const client = await pool.connect();
+      // Without a listener, a lost connection ends the process. The next query reports it.
+      const ignore = (): void => {};
+      client.on("error", ignore);
+      try {
+        await client.query("begin");
+        const result = await callback(client);
+        if ((await client.query("commit")).command !== "COMMIT")
+          throw new Error("Postgres has rolled the transaction back, because a statement in it failed and its error was caught");
+        client.off("error", ignore);
+        client.release();
+        return result;
+      } catch (error) {
+        // Closing rolls back. After a ROLLBACK, queries that the callback has left running would each be committed.
+        client.release(true);
+        throw error;
+      }
+    },
+    query: async (client, sql, values) => (await client.query(sql, values)).rows,
+    isTransaction: (tx) => !("totalCount" in tx),
+  };
+  return new Database(adapter, options);
+}
+
+/** For the `sql` function of postgres.js. */
+export function fromPostgresJs<Tx extends { unsafe(sql: string, values: never[]): PromiseLike<unknown> }>(
+  sql: { begin(mode: string, callback: (tx: Tx) => unknown): PromiseLike<unknown> },
+  options?: TableOptions,
+): Database<Tx> {
+  requireShape(sql, "begin", "fromPostgresJs", "the result of postgres(url)");
+  const adapter: Adapter<Tx> = {
+    dialect: "postgres",
+    transaction: async <T>(callback: (tx: Tx) => Promise<T>) => (await sql.begin("", callback)) as T,
+    query: async (tx, text, values) => (await tx.unsafe(text, values as never[])) as Row[],
+    isTransaction: (tx) => !Object.is(tx, sql),
+  };
+  return new Database(adapter, options);
+}
+
+/** For PGlite, the Postgres that runs in the process. */
+export function fromPGlite<Tx extends { query(sql: string, values: Value[]): Promise<{ rows: unknown[] }> }>(
+  db: { transaction<T>(callback: (tx: Tx) => Promise<T>): Promise<T> },
+  options?: TableOptions,
+): Database<Tx> {
+  requireShape(db, "transaction", "fromPGlite", "a PGlite");
+  const adapter: Adapter<Tx> = {
+    dialect: "postgres",
+    transaction: (callback) => db.transaction(callback),
+    query: async (tx, sql, values) => (await tx.query(sql, values)).rows as Row[],
+    isTransaction: (tx) => !Object.is(tx, db),
+  };
+  return new Database(adapter, options);
+}
+
+interface MysqlConnection {
+  query(sql: string): Promise<[unknown, unknown]>;
+  execute(sql: string, values: Value[]): Promise<[unknown, unknown]>;
+  release(): void;
+  destroy(): void;
+}
+
+/** For a pool of mysql2/promise. */
+export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): Promise<Tx> }, options?: TableOptions): Database<Tx> {
+  requireShape(pool, "pool", "fromMysql2", 'a pool of "mysql2/promise", or pool.promise()');
+  const adapter: Adapter<Tx> = {
+    dialect: "mysql",
+    async transaction(callback) {
+      const connection = await pool.getConnection();
+      try {
+        await connection.query("begin");
+        const result = await callback(connection);
+        await connection.query("commit");
+        connection.release();
+        return result;
+      } catch (error) {
+        // As in `fromPg`.
+        connection.destroy();
+        throw error;
+      }
+    },
+    // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
+    query: async (connection, sql, values) =>
+      (await (values.length === 0 ? connection.query(sql) : connection.execute(sql, values)))[0] as Row[],
+    isTransaction: (tx) => !("getConnection" in tx),
+  };
+  return new Database(adapter, options);
+}
+
+interface SqliteConnection {
+  exec(sql: string): unknown;
+  prepare(sql: string): { all(...values: Value[]): unknown[]; run(...values: Value[]): unknown };
+}
+
+/** Each connection has one transaction at a time, also with several prefixes. */
+const sqliteTurns = new WeakMap<SqliteConnection, { readonly limiter: Limiter; isOpen: boolean }>();
+
+/**
+ * For a connection of better-sqlite3 or node:sqlite. Make all writes with `Database.transaction`: the driver's own cannot be async, and a
+ * statement outside would become part of whichever transaction is open.
+ */
+export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableOptions): Database<Tx> {
+  requireShape(db, "prepare", "fromSqlite", "a connection of better-sqlite3 or node:sqlite");
+  const turns = sqliteTurns.get(db) ?? { limiter: new Limiter(1), isOpen: false };
+  sqliteTurns.set(db, turns);
+  const statements = new BoundedMap<string, ReturnType<SqliteConnection["prepare"]>>(CACHED_STATEMENTS);
+  const adapter: Adapter<Tx> = {
+    dialect: "sqlite",
+    transaction(callback, timeoutMs) {
+      const wait = deadline(nodeClock, timeoutMs, "Waiting for another transaction of this SQLite connection (they cannot be nested)");
+      return turns.limiter.run(async () => {
+        wait.cancel();
+        db.exec("begin immediate");
+        turns.isOpen = true;
+        try {
+          const result = await callback(db);
+          db.exec("commit");
+          return result;
+        } catch (error) {
+          await adapter.query(db, "rollback", []).catch(() => {}); // some errors have rolled back already
+          throw error;
+        } finally {
+          turns.isOpen = false;
+        }
+      }, wait.signal);
+    },
+    async query(_, sql, values) {
+      const statement = getOrCreate(statements, sql, () => db.prepare(sql));
+      if (hasRows(sql)) return statement.all(...values) as Row[];
+      statement.run(...values);
+      return [];
+    },
+    isTransaction: (tx) => tx === db && turns.isOpen,
+  };
+  return new Database(adapter, options);
+}
+
+/** @throws OptionError */
+export function requireShape(driver: object, property: string, adapter: string, expected: string): void {
+  if (Reflect.get(Object(driver), property) === undefined)
+    throw new OptionError("database", `Cannot use ${adapter} with this: it needs ${expected}`);
+}

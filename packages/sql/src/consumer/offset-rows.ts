@@ -1,0 +1,99 @@
+import type { Partition } from "@ottla/client/internal";
+import { uuidToText } from "@ottla/protocol";
+import { SqlError } from "../errors.ts";
+import type { Value } from "../sql/adapter.ts";
+import { type Bind, type Executor, textOf } from "../sql/executor.ts";
+
+export interface Position {
+  readonly nextOffset: number;
+  /** Identifies the record before it: see history.ts. */
+  readonly lastRecord: string | null;
+}
+
+export interface OffsetRow extends Position {
+  readonly topicId: string;
+  /** Where this database began to read. */
+  readonly firstOffset: number;
+  /** Identifies the last transaction that locked the row. */
+  readonly claim: string | null;
+}
+
+/** The statements on one group's rows of the offsets table. */
+export class OffsetRows<Tx> {
+  readonly table: string;
+  readonly #sql: Executor<Tx>;
+  readonly #group: string;
+
+  constructor(sql: Executor<Tx>, group: string) {
+    this.table = sql.tables.offsets;
+    this.#sql = sql;
+    this.#group = group;
+  }
+
+  /** By the label of the partition. */
+  all(tx: Tx): Promise<Map<string, OffsetRow>> {
+    return this.#select(tx, (bind) => `group_id = ${bind(this.#group)}`);
+  }
+
+  async read(tx: Tx, partition: Partition): Promise<OffsetRow | undefined> {
+    return (await this.#select(tx, (bind) => this.#where(partition, bind))).get(partition.label);
+  }
+
+  /** Unlike SELECT FOR UPDATE this works in SQLite too, and shows later whether the transaction is still the same. */
+  async lock(tx: Tx, partition: Partition, claim: string): Promise<OffsetRow | undefined> {
+    await this.#sql.query(tx, (bind) => `update ${this.table} set claim = ${bind(claim)} where ${this.#where(partition, bind)}`);
+    return await this.read(tx, partition);
+  }
+
+  async insert(tx: Tx, { topic, partition }: Partition, offset: number): Promise<void> {
+    const columns = "group_id, topic, partition_index, topic_id, first_offset, next_offset";
+    const values = [this.#group, topic.name, partition, uuidToText(topic.id), offset, offset];
+    const unlessPresent = this.#sql.syntax.unlessPresent("topic");
+    await this.#sql.query(tx, (bind) => `insert into ${this.table} (${columns}) values (${values.map(bind).join(", ")}) ${unlessPresent}`);
+  }
+
+  async update(tx: Tx, partition: Partition, { nextOffset, lastRecord }: Position): Promise<void> {
+    await this.#sql.query(
+      tx,
+      (bind) =>
+        `update ${this.table} set next_offset = ${bind(nextOffset)}, last_record = ${bind(lastRecord)} where ${this.#where(partition, bind)}`,
+    );
+  }
+
+  #where({ topic, partition }: Partition, bind: Bind): string {
+    return `group_id = ${bind(this.#group)} and topic = ${bind(topic.name)} and partition_index = ${bind(partition)}`;
+  }
+
+  async #select(tx: Tx, condition: (bind: Bind) => string): Promise<Map<string, OffsetRow>> {
+    const { toText } = this.#sql.syntax;
+    const numbers = `${toText("partition_index")} as number, ${toText("first_offset")} as began, ${toText("next_offset")} as reached`;
+    type Selected = Record<"number" | "began" | "reached", string> &
+      Record<"topic" | "id", Value> &
+      Record<"record" | "claim", Value | null>;
+    const rows = await this.#sql.query<Selected>(
+      tx,
+      (bind) => `select topic, topic_id as id, ${numbers}, last_record as record, claim from ${this.table} where ${condition(bind)}`,
+    );
+    return new Map(
+      rows.map(({ topic, id, number, began, reached, record, claim }) => [
+        `${textOf(topic)}-${number}`,
+        {
+          topicId: textOf(id),
+          firstOffset: this.#offsetOf(began),
+          nextOffset: this.#offsetOf(reached),
+          lastRecord: record && textOf(record),
+          claim: claim && textOf(claim),
+        },
+      ]),
+    );
+  }
+
+  #offsetOf(text: string): number {
+    const offset = Number(text);
+    if (Number.isSafeInteger(offset) && offset >= 0) return offset;
+    throw new SqlError(
+      "INVALID_STATE",
+      `${this.table} has the offset ${text} for group "${this.#group}": it must be from 0 to ${Number.MAX_SAFE_INTEGER}`,
+    );
+  }
+}

@@ -1,0 +1,121 @@
+// The member of a group that gets partition 0 of the outbox's topic relays. That only avoids contention: safety comes from fencing.
+import { AdminError, ClosedError, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
+import { type ErrorName, ProtocolError } from "@ottla/protocol";
+import { abortable, delay, forwardAbort } from "@ottla/runtime";
+import { SqlError } from "../errors.ts";
+import { Outage } from "../outage.ts";
+import { isTransient } from "../sql/failures.ts";
+import { type Monitor, OVERDUE_MS } from "./monitor.ts";
+import { readRelayRow } from "./progress.ts";
+import { Relay, type RelayParts } from "./relay.ts";
+
+const PERMANENT: readonly ErrorName[] = [
+  "TOPIC_AUTHORIZATION_FAILED",
+  "GROUP_AUTHORIZATION_FAILED",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  "INCONSISTENT_CLUSTER_ID",
+];
+
+/** Implements `Outbox.run`. After a failure it leaves the group, so that a process which can reach both sides takes over. */
+export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, stop: AbortSignal | undefined): Promise<void> {
+  const { cluster } = parts.ottla.context;
+  const ending = new AbortController();
+  const { signal } = ending;
+  using _stop = stop && forwardAbort(stop, ending);
+  using _closing = forwardAbort(cluster.closing, ending);
+  const outage = new Outage(cluster, "the outbox cannot relay");
+  let hasStarted = false;
+  while (!signal.aborted) {
+    try {
+      const name = await abortable(readName(parts), signal);
+      await createTopic(parts.ottla, name, signal);
+      hasStarted = true;
+      return await standForElection(parts, { name, monitor, outage }, signal);
+    } catch (error) {
+      if (signal.aborted || error instanceof ClosedError) return;
+      if (hasStarted ? isPermanent(error) : !isTransient(error)) throw error;
+      await outage.backOff(error, signal);
+    }
+  }
+}
+
+/** Resolves when the signal aborts or the client closes. */
+async function standForElection<Tx>(
+  parts: RelayParts<Tx>,
+  { name, monitor, outage }: { name: string; monitor: Monitor<Tx>; outage: Outage },
+  stop: AbortSignal,
+): Promise<void> {
+  const { ottla, settings } = parts;
+  const { traits, host } = ottla.context.cluster;
+  const ending = new AbortController();
+  using _ = forwardAbort(stop, ending);
+  const failures: unknown[] = [];
+  const supervise = async (work: () => Promise<void>, signal: AbortSignal): Promise<void> => {
+    try {
+      await work();
+    } catch (error) {
+      if (signal.aborted) return;
+      failures.push(error);
+      ending.abort();
+    }
+  };
+  let term = { revoked: new AbortController(), ended: Promise.resolve() };
+  const hasFirst = (partitions: readonly TopicPartition[]): boolean => partitions.some(({ partition }) => partition === 0);
+  const resign = async (partitions: readonly TopicPartition[]): Promise<void> => {
+    if (!hasFirst(partitions)) return;
+    term.revoked.abort();
+    await term.ended;
+  };
+  const member = ottla.consumer({
+    group: name,
+    topics: [name],
+    autoCommit: false,
+    ...(traits.hasClassicGroups ? { sessionTimeoutMs: settings.sessionTimeoutMs } : {}),
+    onAssigned(partitions) {
+      if (!hasFirst(partitions) || ending.signal.aborted) return;
+      const revoked = new AbortController();
+      term = { revoked, ended: supervise(() => new Relay(parts, name, revoked.signal).run(() => outage.end()), revoked.signal) };
+    },
+    onRevoked: resign,
+    onLost: resign,
+  });
+  // Without this, nobody would be elected again once the topic is deleted.
+  const watching = supervise(async () => {
+    for (;;) {
+      monitor.checkLater();
+      await delay(host.clock, OVERDUE_MS / 2, ending.signal);
+      await createTopic(ottla, name, ending.signal);
+    }
+  }, ending.signal);
+  member.pause();
+  await supervise(() => member.run({ signal: ending.signal, eachBatch: () => {} }), ending.signal);
+  ending.abort();
+  term.revoked.abort();
+  await Promise.all([watching, term.ended, member.close()]);
+  if (failures.length > 0) throw failures[0];
+}
+
+async function readName<Tx>({ ottla, sql, settings }: RelayParts<Tx>): Promise<string> {
+  for (;;) {
+    const row = await sql.locking(ottla.context.cluster.host.clock, settings.sessionTimeoutMs, async (tx) => {
+      const found = await readRelayRow(sql, tx);
+      if (found === undefined) await sql.query(tx, () => sql.tables.insertRelay);
+      return found;
+    });
+    if (row !== undefined) return row.name;
+  }
+}
+
+/** Asks first, so that a user who may not create topics can use an existing one. */
+async function createTopic(ottla: Ottla, name: string, signal: AbortSignal): Promise<void> {
+  ottla.neverAutoCreate(name);
+  const admin = ottla.admin();
+  await admin.describeTopics([name], { signal }).catch(async (error: unknown) => {
+    if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    await admin.createTopic({ name, partitions: 1, configs: { "cleanup.policy": "compact" } }, { ifNotExists: true, signal });
+  });
+}
+
+function isPermanent(error: unknown): boolean {
+  return error instanceof SqlError || error instanceof OptionError || (error instanceof ProtocolError && PERMANENT.includes(error.error));
+}

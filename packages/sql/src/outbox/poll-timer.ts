@@ -1,0 +1,46 @@
+import { type Clock, onAbort } from "@ottla/runtime";
+
+/** The first waits. A send in this process is usually committed within a moment, and rows of others tend to be followed by more. */
+const AFTER_SEND_MS = 1;
+const AFTER_ROWS_MS = 8;
+
+/** Decides when the relay polls: immediately after any activity, and then after waits that double up to the interval. */
+export class PollTimer implements Disposable {
+  readonly #clock: Clock;
+  readonly #intervalMs: number;
+  readonly #listeners: Set<() => void>;
+  #waitMs = AFTER_ROWS_MS;
+  #hasSendSincePoll = false;
+  #wake = (): void => {};
+
+  constructor(clock: Clock, intervalMs: number, onSent: Set<() => void>) {
+    this.#clock = clock;
+    this.#intervalMs = intervalMs;
+    this.#listeners = onSent.add(this.#onSent);
+  }
+
+  onPoll(): void {
+    this.#hasSendSincePoll = false;
+  }
+
+  async wait(rowsFound: number, signal: AbortSignal): Promise<void> {
+    if (this.#hasSendSincePoll || signal.aborted) return;
+    const waitMs = Math.min(this.#waitMs, this.#intervalMs);
+    this.#waitMs = rowsFound > 0 ? AFTER_ROWS_MS : 2 * waitMs;
+    if (rowsFound > 0) return;
+    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+    const timer = this.#clock.after(waitMs, this.#wake);
+    await woken.finally(onAbort(signal, this.#wake));
+    timer.cancel();
+  }
+
+  [Symbol.dispose](): void {
+    this.#listeners.delete(this.#onSent);
+  }
+
+  readonly #onSent = (): void => {
+    this.#hasSendSincePoll = true;
+    this.#waitMs = AFTER_SEND_MS;
+    this.#wake();
+  };
+}

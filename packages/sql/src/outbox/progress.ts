@@ -1,0 +1,115 @@
+// How far the relay has come, in the database and in the cluster (ADR 0028).
+import type { Ottla, OutgoingRecord, Producer } from "@ottla/client";
+import { murmur2 } from "@ottla/protocol";
+import { asBuffer, deadline, hashOf } from "@ottla/runtime";
+import { SqlError } from "../errors.ts";
+import type { Value } from "../sql/adapter.ts";
+import { type Executor, textOf } from "../sql/executor.ts";
+import type { OutboxRow } from "./rows.ts";
+
+const RECEIPT_KEY = "sent";
+const TAIL_GROWTH = 16;
+
+export interface Progress {
+  /** How many batches were sent. */
+  readonly batch: number;
+  /** Covers the rows of all of them, so it tells apart two histories with as many batches. */
+  readonly digest: string;
+}
+
+/** Written to the outbox's own topic in the transaction of each batch. */
+export interface Receipt extends Progress {
+  readonly ids: readonly string[];
+}
+
+export interface RelayRow extends Progress {
+  /** Of the outbox's topic, group and transactional id. */
+  readonly name: string;
+  /** Identifies the relay that may change the tables. */
+  readonly claim: string | null;
+}
+
+export function receiptOf(before: Progress, rows: readonly OutboxRow[]): Receipt {
+  const lines = rows.map(
+    ({ id, createdMs, topic, key, value }) => `${id} ${createdMs} ${topic} ${key && murmur2(key)} ${value && murmur2(value)}`,
+  );
+  const digest = asBuffer(hashOf("sha256", Buffer.from([before.digest, ...lines].join("\n")))).toString("hex", 0, 16);
+  return { batch: before.batch + 1, digest, ids: rows.map(({ id }) => String(id)) };
+}
+
+export function receiptRecord(receipt: Receipt): OutgoingRecord {
+  return { partition: 0, key: RECEIPT_KEY, value: JSON.stringify(receipt) };
+}
+
+export async function readRelayRow<Tx>(sql: Executor<Tx>, tx: Tx): Promise<RelayRow | undefined> {
+  const [row] = await sql.query<{ name: Value; number: string; digest: Value; claim: Value | null }>(
+    tx,
+    () => `select name, ${sql.syntax.toText("batch")} as number, digest, claim from ${sql.tables.relay} where id = 1`,
+  );
+  return (
+    row && {
+      name: `ottla-outbox-${textOf(row.name)}`,
+      batch: Number(row.number),
+      digest: textOf(row.digest),
+      claim: row.claim && textOf(row.claim),
+    }
+  );
+}
+
+/**
+ * Fences all earlier relays, and reads their last receipt. It writes a record and reads up to that, because the end of the topic may not
+ * include a transaction yet that is already committed.
+ * @returns also the offset of that record
+ */
+export async function fence(
+  ottla: Ottla,
+  producer: Producer,
+  topic: string,
+  signal: AbortSignal,
+): Promise<{ receipt: Receipt; offset: number }> {
+  const { offset } = await producer.transaction((tx) => tx.send(topic, { partition: 0, key: "started", value: "" }), { signal });
+  for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
+    const text = await lastReceiptWithin(ottla, { topic, from: Math.max(0, offset - tail), until: offset }, signal);
+    if (text !== null) return { receipt: parseReceipt(topic, text), offset };
+    if (tail >= offset) return { receipt: { batch: 0, digest: "", ids: [] }, offset };
+  }
+}
+
+async function lastReceiptWithin(
+  ottla: Ottla,
+  { topic, from, until }: { topic: string; from: number; until: number },
+  parent: AbortSignal,
+): Promise<string | null> {
+  const { host, requestTimeoutMs } = ottla.context.cluster;
+  const { signal, cancel } = deadline(host.clock, requestTimeoutMs, `Reading "${topic}"`, parent);
+  try {
+    await using consumer = ottla.consumer({ assign: [{ topic, partition: 0, offset: from }], offsetReset: "earliest", signal });
+    let last: string | null = null;
+    for await (const { offset, key, value } of consumer) {
+      if (offset >= until) return last;
+      if (String(key) === RECEIPT_KEY) last = String(value);
+    }
+    throw signal.reason ?? new Error("the client is closing");
+  } finally {
+    cancel();
+  }
+}
+
+function parseReceipt(topic: string, text: string): Receipt {
+  if (text.length < 100_000 && /^\{"batch":\d+,"digest":"\w+","ids":\["\d+"(,"\d+")*\]\}$/.test(text)) return JSON.parse(text);
+  throw new SqlError(
+    "INVALID_STATE",
+    `The last record with the key "${RECEIPT_KEY}" in topic "${topic}" is not from a relay of this version`,
+  );
+}
+
+export function disagreement(table: string, stored: RelayRow, receipt: Receipt): SqlError {
+  const facts = `The outbox has stopped: ${table} is at batch ${stored.batch}, and topic "${stored.name}" at ${stored.batch === receipt.batch ? "another " : ""}batch ${receipt.batch}`;
+  const fix = `To accept that and send the waiting rows, run: delete from ${table}`;
+  if (receipt.batch < stored.batch) {
+    const why = "The cluster is another one or was restored from a backup, so it lacks records that were sent; or that topic was deleted";
+    return new SqlError("CLUSTER_BEHIND", `${facts}. ${why}. ${fix}`);
+  }
+  const why = "The database was restored from a backup, or a relay has run on a copy of it, so waiting rows may have been sent already";
+  return new SqlError("DATABASE_BEHIND", `${facts}. ${why}. ${fix}`);
+}

@@ -1,0 +1,167 @@
+import { OptionError, type Ottla, ProduceError, type Producer, type ProducerOptions } from "@ottla/client";
+import { type ErrorName, uuidFromBytes } from "@ottla/protocol";
+import { abortable, type Clock, groupBy, messageOf } from "@ottla/runtime";
+import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
+import { PollTimer } from "./poll-timer.ts";
+import { disagreement, fence, type Progress, readRelayRow, receiptOf, receiptRecord, type RelayRow } from "./progress.ts";
+import { type OutboxRow, OutboxRows, recordOf } from "./rows.ts";
+
+const BATCH_ROWS = 1_000;
+const DELIVERY_TIMEOUT_MS = 30_000;
+const TOPIC_ERRORS: readonly ErrorName[] = ["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED", "INVALID_TOPIC_EXCEPTION"];
+const RECORD_ERRORS: readonly ErrorName[] = [
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+  "CORRUPT_MESSAGE",
+  "POLICY_VIOLATION",
+  "UNSUPPORTED_VERSION",
+];
+
+export interface RelayParts<Tx> {
+  readonly ottla: Ottla;
+  readonly sql: Executor<Tx>;
+  readonly settings: { readonly producer: ProducerOptions; readonly pollIntervalMs: number; readonly sessionTimeoutMs: number };
+}
+
+/** The active relay, until its first failure. It never repeats a step: the next one finds out which step remains (ADR 0028). */
+export class Relay<Tx> {
+  readonly #parts: RelayParts<Tx>;
+  readonly #name: string;
+  readonly #signal: AbortSignal;
+  readonly #clock: Clock;
+  readonly #rows: OutboxRows<Tx>;
+  readonly #claim: string;
+  readonly #producer: Producer;
+  #progress: Progress = { batch: 0, digest: "" };
+  #receiptOffset = -1;
+  /** A broker rejects a whole batch, so the row at fault is found by halving. */
+  #limit = BATCH_ROWS;
+
+  constructor(parts: RelayParts<Tx>, name: string, signal: AbortSignal) {
+    const { ottla, sql, settings } = parts;
+    const { clock, random } = ottla.context.cluster.host;
+    this.#parts = parts;
+    this.#name = name;
+    this.#signal = signal;
+    this.#clock = clock;
+    this.#rows = new OutboxRows(sql);
+    this.#claim = uuidFromBytes(random.uuid());
+    const timeouts = { transactionTimeoutMs: settings.sessionTimeoutMs, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS };
+    this.#producer = ottla.producer({ ...settings.producer, ...timeouts, transactionalId: name, lingerMs: 0 });
+  }
+
+  async run(onProgress: () => void): Promise<void> {
+    const { sql, settings } = this.#parts;
+    using timer = new PollTimer(this.#clock, settings.pollIntervalMs, sql.onSent);
+    try {
+      await this.#takeOver();
+      while (!this.#signal.aborted) {
+        timer.onPoll();
+        const rows = await abortable(this.#poll(), this.#signal);
+        if (rows.length > 0) await this.#relay(rows);
+        onProgress();
+        await timer.wait(rows.length, this.#signal);
+      }
+    } finally {
+      await this.#producer.close({ timeoutMs: 1_000 });
+    }
+  }
+
+  /** The database is claimed first, so a relay that still has its claim afterwards has fenced every relay that could send. */
+  async #takeOver(): Promise<void> {
+    const { ottla, sql } = this.#parts;
+    await this.#locking((tx) => sql.query(tx, (bind) => `update ${sql.tables.relay} set claim = ${bind(this.#claim)} where id = 1`));
+    const { receipt, offset } = await fence(ottla, this.#producer, this.#name, this.#signal);
+    this.#receiptOffset = offset;
+    const sent = await this.#locking(async (tx) => {
+      const stored = await this.#requireClaim(tx);
+      this.#progress = stored;
+      if (stored.digest === receipt.digest) return [];
+      const rows = receipt.batch === stored.batch + 1 ? await this.#rows.byIds(tx, receipt.ids.map(BigInt)) : [];
+      if (receiptOf(stored, rows).digest !== receipt.digest) throw disagreement(sql.tables.relay, stored, receipt);
+      return rows;
+    });
+    if (sent.length > 0) await this.#delete(sent, receipt);
+  }
+
+  #poll(): Promise<OutboxRow[]> {
+    return this.#parts.sql.timed(this.#clock, DEFAULT_TIMEOUT_MS, async (tx) => {
+      const rows = await this.#rows.next(tx, this.#limit);
+      if (rows.length > 0) await this.#requireClaim(tx, this.#progress);
+      return rows;
+    });
+  }
+
+  async #relay(rows: readonly OutboxRow[]): Promise<void> {
+    const receipt = receiptOf(this.#progress, rows);
+    try {
+      this.#receiptOffset = await this.#producer.transaction(
+        async (tx) => {
+          for (const [topic, ofTopic] of groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
+          // If anything fails, the transaction rejects with the first error, which names the topic at fault.
+          const { offset } = await tx.send(this.#name, receiptRecord(receipt)).catch(() => ({ offset: Infinity }));
+          if (offset <= this.#receiptOffset) throw new Error(`topic "${this.#name}" has lost records`);
+          return offset;
+        },
+        { signal: this.#signal },
+      );
+    } catch (error) {
+      return await this.#onRejected(rows, error);
+    }
+    this.#limit = Math.min(2 * this.#limit, BATCH_ROWS);
+    await this.#delete(rows, receipt);
+  }
+
+  /** @throws the error unless rows are at fault. In that case the transaction was never committed */
+  async #onRejected(rows: readonly OutboxRow[], error: unknown): Promise<void> {
+    const { ottla, sql } = this.#parts;
+    const rejected = error instanceof ProduceError && error.topic !== this.#name ? error : null;
+    const ofTopic = rejected !== null && TOPIC_ERRORS.includes(rejected.error) ? rows.filter(({ topic }) => topic === rejected.topic) : [];
+    const wasEdited = error instanceof SyntaxError || error instanceof OptionError;
+    if (!wasEdited && ofTopic.length === 0 && !(rejected !== null && RECORD_ERRORS.includes(rejected.error))) throw error;
+    // Otherwise one row may name a partition that does not exist.
+    const isWholeTopic = ofTopic.length > 0 && ofTopic.every((row) => recordOf(row).partition === undefined);
+    if (!isWholeTopic && rows.length > 1) {
+      this.#limit = Math.ceil(rows.length / 2);
+      return;
+    }
+    const parked = isWholeTopic ? ofTopic : rows;
+    await this.#locking(async (tx) => {
+      await this.#requireClaim(tx, this.#progress);
+      await this.#rows.park(tx, parked, messageOf(error));
+    });
+    ottla.context.cluster.logger.error(
+      { rows: parked.length, firstId: String(parked[0]?.id) },
+      `rows of ${sql.tables.outbox} are parked until you call outbox.retryParked(), and later rows with their keys wait: ${messageOf(error)}`,
+    );
+  }
+
+  async #delete(rows: readonly OutboxRow[], next: Progress): Promise<void> {
+    const { sql } = this.#parts;
+    const { digest } = this.#progress;
+    await this.#locking(async (tx) => {
+      const table = sql.tables.relay;
+      await sql.query(
+        tx,
+        (bind) =>
+          `update ${table} set batch = ${bind(next.batch)}, digest = ${bind(next.digest)} where id = 1 and digest = ${bind(digest)}`,
+      );
+      await this.#requireClaim(tx, next);
+      await this.#rows.delete(tx, rows);
+    });
+    this.#progress = next;
+  }
+
+  async #requireClaim(tx: Tx, expected?: Progress): Promise<RelayRow> {
+    const stored = await readRelayRow(this.#parts.sql, tx);
+    if (stored?.claim !== this.#claim || stored.name !== this.#name) throw new Error("another relay has taken over");
+    if (expected !== undefined && stored.digest !== expected.digest) throw new Error("the database has gone back");
+    return stored;
+  }
+
+  #locking<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
+    return this.#parts.sql.locking(this.#clock, this.#parts.settings.sessionTimeoutMs, work);
+  }
+}

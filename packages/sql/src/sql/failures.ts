@@ -1,0 +1,48 @@
+// Reads the errors of all drivers. Their codes are SQLSTATEs, MySQL's numbers, or names of SQLite and Prisma.
+import { messageOf } from "@ottla/runtime";
+
+const MAX_CAUSES = 8;
+
+/** Deadlocks, serialization failures, busy locks, and a server that is full, read-only or shutting down. */
+const TRANSIENT = /^(40...|55P03|53...|57P0.|25006|1021|1020|1053|1114|1205|1213|1290|1836|P2034|SQLITE_(BUSY|LOCKED|FULL|IOERR).*)$/;
+/** What a deferred constraint or trigger raises, and a statement after an error that the callback has swallowed. */
+const CAUSED_BY_WRITES = /^(2[23]...|P0...|25P02|P200[234]|SQLITE_CONSTRAINT.*)$/;
+/** node:sqlite has only the numbers. */
+const SQLITE_NAMES: Readonly<Record<number, string>> = { 5: "BUSY", 6: "LOCKED", 10: "IOERR", 13: "FULL", 19: "CONSTRAINT" };
+
+interface DriverError {
+  readonly code?: unknown;
+  readonly errno?: unknown;
+  readonly errcode?: number;
+  readonly originalCode?: unknown;
+  readonly meta?: { readonly code?: unknown; readonly driverAdapterError?: unknown };
+  readonly cause?: unknown;
+}
+
+export const isTransient = (error: unknown): boolean => hasCode(error, TRANSIENT);
+export const isCausedByWrites = (error: unknown): boolean => hasCode(error, CAUSED_BY_WRITES);
+
+export function isMissingTable(error: unknown): boolean {
+  return hasCode(error, /^(42P01|1146)$/) || describe(error).includes("no such table");
+}
+
+/** The innermost message. Drizzle's own has the whole statement with its values, and not the reason. */
+export function describe(error: unknown): string {
+  return messageOf(causesOf(error).find((each) => each instanceof Error && !("params" in each && each.cause)) ?? error);
+}
+
+function hasCode(error: unknown, pattern: RegExp): boolean {
+  return causesOf(error).some(({ code, errno, errcode = 0, originalCode, meta }) =>
+    [code, errno, originalCode, meta?.code, `SQLITE_${SQLITE_NAMES[errcode & 0xff]}`].some((each) => pattern.test(String(each))),
+  );
+}
+
+function causesOf(error: unknown): DriverError[] {
+  const causes: DriverError[] = [];
+  for (let next = error; typeof next === "object" && next !== null && causes.length < MAX_CAUSES;) {
+    const each: DriverError = next;
+    causes.push(each);
+    next = each.cause ?? each.meta?.driverAdapterError;
+  }
+  return causes;
+}

@@ -1,0 +1,101 @@
+import { OptionError } from "@ottla/client";
+import { enumOption, rejectUnknownOptions } from "@ottla/client/internal";
+import type { Dialect } from "./adapter.ts";
+import { SYNTAX } from "./dialects.ts";
+
+export interface TableOptions {
+  /** Begins the name of each table; "ottla_" by default. Each prefix has an outbox of its own. */
+  readonly prefix?: string;
+  /** An existing schema for the tables; by default that of the connection. */
+  readonly schema?: string;
+}
+
+/** `offsets` is for consumers. `outbox` has two tables. */
+export type TableSet = "offsets" | "outbox";
+
+/** The statements that `Database.createTables` runs, for a migration tool. They can be run again.
+ * @param only both sets by default */
+export function tablesSql(dialect: Dialect, options: TableOptions = {}, only?: TableSet): string[] {
+  return new Tables(dialect, options).statements(only);
+}
+
+/** The quoted names of the tables, and their definitions (docs/internals/formats/sql.md). */
+export class Tables {
+  readonly offsets: string;
+  readonly outbox: string;
+  readonly relay: string;
+  readonly #dialect: Dialect;
+  readonly #indexOnOutbox: string;
+
+  constructor(dialect: Dialect, options: TableOptions) {
+    this.#dialect = enumOption<Dialect>("dialect", dialect ?? null, "postgres", ["postgres", "mysql", "sqlite"]);
+    rejectUnknownOptions("the database", options, ["prefix", "schema"]);
+    const { prefix = "ottla_", schema } = options;
+    const { quote } = SYNTAX[dialect];
+    const local = (name: string): string => `${quote}${checkedName("prefix", prefix, 50)}${name}${quote}`;
+    const inSchema = schema === undefined ? "" : `${quote}${checkedName("schema", schema, 63)}${quote}.`;
+    this.offsets = inSchema + local("offsets");
+    this.outbox = inSchema + local("outbox");
+    this.relay = inSchema + local("relay");
+    const index = local("outbox_parked");
+    this.#indexOnOutbox = dialect === "sqlite" ? `${inSchema}${index} on ${local("outbox")}` : `${index} on ${this.outbox}`;
+  }
+
+  /** Gives the outbox a random name, unless it has one. */
+  get insertRelay(): string {
+    const { randomHex, unlessPresent } = SYNTAX[this.#dialect];
+    return `insert into ${this.relay} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
+  }
+
+  statements(only?: TableSet): string[] {
+    const { types, tableOptions } = SYNTAX[this.#dialect];
+    const hasPartialIndexes = this.#dialect !== "mysql";
+    const table = (name: string, columns: readonly string[]): string =>
+      `create table if not exists ${name} (\n  ${columns.join(",\n  ")}\n)${tableOptions}`;
+    const offsets = [
+      table(this.offsets, [
+        "group_id varchar(255) not null",
+        "topic varchar(255) not null",
+        "partition_index integer not null",
+        "topic_id varchar(36) not null",
+        "first_offset bigint not null",
+        "next_offset bigint not null",
+        "last_record text",
+        "claim varchar(36)",
+        "primary key (group_id, topic, partition_index)",
+      ]),
+    ];
+    const outbox = [
+      table(this.outbox, [
+        `id ${types.id}`,
+        "topic varchar(255) not null",
+        `record_key ${types.bytes}`,
+        `record_value ${types.bytes}`,
+        `details ${types.text} not null`,
+        "key_hash bigint",
+        "size_bytes integer not null",
+        "created_ms bigint not null",
+        "parked smallint not null default 0",
+        "error text",
+        ...(hasPartialIndexes ? [] : ["index parked (key_hash, parked)"]),
+      ]),
+      ...(hasPartialIndexes ? [`create index if not exists ${this.#indexOnOutbox} (key_hash) where parked = 1`] : []),
+      table(this.relay, [
+        "id integer primary key",
+        "name varchar(200) not null",
+        "batch bigint not null",
+        "digest varchar(64) not null",
+        "claim varchar(36)",
+      ]),
+      this.insertRelay,
+    ];
+    return { offsets, outbox, all: [...offsets, ...outbox] }[enumOption<TableSet | "all">("only", only, "all", ["offsets", "outbox"])];
+  }
+}
+
+/** Quoting is not enough: drivers find placeholders within quotes, and Postgres cuts a long name silently. */
+function checkedName(option: string, name: string, maxBytes: number): string {
+  if (typeof name === "string" && /^[\p{L}\p{N}_ -]+$/u.test(name) && Buffer.byteLength(name) <= maxBytes) return name;
+  const rule = `it must be 1 to ${maxBytes} bytes of letters, digits, spaces, "_" and "-"`;
+  throw new OptionError(option, `Cannot use ${option}: ${JSON.stringify(name)}: ${rule}`);
+}

@@ -1,0 +1,96 @@
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { untilTrue } from "../support/wait.ts";
+import { freePort } from "./ports.ts";
+
+const POSTGRES = "/usr/lib/postgresql";
+/** None of the servers runs as root. */
+const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : null;
+
+export const hasDatabaseServers = [POSTGRES, "/usr/sbin/mariadbd", "/usr/sbin/pgbouncer"].every((path) => existsSync(path));
+
+/** Postgres, MariaDB or PgBouncer from Debian's packages, on loopback and in a directory of its own. */
+export class DatabaseServer implements AsyncDisposable {
+  readonly port: number;
+  readonly #scheme: string;
+  readonly #directory = mkdtempSync(join(tmpdir(), "ottla-database-"));
+  #command: readonly string[] = [];
+  #child: ChildProcess | null = null;
+
+  private constructor(scheme: string, port: number) {
+    this.#scheme = scheme;
+    this.port = port;
+    if (USER !== null) chownSync(this.#directory, USER.uid, USER.gid);
+  }
+
+  static async postgres(): Promise<DatabaseServer> {
+    const server = new DatabaseServer("postgres", await freePort());
+    const bin = join(POSTGRES, String(Math.max(...readdirSync(POSTGRES).map(Number))), "bin");
+    server.#run(`${bin}/initdb`, ["-D", ".", "-U", "root", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]);
+    return await server.start([`${bin}/postgres`, "-D", ".", "-h", "127.0.0.1", "-p", String(server.port), "-k", ""]);
+  }
+
+  static async mariadb(): Promise<DatabaseServer> {
+    const server = new DatabaseServer("mysql", await freePort());
+    const options = ["--no-defaults", `--datadir=${server.#directory}`, "--innodb-log-file-size=16M"];
+    server.#run("mariadb-install-db", [...options, "--auth-root-authentication-method=normal"]);
+    return await server.start(["/usr/sbin/mariadbd", ...options, "--bind-address=127.0.0.1", `--port=${server.port}`, "--socket=socket"]);
+  }
+
+  /** In transaction mode. */
+  static async pgbouncer({ port }: DatabaseServer): Promise<DatabaseServer> {
+    const server = new DatabaseServer("postgres", await freePort());
+    const own = `listen_addr = 127.0.0.1\nlisten_port = ${server.port}\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nserver_round_robin = 1`;
+    writeFileSync(join(server.#directory, "ini"), `[databases]\n* = host=127.0.0.1 port=${port} user=root\n[pgbouncer]\n${own}\n`);
+    return await server.start(["/usr/sbin/pgbouncer", "ini"]);
+  }
+
+  url(database = this.#scheme, port = this.port): string {
+    return `${this.#scheme}://root@127.0.0.1:${port}/${database}`;
+  }
+
+  createDatabase(name: string): void {
+    if (this.#scheme === "postgres") this.#run("psql", [this.url(), "-c", `create database ${name}`]);
+    else this.#run("mariadb", ["--no-defaults", "-h127.0.0.1", `-P${this.port}`, "-uroot", "-e", `create database ${name}`]);
+  }
+
+  async start(command = this.#command): Promise<this> {
+    const [program = "", ...args] = (this.#command = command);
+    const child = (this.#child = spawn(program, args, { ...USER, cwd: this.#directory, stdio: ["ignore", "ignore", "pipe"] }));
+    let log = "";
+    child.stderr.on("data", (chunk) => (log = (log + chunk).slice(0, 100_000)));
+    await untilTrue(
+      async () => child.exitCode !== null || /ready to accept connections|ready for connections|process up/.test(log),
+      120_000,
+      program,
+    );
+    if (child.exitCode !== null) throw new Error(`${program} has ended:\n${log}`);
+    return this;
+  }
+
+  /** Reaches the processes of Postgres too, each of which has a process group of its own. */
+  signal(signal: "SIGSTOP" | "SIGCONT" | "SIGKILL"): void {
+    this.#child?.kill("SIGSTOP");
+    spawnSync("pkill", ["--signal", signal, "--parent", String(this.#child?.pid)]);
+    this.#child?.kill(signal);
+  }
+
+  async kill(): Promise<void> {
+    if (this.#child === null || this.#child.exitCode !== null) return;
+    this.signal("SIGKILL");
+    await once(this.#child, "close");
+    this.#child = null;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    rmSync(this.#directory, { recursive: true });
+  }
+
+  #run(program: string, args: readonly string[]): void {
+    execFileSync(program, args, { ...USER, cwd: this.#directory, stdio: "pipe" });
+  }
+}

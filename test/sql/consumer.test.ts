@@ -1,0 +1,182 @@
+import type { Transaction } from "@electric-sql/pglite";
+import { type DatabaseRunOptions, json, type ReceivedRecord, topic } from "@ottla/client";
+import { delay } from "@ottla/host";
+import { createOutbox } from "@ottla/sql";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { insert, numbered, usePGlite, world } from "./sql.test.kit.ts";
+
+usePGlite();
+let w: Awaited<ReturnType<typeof world>>;
+beforeEach(async () => {
+  w = await world();
+});
+afterEach(() => w[Symbol.asyncDispose]());
+
+const GROUP = { group: "g", topics: ["orders"] };
+const ORDERS = { topic: "orders", partition: 0 };
+const follow = () =>
+  w.ottla
+    .consumer(GROUP)
+    .runExactlyOnce({ database: w.database, eachRecord: insert })
+    .catch((error: unknown) => error);
+const consume = (options: Partial<DatabaseRunOptions<ReceivedRecord, Transaction>> = {}) =>
+  w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).runExactlyOnce({ database: w.database, eachRecord: insert, ...options }));
+
+test("records share transactions, the group gets the offset, and a reset of the group has no effect", async () => {
+  await w.produce(...numbered(50));
+  await consume();
+  expect(await w.column("select count(distinct xmin::text) from seen")).toEqual([1]);
+  expect(await w.run(w.ottla.admin().fetchGroupOffsets("g"))).toMatchObject([{ offset: 50 }]);
+  for (const [value, offset] of [
+    ["50", 0],
+    ["51", 52],
+  ] as const) {
+    await w.produce(value);
+    await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset }]));
+    await consume();
+  }
+  expect(await w.seen()).toEqual(numbered(52));
+});
+
+test("a group continues where it was without a database, also after a restore to that time", async () => {
+  await w.produce("a", "b", "c");
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  const restore = await w.backUpDatabase();
+  await consume();
+  await restore();
+  await consume();
+  expect(await w.seen()).toEqual(["b", "c"]);
+});
+
+test("a restored database rewinds an idle consumer, and so does an operator", async () => {
+  await w.produce("a");
+  void follow();
+  await w.clock.advance(6_000);
+  const restore = await w.backUpDatabase();
+  await w.produce("b");
+  await w.clock.advance(1_000);
+  await restore();
+  await w.clock.advance(6_000);
+  expect(await w.seen()).toEqual(["a", "b"]);
+  await w.pglite.exec("update ottla_offsets set next_offset = 0");
+  await w.clock.advance(6_000);
+  expect(await w.seen()).toEqual(["a", "b", "a", "b"]);
+});
+
+test("two consumers of one partition apply each record once", async () => {
+  for (let count = 0; count < 2; count++)
+    void w
+      .client()
+      .consumer({ group: "g", assign: ["orders"], offsetReset: "earliest" })
+      .runExactlyOnce({ database: w.database, eachRecord: insert });
+  for (const value of numbered(10)) await w.produce(value);
+  await w.clock.advance(1_000);
+  expect(await w.seen()).toEqual(numbered(10));
+});
+
+test("a COMMIT without a response is not repeated", async () => {
+  await w.produce("a", "b");
+  const database = w.hooked(async (commit, statements) => {
+    const result = await commit();
+    if (statements.some((sql) => sql.includes("set next_offset"))) throw new Error("cut off");
+    return result;
+  });
+  await consume({ database, deadLetterTopic: "failed" });
+  expect([await w.seen(), await w.column("table ottla_outbox")]).toEqual([["a", "b"], []]);
+});
+
+test("deadlocks, serialization failures and timeouts use up no attempt", async () => {
+  await w.produce("a");
+  const codes = ["40P01", "40001", "slow"];
+  await consume({
+    transactionTimeoutMs: 20_000,
+    async eachRecord(record, tx) {
+      const code = codes.shift();
+      if (code === "slow") await delay(w.clock, 25_000);
+      else if (code !== undefined) await tx.exec(`do $$ begin raise sqlstate '${code}'; end $$`);
+      await insert(record, tx);
+    },
+  });
+  expect([await w.seen(), codes]).toEqual([["a"], []]);
+});
+
+test.each([
+  ["throws", "division by zero", (tx: Transaction) => tx.exec("select 1 / 0")],
+  ["swallows an error", "has caught the error", (tx: Transaction) => tx.exec("select 1 / 0").catch(() => {})],
+  ["breaks a deferred constraint", "duplicate key", (tx: Transaction) => insert({ value: "0" }, tx)],
+])("a callback that %s stops at its record, or makes it a dead letter", async (_, text, fail) => {
+  await w.pglite.exec("alter table seen add unique (value) initially deferred");
+  await w.produce(...numbered(9));
+  const eachRecord = (record: ReceivedRecord, tx: Transaction) => (record.offset === 5 ? fail(tx) : insert(record, tx));
+  await expect(consume({ eachRecord })).rejects.toThrow(text);
+  expect(await w.seen()).toEqual(numbered(5));
+  void createOutbox(w.ottla, w.database).run();
+  await consume({ eachRecord, deadLetterTopic: "failed", retry: { attempts: 3 } });
+  expect(await w.seen()).toEqual(numbered(9).toSpliced(5, 1));
+  const letters = w.ottla.consumer({ assign: [{ topic: "failed", offset: 0 }] });
+  const { value: letter } = await w.run(letters[Symbol.asyncIterator]().next());
+  expect([letter.value, letter.header("dead-letter.attempts"), letter.header("dead-letter.error")].map(String)).toEqual([
+    "5",
+    "3",
+    expect.stringContaining(text),
+  ]);
+});
+
+test("eachBatch can redeliver, and a record that cannot be decoded becomes a dead letter", async () => {
+  await w.produce("1", "2", "{", "3");
+  const consumer = w.ottla.consumer({ group: "g", topics: [topic("orders", json())], until: "end" });
+  await w.run(
+    consumer.runExactlyOnce({
+      database: w.database,
+      deadLetterTopic: "failed",
+      async eachBatch({ records: [first, second] }, tx) {
+        await insert(first!, tx);
+        if (second !== undefined) consumer.redeliver(second);
+      },
+    }),
+  );
+  expect([await w.seen(), await w.column("select encode(record_value, 'escape') from ottla_outbox")]).toEqual([["1", "2", "3"], ["{"]]);
+});
+
+test("slow records are committed in several transactions", async () => {
+  await w.produce(...numbered(6));
+  await consume({ eachRecord: (record, tx) => delay(w.clock, 60).then(() => insert(record, tx)) });
+  expect([await w.seen(), await w.column("select count(distinct xmin::text) from seen")]).toEqual([numbered(6), [3]]);
+});
+
+test("a recreated topic stops the consumer, and the message leads out", async () => {
+  await w.produce("a");
+  await consume();
+  await w.run(w.ottla.admin().deleteTopics(["orders"]));
+  await w.create("orders");
+  await w.produce("x", "y");
+  await expect(consume()).rejects.toMatchObject({ code: "TOPIC_RECREATED" });
+  await w.pglite.exec("delete from ottla_offsets");
+  await consume();
+  expect(await w.seen()).toEqual(["a", "x", "y"]);
+});
+
+test.each(["running", "restarted"])("a restored cluster that has grown again stops a %s consumer", async (kind) => {
+  await w.produce("a");
+  const copies = await w.backUp();
+  await w.produce("b");
+  await consume();
+  const running = kind === "running" ? follow() : null;
+  await w.clock.advance(11_000);
+  await w.restore(copies);
+  await w.produce("x", "y");
+  expect(await w.run(running ?? follow())).toMatchObject({ code: "CLUSTER_BEHIND" });
+  expect(await w.seen()).toEqual(["a", "b"]);
+});
+
+test("deleted records that the database lacks are reported, and an offset beyond 2^53 is rejected", async () => {
+  await consume();
+  await w.produce("a", "b");
+  await w.run(w.ottla.admin().deleteRecords([{ ...ORDERS, before: 1 }]));
+  const running = follow();
+  await w.clock.advance(6_000);
+  expect(await w.seen()).toEqual(["b"]);
+  expect(w.logged).toContainEqual(expect.stringContaining("the records before offset 1 are deleted"));
+  await w.pglite.exec("update ottla_offsets set next_offset = 9007199254740993");
+  expect(await w.run(running)).toMatchObject({ message: expect.stringContaining("9007199254740993") });
+});

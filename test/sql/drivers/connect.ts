@@ -1,0 +1,130 @@
+// Each adapter with its real library. The suite installs them here, and compiles this file to check that `tx` has the driver's type.
+import { type Database, fromDrizzle, fromKysely, fromMysql2, fromPg, fromPostgresJs, fromPrisma, fromSqlite } from "@ottla/sql";
+import type { Dialect } from "kysely";
+import type { Connected, DriverName } from "../servers/drivers.ts";
+
+export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = {
+  async "postgres/pg"(url) {
+    const pool = await pgPool(url);
+    return connected(
+      fromPg(pool),
+      pool,
+      async (tx, sql) => (await tx.query({ text: sql })).rows,
+      () => pool.end(),
+    );
+  },
+  async "postgres/postgres.js"(url) {
+    const { default: postgres } = await import("postgres");
+    const sql = postgres(url, { prepare: false, transform: postgres.camel, onnotice() {} });
+    return connected(
+      fromPostgresJs(sql),
+      sql,
+      async (tx, text) => [...(await tx`${tx.unsafe(text)}`)],
+      () => sql.end(),
+    );
+  },
+  "postgres/kysely": async (url) => kysely(new (await import("kysely")).PostgresDialect({ pool: await pgPool(url) })),
+  async "postgres/drizzle"(url) {
+    const db = (await import("drizzle-orm/node-postgres")).drizzle(await pgPool(url));
+    const { sql } = await import("drizzle-orm");
+    return connected(
+      fromDrizzle(db, sql),
+      db,
+      async (tx, text) => (await tx.execute(text)).rows,
+      () => db.$client.end(),
+    );
+  },
+  async "postgres/prisma"(url) {
+    const { PrismaClient } = await import("./generated/postgresql/client.ts");
+    const prisma = new PrismaClient({ adapter: new (await import("@prisma/adapter-pg")).PrismaPg({ connectionString: url }) });
+    return connected(
+      fromPrisma(prisma, "postgres"),
+      prisma,
+      (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
+      () => prisma.$disconnect(),
+    );
+  },
+  async "mysql/mysql2"(url) {
+    const pool = (await import("mysql2/promise")).createPool(url);
+    return connected(
+      fromMysql2(pool),
+      pool,
+      async (tx, sql) => (await tx.query({ sql }))[0],
+      () => pool.end(),
+    );
+  },
+  "mysql/kysely": async (url) => kysely(new (await import("kysely")).MysqlDialect({ pool: (await import("mysql2")).createPool(url) })),
+  async "mysql/drizzle"(url) {
+    const pool = (await import("mysql2/promise")).createPool(url);
+    const db = (await import("drizzle-orm/mysql2")).drizzle(pool);
+    const { sql } = await import("drizzle-orm");
+    return connected(
+      fromDrizzle(db, sql),
+      db,
+      async (tx, text) => (await tx.execute(text))[0],
+      () => pool.end(),
+    );
+  },
+  async "mysql/prisma"(url) {
+    const { PrismaClient } = await import("./generated/mysql/client.ts");
+    const prisma = new PrismaClient({ adapter: new (await import("@prisma/adapter-mariadb")).PrismaMariaDb(url) });
+    return connected(
+      fromPrisma(prisma, "mysql"),
+      prisma,
+      (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
+      () => prisma.$disconnect(),
+    );
+  },
+  async "sqlite/better-sqlite3"(file) {
+    const db = await betterSqlite(file);
+    return connected(
+      fromSqlite(db),
+      db,
+      async (tx, sql) => (tx.prepare(sql).reader ? tx.prepare(sql).all() : tx.exec(sql)),
+      () => db.close(),
+    );
+  },
+  async "sqlite/node:sqlite"(file) {
+    const db = new (await import("node:sqlite")).DatabaseSync(file, { timeout: 1_000 });
+    return connected(
+      fromSqlite(db),
+      db,
+      async (tx, sql) => tx.prepare(sql).all(),
+      () => db.close(),
+    );
+  },
+  "sqlite/kysely": async (file) => kysely(new (await import("kysely")).SqliteDialect({ database: await betterSqlite(file) })),
+};
+
+export const loadPgBoss = async (): Promise<unknown> => (await import("pg-boss")).PgBoss;
+
+function connected<Tx>(
+  database: Database<Tx>,
+  pool: unknown,
+  query: (tx: NoInfer<Tx>, sql: string) => Promise<unknown>,
+  close: () => unknown,
+): Connected {
+  return { database, pool, query, [Symbol.asyncDispose]: async () => void (await close()) } as Connected;
+}
+
+async function kysely(dialect: Dialect): Promise<Connected> {
+  const { CamelCasePlugin, Kysely, sql } = await import("kysely");
+  const db = new Kysely<{ accounts: { id: number } }>({ dialect, plugins: [new CamelCasePlugin()] });
+  return connected(
+    fromKysely(db),
+    db,
+    async (tx, text) => (await sql.raw(text).execute(tx)).rows,
+    () => db.destroy(),
+  );
+}
+
+async function pgPool(connectionString: string) {
+  const pool = new (await import("pg")).Pool({ connectionString });
+  return pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));
+}
+
+async function betterSqlite(file: string) {
+  const db = new (await import("better-sqlite3")).default(file, { timeout: 1_000 });
+  db.pragma("journal_mode = wal");
+  return db;
+}

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { Ottla, type ReceivedRecord } from "@ottla/client";
+import { createOutbox } from "@ottla/sql";
+import type { Site } from "./site.ts";
+import { connect, type Connected, execute } from "./drivers.ts";
+
+const BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+const LARGE_ID = "9007199254740993";
+
+/** Sends records through the outbox and back into the database, past everything in which drivers differ. */
+export async function checkAdapter(driver: string, site: Site, bootstrap: string): Promise<void> {
+  const { name: topic, url } = site.createDatabase();
+  await using connected = await connect(driver, url);
+  await using ottla = new Ottla({ bootstrap });
+  const { database, query, pool } = connected;
+  const outbox = createOutbox(ottla, database);
+  await ottla.admin().createTopics([topic, `${topic}-failed`].map((name) => ({ name, partitions: 1 })));
+
+  await assert.rejects(outbox.status(), { code: "TABLE_MISSING" });
+  await Promise.all([database.createTables(), database.createTables()]);
+  await execute(connected, "create table seen (id integer primary key)");
+  await execute(connected, "create table locks (id integer primary key, n integer)");
+  await execute(connected, "insert into locks values (1, 0), (2, 0)");
+  assert.throws(() => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
+  await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
+  const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
+  await database.transaction((tx) =>
+    outbox.sendAll(
+      tx,
+      topic,
+      values.map((value) => ({ key: BYTES, value, headers: { "\\'😀?": BYTES } })),
+    ),
+  );
+  await execute(connected, `update ottla_outbox set id = id + ${LARGE_ID}`);
+  assert.equal((await outbox.status()).waiting, values.length);
+
+  const stop = new AbortController();
+  const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(120_000)]);
+  const troubles = site.server === null ? [] : [deadlock, loseConnection];
+  if (driver === "postgres/prisma") troubles.push(() => delay(5_500));
+  const received: unknown[] = [];
+  const eachRecord = async (record: ReceivedRecord, tx: unknown): Promise<void> => {
+    received[record.offset] = [record.key, record.value, record.header("\\'😀?")];
+    const insert = (): Promise<unknown> => query(tx, `insert into seen values (${record.offset === 4 ? 0 : record.offset})`);
+    await troubles.shift()?.(connected, tx, insert);
+    await insert();
+  };
+  if (site.cutter !== null) site.cutter.left = 3;
+  const relaying = outbox.run({ signal });
+  const consumer = ottla.consumer({ group: `${topic} '"\\?$1 é`, topics: [topic], signal });
+  const consuming = consumer.runExactlyOnce({ database, eachRecord, deadLetterTopic: `${topic}-failed` });
+  const checking = async (): Promise<void> => {
+    for await (const { value } of ottla.consumer({ assign: [{ topic: `${topic}-failed`, offset: 0 }], count: 1, signal }))
+      assert.equal(String(value), "fails");
+    while ((await consumer.lag()).total + (await outbox.status()).waiting > 0) await delay(50, null, { signal });
+    stop.abort();
+  };
+  await Promise.all([relaying, consuming, checking()]);
+  assert.deepEqual(
+    received,
+    values.map((value) => [BYTES, value, BYTES]),
+  );
+  assert.deepEqual(
+    (await execute(connected, "select id from seen order by id")).map(({ id }) => Number(id)),
+    [0, 1, 2, 3, 5],
+  );
+  assert.deepEqual([troubles.length, site.cutter?.left ?? 0], [0, 0]);
+}
+
+/** Postgres ends the transaction that has waited first, and InnoDB the smaller one. The write after it must not be committed. */
+async function deadlock({ database, query }: Connected, tx: unknown, write: () => Promise<unknown>): Promise<void> {
+  const lock = (of: unknown, id: number): Promise<unknown> => query(of, `update locks set n = n + 1 where id = ${id}`);
+  await lock(tx, 1);
+  await new Promise<void>((resolve) => {
+    void database
+      .transaction(async (other) => {
+        for (let count = 0; count < 10; count++) await lock(other, 2);
+        resolve();
+        await delay(300);
+        await lock(other, 1);
+      })
+      .catch(() => {});
+  });
+  await lock(tx, 2).catch(async (error: unknown) => {
+    await write().catch(() => {});
+    throw error;
+  });
+}
+
+async function loseConnection({ database, query }: Connected, tx: unknown): Promise<void> {
+  await query(
+    tx,
+    database.executor.adapter.dialect === "postgres" ? "select pg_terminate_backend(pg_backend_pid())" : "kill connection_id()",
+  );
+}

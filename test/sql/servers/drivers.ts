@@ -1,0 +1,58 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Database, Row } from "@ottla/sql";
+
+/** Outside the workspaces, because they are large and several need Node.js 22. */
+export const DRIVERS_FOLDER = join(import.meta.dirname, "../drivers");
+
+export const DRIVER_NAMES = [
+  "postgres/pg",
+  "postgres/postgres.js",
+  "postgres/kysely",
+  "postgres/drizzle",
+  "postgres/prisma",
+  "mysql/mysql2",
+  "mysql/kysely",
+  "mysql/drizzle",
+  "mysql/prisma",
+  "sqlite/better-sqlite3",
+  "sqlite/node:sqlite",
+  "sqlite/kysely",
+] as const;
+export type DriverName = (typeof DRIVER_NAMES)[number];
+
+export interface Connected extends AsyncDisposable {
+  readonly database: Database<unknown>;
+  /** What the adapter was given. */
+  readonly pool: unknown;
+  /** Uses the driver itself, as an application does. */
+  query(tx: unknown, sql: string): Promise<Row[]>;
+}
+
+export async function connect(name: string, url: string): Promise<Connected> {
+  return (await import(join(DRIVERS_FOLDER, "connect.ts"))).DRIVERS[name](url);
+}
+
+export function execute({ database, query }: Connected, sql: string): Promise<Row[]> {
+  return database.transaction((tx) => query(tx, sql));
+}
+
+export function installDrivers(): void {
+  if (Number.parseInt(process.versions.node) < 22) throw new Error(`The drivers need Node.js 22 or later, but this is ${process.version}`);
+  const manifest = readFileSync(join(DRIVERS_FOLDER, "package.json"), "utf8");
+  const generated = join(DRIVERS_FOLDER, "generated");
+  const stamp = join(generated, "installed");
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === manifest) return;
+  // Generating a client does not use the schema engine, which Prisma would download.
+  const options = { cwd: DRIVERS_FOLDER, env: { ...process.env, PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: "1" } };
+  execFileSync("npm", ["install", "--prefix", ".", "--ignore-scripts", "--no-package-lock", "--no-audit", "--no-fund"], options);
+  mkdirSync(generated, { recursive: true });
+  for (const provider of ["postgresql", "mysql"]) {
+    const schema = join(generated, `${provider}.prisma`);
+    const generator = `generator client {\nprovider = "prisma-client"\noutput = "${provider}"\n}`;
+    writeFileSync(schema, `${generator}\ndatasource db {\nprovider = "${provider}"\n}\nmodel accounts {\nid Int @id\n}\n`);
+    execFileSync(process.execPath, ["node_modules/prisma/build/index.js", "generate", "--schema", schema], options);
+  }
+  writeFileSync(stamp, manifest);
+}
