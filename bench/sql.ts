@@ -86,12 +86,13 @@ async function newTopic(): Promise<string> {
   return (await ottla.admin().createTopic({ name: `bench${++topics}`, partitions: 1 })).name;
 }
 
+/** Plain BEGIN and COMMIT. */
+function inTransaction(work: (tx: PgClient) => Promise<unknown>, { executor } = database): Promise<unknown> {
+  return executor.adapter.transaction((tx) => work(tx as PgClient), 30_000);
+}
+
 function enqueue(transactions: number, send: (tx: PgClient) => Promise<unknown>): Promise<void> {
-  return forEachConcurrently(
-    Array(transactions).keys(),
-    SENDERS,
-    async () => void (await database.transaction((tx) => send(tx as PgClient))),
-  );
+  return forEachConcurrently(Array(transactions).keys(), SENDERS, async () => void (await inTransaction(send)));
 }
 
 async function ourJobs(count: number, size: number): Promise<number> {
@@ -131,7 +132,7 @@ async function latencyMs({ database: from }: typeof connected): Promise<number> 
   const times: number[] = [];
   for (let count = 0; count < 100; count++) {
     await delay((count * 17) % 50);
-    await from.executor.adapter.transaction((tx) => sender.send(tx, name, { value: JOB.text }), 30_000);
+    await inTransaction((tx) => sender.send(tx, name, { value: JOB.text }), from);
     times.push(1_000 / (await rateOf(1, () => records.next())));
   }
   return median(times);
@@ -160,7 +161,7 @@ async function inserted(count: number): Promise<number> {
   await execute(connected, "truncate events");
   return await rateOf(count, async () => {
     for (let from = 0; from < count; from += BATCH)
-      await database.transaction((tx) =>
+      await inTransaction((tx) =>
         insert(
           tx,
           Array.from({ length: BATCH }, (_, at) => ({ offset: from + at, value })),

@@ -81,7 +81,7 @@ async function bundleExample(file: string): Promise<string> {
   const outfile = join(root, "node_modules/.cache/examples", `${file}.mjs`);
   await build({
     ...bundled,
-    external: [...bundled.external, "@duckdb/node-api"],
+    external: [...bundled.external, "@duckdb/node-api", "@electric-sql/pglite"],
     format: "esm",
     supported: {},
     define: {},

@@ -26,6 +26,13 @@ test("a compacted topic is emptied, and stays compacted", async () => {
   expect(await ownConfigs({ topic: "users" })).toEqual({ "cleanup.policy": "compact" });
 });
 
+test("the receipt of an outbox stays", async () => {
+  await cluster.createTopic("ottla-outbox-shop");
+  await cluster.send("ottla-outbox-shop", { key: "sent", value: "receipt" });
+  await cluster.reset();
+  expect(await cluster.received("ottla-outbox-shop")).toHaveLength(1);
+});
+
 test("a stream application starts without the state of the previous test", async () => {
   const stateDirectory = await mkdtemp(join(tmpdir(), "ottla-reset-"));
   onTestFinished(() => rm(stateDirectory, { recursive: true }));

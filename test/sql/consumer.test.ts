@@ -87,7 +87,7 @@ test("a COMMIT without a response is not repeated", async () => {
 
 test("deadlocks, serialization failures and timeouts use up no attempt", async () => {
   await w.produce("a");
-  const codes = ["40P01", "40001", "slow"];
+  const codes = ["40P01", "40001", "57014", "slow"];
   await consume({
     transactionTimeoutMs: 20_000,
     async eachRecord(record, tx) {
@@ -179,4 +179,49 @@ test("deleted records that the database lacks are reported, and an offset beyond
   expect(w.logged).toContainEqual(expect.stringContaining("the records before offset 1 are deleted"));
   await w.pglite.exec("update ottla_offsets set next_offset = 9007199254740993");
   expect(await w.run(running)).toMatchObject({ message: expect.stringContaining("9007199254740993") });
+});
+
+test("a new group that starts at the end keeps that start, however soon it stops", async () => {
+  const consumer = w.ottla.consumer({ ...GROUP, offsetReset: "latest" });
+  await w.produce("old");
+  void consumer.runExactlyOnce({ database: w.database, eachRecord: insert });
+  await w.run(consumer.assignment());
+  await w.run(consumer.close());
+  await w.produce("new");
+  await consume();
+  expect(await w.seen()).toEqual(["new"]);
+});
+
+test("an offset that was translated from another topic counts, and its mark does not", async () => {
+  await w.produce("a", "b");
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1, metadata: "@ottla/sql another-id 0 7" }]));
+  await consume();
+  expect(await w.seen()).toEqual(["b"]);
+});
+
+test("a deleted transaction marker is no lost record", async () => {
+  await w.run(w.ottla.producer({ transactionalId: "t" }).transaction((tx) => tx.send("orders", { value: "a" })));
+  await w.clock.advance(1_000);
+  await consume();
+  await w.run(w.ottla.admin().deleteRecords([{ ...ORDERS, before: 2 }]));
+  void follow();
+  await w.clock.advance(6_000);
+  expect([await w.seen(), w.logged]).toEqual([["a"], []]);
+});
+
+test("a missing table makes no dead letters", async () => {
+  await w.produce("a");
+  await expect(consume({ eachRecord: (_, tx) => tx.exec("table absent"), deadLetterTopic: "failed" })).rejects.toThrow("absent");
+});
+
+test("a callback that hangs gives its connection back, and PGlite gets no timeout", async () => {
+  await w.produce("a");
+  const settings: unknown[] = [];
+  await consume({
+    async eachRecord(record, tx) {
+      await insert(record, tx);
+      if (settings.push((await tx.query("show lock_timeout")).rows[0]) === 1) await new Promise(() => {});
+    },
+  });
+  expect([await w.seen(), settings[0]]).toEqual([["a"], { lock_timeout: "0" }]);
 });

@@ -131,7 +131,7 @@ test("a rejected row is parked, and holds up only its key until it is retried", 
   await w.database.transaction((tx) => outbox.send(tx, "failed", { value: "y" }));
   await relayFor(20_000);
   expect([await w.values(), await w.values("failed")]).toEqual([["a1", "b1", "b2"], ["y"]]);
-  expect(await outbox.status()).toMatchObject({ waiting: 1, parked: 2 });
+  expect(await outbox.status()).toMatchObject({ waiting: 0, parked: 3 });
   expect(w.logged).toContainEqual(expect.stringContaining("are parked"));
   await setLimit(10_000);
   await outbox.retryParked();
@@ -158,8 +158,8 @@ test.each(["DATABASE_BEHIND", "CLUSTER_BEHIND"])("a restore stops a running rela
   await w.clock.advance(20_000);
   await (code === "CLUSTER_BEHIND" ? w.restore(copies) : restoreDatabase());
   await send("c");
-  expect(await w.run(ended)).toMatchObject({ code, message: expect.stringContaining('delete from "ottla_relay"') });
-  await w.pglite.exec('delete from "ottla_relay"');
+  expect(await w.run(ended)).toMatchObject({ code });
+  await w.pglite.exec(String(await ended).replace(/.*run: /, ""));
   await relayFor();
   expect(await w.values()).toEqual(code === "CLUSTER_BEHIND" ? ["a", "c"] : ["a", "b", "c"]);
 });
@@ -202,4 +202,12 @@ grpcTest("a job keeps its trace and its time, and gauges show it while it waits"
   await w.clock.runUntil(() => jobs.length > 0);
   expect(jobs).toEqual([["request", true]]);
   await w.run(ottla.close());
+});
+
+test("a backlog passes a quota that is too low for a full batch", async () => {
+  await w.run(w.ottla.admin().alterQuotas([{ clientId: "ottla-client", limits: { producer_byte_rate: 100_000 } }]));
+  await send(...numbered(40, "x".repeat(100_000)));
+  await relayFor(150_000);
+  expect(await outbox.status()).toMatchObject({ waiting: 0, parked: 0 });
+  expect(await w.values()).toHaveLength(40);
 });

@@ -21,7 +21,13 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
 
   /** Runs the callback in a transaction of the driver, without retries. An `outbox.send` that fails in it rolls it back. */
   transaction<T>(callback: (tx: Tx) => T | PromiseLike<T>): Promise<T> {
-    return this.executor.transaction(callback);
+    const { executor } = this;
+    return executor.transaction(async (tx) => {
+      const result = await executor.runCallback(tx, callback);
+      // This fails after an error that the callback has caught, whereas COMMIT would roll back silently.
+      if (executor.syntax.failsAfterError) await executor.query(tx, () => "select 1");
+      return result;
+    });
   }
 
   /** Creates the tables that are missing. Several processes may call it at the same time.
@@ -30,7 +36,7 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
     const { adapter, tables } = this.executor;
     // In Postgres, concurrent calls of "create table if not exists" collide. This lock ends with the transaction, so PgBouncer allows it.
     const lock = adapter.dialect === "postgres" ? [`select 1 from pg_advisory_xact_lock(${CREATION_LOCK})`] : [];
-    await this.transaction(async (tx) => {
+    await this.executor.transaction(async (tx) => {
       for (const sql of [...lock, ...tables.statements(only)]) await adapter.query(tx, sql, []);
     });
   }

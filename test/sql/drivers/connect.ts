@@ -10,6 +10,7 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromPg(pool),
       pool,
       async (tx, sql) => (await tx.query({ text: sql })).rows,
+      (tx) => (id) => tx.query("insert into accounts values ($1)", [id]),
       () => pool.end(),
     );
   },
@@ -20,17 +21,23 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromPostgresJs(sql),
       sql,
       async (tx, text) => [...(await tx`${tx.unsafe(text)}`)],
+      (tx) => (id) => tx`insert into accounts ${tx({ id })}`,
       () => sql.end(),
     );
   },
   "postgres/kysely": async (url) => kysely(new (await import("kysely")).PostgresDialect({ pool: await pgPool(url) })),
   async "postgres/drizzle"(url) {
     const db = (await import("drizzle-orm/node-postgres")).drizzle(await pgPool(url));
+    const { pgTable, integer } = await import("drizzle-orm/pg-core");
     const { sql } = await import("drizzle-orm");
     return connected(
       fromDrizzle(db, sql),
       db,
       async (tx, text) => (await tx.execute(text)).rows,
+      (tx) => {
+        const begun = tx.insert(pgTable("accounts", { id: integer() }));
+        return (id) => begun.values({ id });
+      },
       () => db.$client.end(),
     );
   },
@@ -41,6 +48,7 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromPrisma(prisma, "postgres"),
       prisma,
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
+      (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),
     );
   },
@@ -50,6 +58,7 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromMysql2(pool),
       pool,
       async (tx, sql) => (await tx.query({ sql }))[0],
+      (tx) => (id) => tx.execute("insert into accounts values (?)", [id]),
       () => pool.end(),
     );
   },
@@ -57,11 +66,16 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
   async "mysql/drizzle"(url) {
     const pool = (await import("mysql2/promise")).createPool(url);
     const db = (await import("drizzle-orm/mysql2")).drizzle(pool);
+    const { mysqlTable, int } = await import("drizzle-orm/mysql-core");
     const { sql } = await import("drizzle-orm");
     return connected(
       fromDrizzle(db, sql),
       db,
       async (tx, text) => (await tx.execute(text))[0],
+      (tx) => {
+        const begun = tx.insert(mysqlTable("accounts", { id: int() }));
+        return (id) => begun.values({ id });
+      },
       () => pool.end(),
     );
   },
@@ -72,6 +86,7 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromPrisma(prisma, "mysql"),
       prisma,
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
+      (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),
     );
   },
@@ -81,6 +96,10 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromSqlite(db),
       db,
       async (tx, sql) => (tx.prepare(sql).reader ? tx.prepare(sql).all() : tx.exec(sql)),
+      (tx) => {
+        const begun = tx.prepare("insert into accounts values (?)");
+        return (id) => begun.run(id);
+      },
       () => db.close(),
     );
   },
@@ -90,6 +109,10 @@ export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = 
       fromSqlite(db),
       db,
       async (tx, sql) => tx.prepare(sql).all(),
+      (tx) => {
+        const begun = tx.prepare("insert into accounts values (?)");
+        return (id) => begun.run(id);
+      },
       () => db.close(),
     );
   },
@@ -102,9 +125,10 @@ function connected<Tx>(
   database: Database<Tx>,
   pool: unknown,
   query: (tx: NoInfer<Tx>, sql: string) => Promise<unknown>,
+  prepareInsert: (tx: NoInfer<Tx>) => (id: number) => unknown,
   close: () => unknown,
 ): Connected {
-  return { database, pool, query, [Symbol.asyncDispose]: async () => void (await close()) } as Connected;
+  return { database, pool, query, prepareInsert, [Symbol.asyncDispose]: async () => void (await close()) } as Connected;
 }
 
 async function kysely(dialect: Dialect): Promise<Connected> {
@@ -114,6 +138,10 @@ async function kysely(dialect: Dialect): Promise<Connected> {
     fromKysely(db),
     db,
     async (tx, text) => (await sql.raw(text).execute(tx)).rows,
+    (tx) => {
+      const begun = tx.insertInto("accounts");
+      return (id) => begun.values({ id: tx.selectNoFrom(sql.lit(id).as("id")) }).execute();
+    },
     () => db.destroy(),
   );
 }

@@ -24,6 +24,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   await execute(connected, "insert into locks values (1, 0), (2, 0)");
   assert.throws(() => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
   await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
+  await checkStrayQueries(connected);
   const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
   await database.transaction((tx) =>
     outbox.sendAll(
@@ -47,6 +48,10 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     await insert();
   };
   if (site.cutter !== null) site.cutter.left = 3;
+  // The relay must not wait for another transaction's row.
+  const open =
+    site.server &&
+    database.transaction((tx) => outbox.send(tx, topic, { value: "" }).then(() => delay(120_000, null, { signal }))).catch(() => {});
   const relaying = outbox.run({ signal });
   const consumer = ottla.consumer({ group: `${topic} '"\\?$1 é`, topics: [topic], signal });
   const consuming = consumer.runExactlyOnce({ database, eachRecord, deadLetterTopic: `${topic}-failed` });
@@ -56,7 +61,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     while ((await consumer.lag()).total + (await outbox.status()).waiting > 0) await delay(50, null, { signal });
     stop.abort();
   };
-  await Promise.all([relaying, consuming, checking()]);
+  await Promise.all([open, relaying, consuming, checking()]);
   assert.deepEqual(
     received,
     values.map((value) => [BYTES, value, BYTES]),
@@ -66,6 +71,22 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     [0, 1, 2, 3, 5],
   );
   assert.deepEqual([troubles.length, site.cutter?.left ?? 0], [0, 0]);
+}
+
+/** A returned array of queries runs, and a query that was begun in a failed transaction does not. */
+async function checkStrayQueries(connected: Connected): Promise<void> {
+  const { database, prepareInsert } = connected;
+  await execute(connected, "create table accounts (id integer primary key)");
+  await database.transaction((tx) => [1, 2].map((id) => prepareInsert(tx)(id)));
+  let late: (id: number) => unknown = () => {};
+  await assert.rejects(
+    database.transaction((tx) => {
+      late = prepareInsert(tx);
+      throw new Error("on purpose");
+    }),
+  );
+  await assert.rejects(async () => await late(3));
+  assert.equal((await execute(connected, "select id from accounts")).length, 2);
 }
 
 /** Postgres ends the transaction that has waited first, and InnoDB the smaller one. The write after it must not be committed. */

@@ -25,7 +25,7 @@ const booking = consumer.runExactlyOnce({
     await books.query(tx, `insert into ledger select '${id}', turn - ${turn} from accounts where id = ${payer}`);
   },
 });
-await Promise.all([booking, outbox.run({ sessionTimeoutMs: 6_000 }), orderTransfers()]);
+await Promise.all([booking, outbox.run({ transactionTimeoutMs: 6_000 }), orderTransfers()]);
 
 async function orderTransfers(): Promise<void> {
   while (!existsSync(closedFile)) {

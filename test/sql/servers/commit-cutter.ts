@@ -17,7 +17,7 @@ export async function startCommitCutter(serverPort: number): Promise<CommitCutte
     client.pipe(server);
     client.on("data", (chunk) => {
       const text = chunk.toString("latin1");
-      hasWritten ||= /delete from|insert into (ledger|seen)/.test(text);
+      hasWritten ||= /delete .*from|insert into (ledger|seen)/.test(text);
       if (!hasWritten || !/(?<!auto)commit/i.test(text)) return;
       hasWritten = false;
       isDoomed = cutter.left > 0;

@@ -28,6 +28,8 @@ export interface Connected extends AsyncDisposable {
   readonly pool: unknown;
   /** Uses the driver itself, as an application does. */
   query(tx: unknown, sql: string): Promise<Row[]>;
+  /** Begins an insert into the table "accounts" with the driver's query builder, if it has one. */
+  prepareInsert(tx: unknown): (id: number) => unknown;
 }
 
 export async function connect(name: string, url: string): Promise<Connected> {

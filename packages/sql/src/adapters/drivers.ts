@@ -8,7 +8,8 @@ import type { TableOptions } from "../sql/tables.ts";
 const CACHED_STATEMENTS = 32;
 
 interface PgClient {
-  query(sql: string, values?: Value[]): Promise<{ rows: Row[]; command: string }>;
+  query(sql: string, values?: Value[]): Promise<{ rows: Row[] }>;
+  getTransactionStatus?(): string | null;
   release(destroy?: boolean): void;
   on(event: "error", listener: () => void): unknown;
   off(event: "error", listener: () => void): unknown;
@@ -30,19 +31,18 @@ export function fromPg<Tx extends PgClient>(
       try {
         await client.query("begin");
         const result = await callback(client);
-        if ((await client.query("commit")).command !== "COMMIT")
-          throw new Error("Postgres has rolled the transaction back, because a statement in it failed and its error was caught");
+        await client.query("commit");
         client.off("error", ignore);
         client.release();
         return result;
       } catch (error) {
-        // Closing rolls back. After a ROLLBACK, queries that the callback has left running would each be committed.
+        // Closing rolls back, and unlike ROLLBACK does not wait for a query that hangs.
         client.release(true);
         throw error;
       }
     },
     query: async (client, sql, values) => (await client.query(sql, values)).rows,
-    isTransaction: (tx) => !("totalCount" in tx),
+    isTransaction: (tx) => !("totalCount" in tx) && tx.getTransactionStatus?.() !== "I",
   };
   return new Database(adapter, options);
 }
@@ -82,6 +82,7 @@ interface MysqlConnection {
   execute(sql: string, values: Value[]): Promise<[unknown, unknown]>;
   release(): void;
   destroy(): void;
+  unprepare(sql: string): void;
 }
 
 /** For a pool of mysql2/promise. */
@@ -103,9 +104,13 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
         throw error;
       }
     },
-    // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
-    query: async (connection, sql, values) =>
-      (await (values.length === 0 ? connection.query(sql) : connection.execute(sql, values)))[0] as Row[],
+    async query(connection, sql, values) {
+      // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
+      const [rows] = await (values.length === 0 ? connection.query(sql) : connection.execute(sql, values));
+      // Statements with lists rarely come again, and the server's limit on prepared ones is for all its clients together.
+      if (values.length > 0 && /\), \(| in \(/.test(sql)) connection.unprepare(sql);
+      return rows as Row[];
+    },
     isTransaction: (tx) => !("getConnection" in tx),
   };
   return new Database(adapter, options);

@@ -32,6 +32,12 @@ export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unkn
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(db, "execute", "fromDrizzle", "Drizzle on Postgres or MySQL; on SQLite, use fromSqlite(db.$client)");
+  const client: object = Object(Reflect.get(db, "$client"));
+  if ("connectionParameters" in client || ("beginTransaction" in client && !("getConnection" in client)))
+    throw new OptionError(
+      "database",
+      "Cannot use fromDrizzle with a single connection, on which transactions would mix: give Drizzle a pool",
+    );
   requireShape(sql, "raw", "fromDrizzle", 'a second argument: import { sql } from "drizzle-orm"');
   const builder = db as unknown as { select(fields: object): { from(table: unknown): { toSQL(): { sql: string } } } };
   const dialect =

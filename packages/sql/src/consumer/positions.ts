@@ -7,8 +7,8 @@ import type { Executor } from "../sql/executor.ts";
 import { isStillInLog } from "./history.ts";
 import { type OffsetRow, OffsetRows } from "./offset-rows.ts";
 
-/** The metadata of our commits to the group, followed by the offset at which the database began. */
-const MARK = "@ottla/sql from ";
+/** Begins the metadata of our commits to the group, which repeats the row (docs/internals/formats/sql.md). */
+const MARK = "@ottla/sql";
 const CONCURRENCY = 16;
 /** How long a partition without a leader may hold up the others. */
 const LEADER_TIMEOUT_MS = 10_000;
@@ -39,7 +39,8 @@ export class Positions<Tx> {
     this.#timeoutMs = timeoutMs;
     this.#rows = new OffsetRows(sql, parts.group);
     this.#admin = new Admin(parts.client.cluster);
-    parts.commits.metadataOf = (partition) => this.#markOf(partition);
+    // A first commit overwrites no mark, and keeps the start that `offsetReset: "latest"` has found.
+    parts.commits.metadataOf = (partition) => this.#markOf(partition) ?? (partition.committed < 0 ? "" : undefined);
   }
 
   of(partition: Partition): Aligned | undefined {
@@ -81,17 +82,24 @@ export class Positions<Tx> {
 
   #markOf(partition: Partition): string | undefined {
     const aligned = this.of(partition);
-    return aligned && MARK + aligned.firstOffset;
+    return aligned && [MARK, uuidToText(partition.topic.id), aligned.firstOffset, aligned.nextOffset].join(" ");
+  }
+
+  /** Null unless the group's offset is ours. The way back of a mirror keeps the mark, but changes the topic and its offsets. */
+  async #readMark(
+    { topic, partition }: Partition,
+    signal: AbortSignal,
+  ): Promise<Record<"offset" | "firstOffset" | "nextOffset", number> | null> {
+    const [committed] = await this.#admin.fetchGroupOffsets(this.#parts.group, [{ topic: topic.name, partition }], { signal });
+    const [mark, topicId, first, next] = committed?.metadata.split(" ") ?? [];
+    if (committed === undefined || mark !== MARK || !isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
+    return { offset: committed.offset, firstOffset: Number(first), nextOffset: Number(next) };
   }
 
   /** A group that had no database continues where it is. If it had one, its offset is ahead of a database that has no row. */
   async #insert(partition: Partition, signal: AbortSignal): Promise<OffsetRow | undefined> {
-    const { group, client } = this.#parts;
-    const [committed] = await this.#admin.fetchGroupOffsets(group, [{ topic: partition.topic.name, partition: partition.partition }], {
-      signal,
-    });
-    const marked = committed?.metadata.startsWith(MARK) === true ? Number(committed.metadata.slice(MARK.length)) : undefined;
-    const offset = this.#aligned.get(partition)?.firstOffset ?? marked ?? partition.position;
+    const { client } = this.#parts;
+    const offset = (this.#aligned.get(partition) ?? (await this.#readMark(partition, signal)))?.firstOffset ?? partition.position;
     if (offset < 0) throw partition.failure;
     return await this.#inserts.run(() =>
       this.#sql.locking(client.cluster.host.clock, this.#timeoutMs, async (tx) => {
@@ -108,7 +116,7 @@ export class Positions<Tx> {
     const { table } = this.#rows;
     const cannot = `Cannot continue ${label} at offset ${nextOffset} for group "${group}"`;
     if (!isSameTopicId(topic.name, row.topicId, uuidToText(topic.id))) {
-      const fix = `To read the new topic, delete its rows for this group from ${table}`;
+      const fix = `To continue at the group's offsets, or without any where offsetReset says, delete the topic's rows for this group from ${table}`;
       throw new SqlError("TOPIC_RECREATED", `${cannot}: the topic was deleted and created again, or this is another cluster. ${fix}`);
     }
     const [start, end] = await Promise.all([
@@ -120,7 +128,9 @@ export class Positions<Tx> {
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
     }
-    if (nextOffset < start) {
+    // The group's offset also passes the transaction markers that follow the last record.
+    const mark = nextOffset < start ? await this.#readMark(partition, signal) : null;
+    if (nextOffset < start && !(mark?.nextOffset === nextOffset && mark.offset >= start)) {
       const lost = `${cannot}: the records before offset ${start} are deleted`;
       if (settings.offsetReset === "none")
         throw new SqlError("DATABASE_BEHIND", `${lost}, and offsetReset is none. Set next_offset in ${table} to skip them`);

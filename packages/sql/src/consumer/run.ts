@@ -9,12 +9,12 @@ import {
   type RawRecord,
 } from "@ottla/client/internal";
 import { assert, DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
-import { deadline, delay, forwardAbort, isThenable, onAbort } from "@ottla/runtime";
+import { deadline, delay, forwardAbort, onAbort } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
 import { Outage } from "../outage.ts";
 import { Sender } from "../outbox/sender.ts";
 import type { Executor } from "../sql/executor.ts";
-import { describe, isTransient } from "../sql/failures.ts";
+import { describe, isSchemaError, isTransient } from "../sql/failures.ts";
 import { positionAfter } from "./history.ts";
 import { Positions } from "./positions.ts";
 import type { Batch, RunSettings } from "./settings.ts";
@@ -105,7 +105,7 @@ export class DatabaseRun<Tx> {
         const outcome = await (batch === undefined ? this.#processUndecodable() : this.#process(batch));
         if (outcome.kind === "committed") delivery.markProcessed();
         else delivery.undo();
-        if (outcome.kind === "moved") break;
+        if (outcome.kind === "unaligned") break;
         // With an embedded database nothing above lets the event loop turn, and heartbeats would stop.
         await new Promise<void>((resolve) => client.cluster.host.clock.soon(resolve));
       }
@@ -130,7 +130,7 @@ export class DatabaseRun<Tx> {
       if (outcome.kind !== "rejected" || raw.length > 1 || signal.aborted || partition.openBatch.redeliverFrom !== null) return outcome;
       const { error } = outcome;
       if (attempt >= retry.attempts || isUnrecoverable(error)) {
-        if (deadLetterTopic === null) throw error;
+        if (deadLetterTopic === null || isSchemaError(error)) throw error;
         return await this.#giveUp(deadLetterTopic, error, attempt);
       }
       const fields = { topic: batch.topic, partition: batch.partition, offset: raw[0]?.offset, error: describe(error) };
@@ -155,8 +155,7 @@ export class DatabaseRun<Tx> {
     } else {
       const untilMs = clock.monotonicMs() + MAX_FILL_MS;
       for (const record of batch.records) {
-        const pending = callback(record, tx);
-        if (isThenable(pending)) await pending;
+        await callback(record, tx);
         until = record.offset + 1;
         if (partition.stopped || clock.monotonicMs() >= untilMs) break;
       }
@@ -167,7 +166,7 @@ export class DatabaseRun<Tx> {
 
   async #processUndecodable(): Promise<Outcome> {
     const isDelivered = await this.#delivery.handleBadRecord(undefined);
-    if (!isDelivered || this.#positions.of(this.#delivery.inProgress.partition) === undefined) return { kind: "moved" };
+    if (!isDelivered || this.#positions.of(this.#delivery.inProgress.partition) === undefined) return { kind: "unaligned" };
     const policy = this.#settings.onDecodeError;
     if (policy === "stop") throw this.#decodeError;
     return await this.#giveUp(policy === "skip" ? null : policy.deadLetterTopic, this.#decodeError, 0);
@@ -198,11 +197,11 @@ export class DatabaseRun<Tx> {
     return outcome;
   }
 
-  /** A failure of the database counts as `moved`, because only the stored offset can tell whether the transaction was committed. */
+  /** A failure of the database counts as `unaligned`, because only the stored offset can tell whether the transaction was committed. */
   async #transact(recordCount: number, work: Work<Tx>): Promise<Outcome> {
     const { partition } = this.#delivery.inProgress;
     const aligned = this.#positions.of(partition);
-    if (aligned === undefined) return { kind: "moved" };
+    if (aligned === undefined) return { kind: "unaligned" };
     const limit = this.#limitOf(partition);
     this.#limits.set(partition, Math.ceil(recordCount / 2));
     try {
@@ -216,7 +215,7 @@ export class DatabaseRun<Tx> {
       return outcome;
     } catch (error) {
       await this.#backOff(error);
-      return { kind: "moved" };
+      return { kind: "unaligned" };
     }
   }
 

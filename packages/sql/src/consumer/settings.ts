@@ -2,6 +2,7 @@ import { type ConsumerBatch, type DatabaseRunOptions, type OnDecodeError, Option
 import { type ConsumerParts, rejectUnknownOptions, type RetrySettings, retrySettings, wholeNumberOption } from "@ottla/client/internal";
 import { legalName } from "../outbox/sender.ts";
 import { DEFAULT_TIMEOUT_MS } from "../sql/executor.ts";
+import { runReturned } from "../sql/lending.ts";
 
 const MAX_GROUP_LENGTH = 255;
 
@@ -42,9 +43,10 @@ export function runSettings<R, Tx>(
       `Cannot store offsets of group "${group}": its name may have ${MAX_GROUP_LENGTH} characters, and no space at the end`,
     );
   const deadLetterTopic = options.deadLetterTopic === undefined ? null : legalName(options.deadLetterTopic);
+  const untraced: RunSettings<Tx>["callback"] = (next, tx) => runReturned(callback(next, tx));
   return {
     each: eachRecord === undefined ? "batch" : "record",
-    callback: telemetry === null ? callback : (next, tx) => telemetry.process(next, { group }, () => callback(next, tx)),
+    callback: telemetry === null ? untraced : (next, tx) => telemetry.process(next, { group }, () => untraced(next, tx)),
     retry: retrySettings(options.retry, 1),
     deadLetterTopic,
     onDecodeError: settings.onDecodeError ?? (deadLetterTopic === null ? "stop" : { deadLetterTopic }),

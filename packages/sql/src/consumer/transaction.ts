@@ -5,10 +5,10 @@ import type { Executor } from "../sql/executor.ts";
 import { describe, isCausedByWrites, isTransient } from "../sql/failures.ts";
 import { OffsetRows, type Position } from "./offset-rows.ts";
 
-/** `moved`: the database has another offset. `rejected`: rolled back, and the records are at fault. */
+/** `unaligned`: the database may have another offset. `rejected`: rolled back, and the records are at fault. */
 export type Outcome =
   | { readonly kind: "committed"; readonly nextOffset: number }
-  | { readonly kind: "moved" }
+  | { readonly kind: "unaligned" }
   | { readonly kind: "rejected"; readonly error: unknown };
 
 /** Resolves with the position after its records; null if it has processed none. */
@@ -31,20 +31,21 @@ export async function transact<Tx>(
   const hasClaim = async (tx: Tx): Promise<boolean> => (await rows.read(tx, partition))?.claim === claim;
   // Not taken from the rejection, which a driver may replace by that of its ROLLBACK.
   const verdict: { rejection?: Outcome; isWorkDone?: true } = {};
-  const runWork: Work<Tx> = async (tx) => {
+  const runWork = async (tx: Tx, expired: AbortSignal): Promise<Position | null> => {
     try {
-      return await sql.withSends(tx, () => work(tx));
+      return await sql.runCallback(tx, work, expired);
     } catch (error) {
+      expired.throwIfAborted();
       // No list of codes covers every lost connection, and a good record must not become a dead letter. So ask the connection.
-      const isOpen = await hasClaim(tx).then((has) => has || sql.adapter.dialect === "sqlite", isCausedByWrites);
+      const isOpen = await hasClaim(tx).then((has) => has || sql.syntax.isEmbedded, isCausedByWrites);
       if (isOpen && !isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
       throw error;
     }
   };
   try {
-    return await sql.locking(clock, timeoutMs, async (tx): Promise<Outcome> => {
-      if ((await rows.lock(tx, partition, claim))?.nextOffset !== nextOffset) return { kind: "moved" };
-      const position = await runWork(tx);
+    return await sql.locking(clock, timeoutMs, async (tx, expired): Promise<Outcome> => {
+      if ((await rows.lock(tx, partition, claim))?.nextOffset !== nextOffset) return { kind: "unaligned" };
+      const position = await runWork(tx, expired);
       verdict.isWorkDone = true;
       if (!sql.syntax.failsAfterError && !(await hasClaim(tx))) throw endedError(sql, partition);
       // Last, because in Postgres this fails after a swallowed error, whereas COMMIT would roll back silently.
@@ -62,7 +63,5 @@ export async function transact<Tx>(
 /** In SQLite nothing keeps the statements after a rollback from being committed, so a retry would repeat them. */
 function endedError<Tx>(sql: Executor<Tx>, { label }: Partition): Error {
   const text = `The transaction for ${label} was rolled back, but the callback has caught the error and continued`;
-  return sql.adapter.dialect === "sqlite"
-    ? new SqlError("INVALID_STATE", `${text}. Undo its later writes before you restart`)
-    : new Error(text);
+  return sql.syntax.isEmbedded ? new SqlError("INVALID_STATE", `${text}. Undo its later writes before you restart`) : new Error(text);
 }

@@ -29,6 +29,7 @@ export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, 
     try {
       const name = await abortable(readName(parts), signal);
       await createTopic(parts.ottla, name, signal);
+      if (!hasStarted) await checkCompaction(parts.ottla, name, signal);
       hasStarted = true;
       return await standForElection(parts, { name, monitor, outage }, signal);
     } catch (error) {
@@ -70,7 +71,7 @@ async function standForElection<Tx>(
     group: name,
     topics: [name],
     autoCommit: false,
-    ...(traits.hasClassicGroups ? { sessionTimeoutMs: settings.sessionTimeoutMs } : {}),
+    ...(traits.hasClassicGroups ? { sessionTimeoutMs: settings.transactionTimeoutMs } : {}),
     onAssigned(partitions) {
       if (!hasFirst(partitions) || ending.signal.aborted) return;
       const revoked = new AbortController();
@@ -97,7 +98,7 @@ async function standForElection<Tx>(
 
 async function readName<Tx>({ ottla, sql, settings }: RelayParts<Tx>): Promise<string> {
   for (;;) {
-    const row = await sql.locking(ottla.context.cluster.host.clock, settings.sessionTimeoutMs, async (tx) => {
+    const row = await sql.locking(ottla.context.cluster.host.clock, settings.transactionTimeoutMs, async (tx) => {
       const found = await readRelayRow(sql, tx);
       if (found === undefined) await sql.query(tx, () => sql.tables.insertRelay);
       return found;
@@ -114,6 +115,19 @@ async function createTopic(ottla: Ottla, name: string, signal: AbortSignal): Pro
     if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
     await admin.createTopic({ name, partitions: 1, configs: { "cleanup.policy": "compact" } }, { ifNotExists: true, signal });
   });
+}
+
+async function checkCompaction(ottla: Ottla, topic: string, signal: AbortSignal): Promise<void> {
+  // The relay needs no permission for this.
+  const [described] = await ottla
+    .admin()
+    .describeConfigs([{ topic }], { names: ["cleanup.policy"], signal })
+    .catch(() => []);
+  if (described?.configs.some(({ value }) => value !== "compact") === true)
+    ottla.context.cluster.logger.error(
+      { topic },
+      `set cleanup.policy=compact for topic "${topic}": the outbox stops if retention deletes its last record`,
+    );
 }
 
 function isPermanent(error: unknown): boolean {

@@ -10,7 +10,7 @@ import { rejectUnknownOptions, wholeNumberOption } from "@ottla/client/internal"
 import type { Database } from "../database.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { runRelay } from "./election.ts";
-import { OutboxRows, type OutboxStatus } from "./rows.ts";
+import { BATCH_ROWS, OutboxRows, type OutboxStatus } from "./rows.ts";
 import { type AnyRecord, type AnyTopic, Sender } from "./sender.ts";
 
 export interface OutboxOptions {
@@ -23,7 +23,7 @@ export interface RelayOptions extends Pick<ProducerOptions, "compression" | "par
   /** How often an idle relay looks for the rows of other processes. 250 ms by default. */
   readonly pollIntervalMs?: number;
   /** The time limit of the relay's transactions, and on Kafka of its session: what a frozen relay holds up. 10 000 ms by default. */
-  readonly sessionTimeoutMs?: number;
+  readonly transactionTimeoutMs?: number;
 }
 
 /** Create one for each database, and share it.
@@ -75,14 +75,18 @@ export class Outbox<Tx> {
    * @throws SqlError; the error of a database or cluster that cannot be reached at the start, or that denies access
    */
   async run(options: RelayOptions = {}): Promise<void> {
-    rejectUnknownOptions("outbox.run", options, ["signal", "pollIntervalMs", "sessionTimeoutMs", "compression", "partitioner"]);
-    const { signal, pollIntervalMs, sessionTimeoutMs, ...producer } = options;
+    rejectUnknownOptions("outbox.run", options, ["signal", "pollIntervalMs", "transactionTimeoutMs", "compression", "partitioner"]);
+    const { signal, pollIntervalMs, transactionTimeoutMs, ...producer } = options;
     const settings = {
       producer,
       pollIntervalMs: wholeNumberOption("pollIntervalMs", pollIntervalMs, 250, { min: 1, max: 60_000, unit: "ms" }),
-      sessionTimeoutMs: wholeNumberOption("sessionTimeoutMs", sessionTimeoutMs, 10_000, { min: 6_000, max: 300_000, unit: "ms" }),
+      transactionTimeoutMs: wholeNumberOption("transactionTimeoutMs", transactionTimeoutMs, 10_000, {
+        min: 6_000,
+        max: 300_000,
+        unit: "ms",
+      }),
     };
-    await runRelay({ ottla: this.#ottla, sql: this.#sql, settings }, this.#sender.monitor, signal);
+    await runRelay({ ottla: this.#ottla, sql: this.#sql, settings, limit: BATCH_ROWS }, this.#sender.monitor, signal);
   }
 
   status(): Promise<OutboxStatus> {

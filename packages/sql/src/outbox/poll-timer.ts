@@ -1,8 +1,10 @@
-import { type Clock, onAbort } from "@ottla/runtime";
+import { type Clock, delay, onAbort } from "@ottla/runtime";
 
 /** The first waits. A send in this process is usually committed within a moment, and rows of others tend to be followed by more. */
 const AFTER_SEND_MS = 1;
 const AFTER_ROWS_MS = 8;
+/** A batch costs about as much as a hundred rows. So after a smaller one that shows a steady load, the relay lets more rows gather. */
+const LINGER = { fromRows: 4, belowRows: 100, ms: 15 };
 
 /** Decides when the relay polls: immediately after any activity, and then after waits that double up to the interval. */
 export class PollTimer implements Disposable {
@@ -24,6 +26,7 @@ export class PollTimer implements Disposable {
   }
 
   async wait(rowsFound: number, signal: AbortSignal): Promise<void> {
+    if (rowsFound >= LINGER.fromRows && rowsFound < LINGER.belowRows) await delay(this.#clock, LINGER.ms);
     if (this.#hasSendSincePoll || signal.aborted) return;
     const waitMs = Math.min(this.#waitMs, this.#intervalMs);
     this.#waitMs = rowsFound > 0 ? AFTER_ROWS_MS : 2 * waitMs;

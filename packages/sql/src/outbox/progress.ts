@@ -105,11 +105,11 @@ function parseReceipt(topic: string, text: string): Receipt {
 
 export function disagreement(table: string, stored: RelayRow, receipt: Receipt): SqlError {
   const facts = `The outbox has stopped: ${table} is at batch ${stored.batch}, and topic "${stored.name}" at ${stored.batch === receipt.batch ? "another " : ""}batch ${receipt.batch}`;
-  const fix = `To accept that and send the waiting rows, run: delete from ${table}`;
+  const fix = `To accept that and send the waiting rows, run: update ${table} set batch = ${receipt.batch}, digest = '${receipt.digest}'`;
   if (receipt.batch < stored.batch) {
     const why = "The cluster is another one or was restored from a backup, so it lacks records that were sent; or that topic was deleted";
     return new SqlError("CLUSTER_BEHIND", `${facts}. ${why}. ${fix}`);
   }
   const why = "The database was restored from a backup, or a relay has run on a copy of it, so waiting rows may have been sent already";
-  return new SqlError("DATABASE_BEHIND", `${facts}. ${why}. ${fix}`);
+  return new SqlError("DATABASE_BEHIND", `${facts}. ${why}. If this is the copy, empty that table and the outbox. ${fix}`);
 }

@@ -4,9 +4,8 @@ import { abortable, type Clock, groupBy, messageOf } from "@ottla/runtime";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { PollTimer } from "./poll-timer.ts";
 import { disagreement, fence, type Progress, readRelayRow, receiptOf, receiptRecord, type RelayRow } from "./progress.ts";
-import { type OutboxRow, OutboxRows, recordOf } from "./rows.ts";
+import { BATCH_ROWS, type OutboxRow, OutboxRows, recordOf } from "./rows.ts";
 
-const BATCH_ROWS = 1_000;
 const DELIVERY_TIMEOUT_MS = 30_000;
 const TOPIC_ERRORS: readonly ErrorName[] = ["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED", "INVALID_TOPIC_EXCEPTION"];
 const RECORD_ERRORS: readonly ErrorName[] = [
@@ -22,7 +21,9 @@ const RECORD_ERRORS: readonly ErrorName[] = [
 export interface RelayParts<Tx> {
   readonly ottla: Ottla;
   readonly sql: Executor<Tx>;
-  readonly settings: { readonly producer: ProducerOptions; readonly pollIntervalMs: number; readonly sessionTimeoutMs: number };
+  /** The most rows of the next batch. Each failure halves it, which finds a rejected row, and a size that a slow link carries in time. */
+  limit: number;
+  readonly settings: { readonly producer: ProducerOptions; readonly pollIntervalMs: number; readonly transactionTimeoutMs: number };
 }
 
 /** The active relay, until its first failure. It never repeats a step: the next one finds out which step remains (ADR 0028). */
@@ -36,8 +37,6 @@ export class Relay<Tx> {
   readonly #producer: Producer;
   #progress: Progress = { batch: 0, digest: "" };
   #receiptOffset = -1;
-  /** A broker rejects a whole batch, so the row at fault is found by halving. */
-  #limit = BATCH_ROWS;
 
   constructor(parts: RelayParts<Tx>, name: string, signal: AbortSignal) {
     const { ottla, sql, settings } = parts;
@@ -48,7 +47,7 @@ export class Relay<Tx> {
     this.#clock = clock;
     this.#rows = new OutboxRows(sql);
     this.#claim = uuidFromBytes(random.uuid());
-    const timeouts = { transactionTimeoutMs: settings.sessionTimeoutMs, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS };
+    const timeouts = { transactionTimeoutMs: settings.transactionTimeoutMs, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS };
     this.#producer = ottla.producer({ ...settings.producer, ...timeouts, transactionalId: name, lingerMs: 0 });
   }
 
@@ -88,14 +87,17 @@ export class Relay<Tx> {
 
   #poll(): Promise<OutboxRow[]> {
     return this.#parts.sql.timed(this.#clock, DEFAULT_TIMEOUT_MS, async (tx) => {
-      const rows = await this.#rows.next(tx, this.#limit);
+      const rows = await this.#rows.next(tx, this.#parts.limit);
       if (rows.length > 0) await this.#requireClaim(tx, this.#progress);
       return rows;
     });
   }
 
   async #relay(rows: readonly OutboxRow[]): Promise<void> {
+    const blocked = rows.filter(({ isBlocked }) => isBlocked);
+    if (blocked.length > 0) return await this.#park(blocked, "An earlier row with this key is parked");
     const receipt = receiptOf(this.#progress, rows);
+    const slowAtMs = this.#clock.monotonicMs() + this.#parts.settings.transactionTimeoutMs / 4;
     try {
       this.#receiptOffset = await this.#producer.transaction(
         async (tx) => {
@@ -108,9 +110,10 @@ export class Relay<Tx> {
         { signal: this.#signal },
       );
     } catch (error) {
+      this.#parts.limit = Math.ceil(rows.length / 2);
       return await this.#onRejected(rows, error);
     }
-    this.#limit = Math.min(2 * this.#limit, BATCH_ROWS);
+    if (this.#clock.monotonicMs() < slowAtMs) this.#parts.limit = Math.min(2 * this.#parts.limit, BATCH_ROWS);
     await this.#delete(rows, receipt);
   }
 
@@ -123,19 +126,21 @@ export class Relay<Tx> {
     if (!wasEdited && ofTopic.length === 0 && !(rejected !== null && RECORD_ERRORS.includes(rejected.error))) throw error;
     // Otherwise one row may name a partition that does not exist.
     const isWholeTopic = ofTopic.length > 0 && ofTopic.every((row) => recordOf(row).partition === undefined);
-    if (!isWholeTopic && rows.length > 1) {
-      this.#limit = Math.ceil(rows.length / 2);
-      return;
-    }
+    if (!isWholeTopic && rows.length > 1) return;
     const parked = isWholeTopic ? ofTopic : rows;
-    await this.#locking(async (tx) => {
-      await this.#requireClaim(tx, this.#progress);
-      await this.#rows.park(tx, parked, messageOf(error));
-    });
+    await this.#park(parked, messageOf(error));
+    if (isWholeTopic) this.#parts.limit = BATCH_ROWS;
     ottla.context.cluster.logger.error(
       { rows: parked.length, firstId: String(parked[0]?.id) },
-      `rows of ${sql.tables.outbox} are parked until you call outbox.retryParked(), and later rows with their keys wait: ${messageOf(error)}`,
+      `rows of ${sql.tables.outbox} are parked until you call outbox.retryParked(), as are later rows with their keys: ${messageOf(error)}`,
     );
+  }
+
+  #park(rows: readonly OutboxRow[], why: string): Promise<void> {
+    return this.#locking(async (tx) => {
+      await this.#requireClaim(tx, this.#progress);
+      await this.#rows.park(tx, rows, why);
+    });
   }
 
   async #delete(rows: readonly OutboxRow[], next: Progress): Promise<void> {
@@ -162,6 +167,6 @@ export class Relay<Tx> {
   }
 
   #locking<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
-    return this.#parts.sql.locking(this.#clock, this.#parts.settings.sessionTimeoutMs, work);
+    return this.#parts.sql.locking(this.#clock, this.#parts.settings.transactionTimeoutMs, work);
   }
 }

@@ -5,13 +5,16 @@ import { asBuffer, hashOf } from "@ottla/runtime";
 import type { Value } from "../sql/adapter.ts";
 import { type Bind, type Executor, textOf } from "../sql/executor.ts";
 
-const BATCH_BYTES = 8 * 1024 * 1024;
+export const BATCH_ROWS = 1_000;
+/** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
+const SMALL_ROW_BYTES = 8 * 1024;
+const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
 const MAX_ERROR_LENGTH = 1_000;
 
 export interface OutboxStatus {
   /** The rows that are not sent yet, without the parked ones. */
   readonly waiting: number;
-  /** The rows that the cluster has rejected. */
+  /** The rows that the cluster has rejected, and later ones with their keys. */
   readonly parked: number;
   /** Of the oldest waiting row; 0 if there is none. */
   readonly oldestAgeMs: number;
@@ -24,6 +27,20 @@ export interface OutboxRow {
   readonly value: Uint8Array | null;
   readonly details: string;
   readonly createdMs: number;
+  readonly bytes: number;
+  /** Whether another row with its topic and key is parked. */
+  readonly isBlocked: boolean;
+}
+
+interface Selected {
+  readonly number: string;
+  readonly topic: Value;
+  readonly created: string;
+  readonly size: unknown;
+  readonly k: Uint8Array | null;
+  readonly v: Uint8Array | null;
+  readonly details: Value | null;
+  readonly blocked: unknown;
 }
 
 interface Details {
@@ -63,34 +80,57 @@ export class OutboxRows<Tx> {
     );
   }
 
-  /** The oldest rows that can be sent. It never starts after an earlier batch, because ids are not in the order of commits. */
-  next(tx: Tx, limit: number): Promise<OutboxRow[]> {
-    const table = this.#table;
-    const isDue = `o.parked <> 1 and not exists (select 1 from ${table} p where p.parked = 1 and p.key_hash = o.key_hash)`;
-    const sizes = `select o.id, o.size_bytes from ${table} o where ${isDue} order by o.id limit ${limit}`;
-    const sums = `select id, sum(size_bytes) over (order by id) - size_bytes as earlier from (${sizes}) sizes`;
-    return this.#select(tx, `${isDue} and o.id <= (select max(id) from (${sums}) sums where earlier < ${BATCH_BYTES})`, limit);
+  /** The oldest rows that are not parked. It never starts after an earlier batch, because ids are not in the order of commits. */
+  async next(tx: Tx, limit: number): Promise<OutboxRow[]> {
+    // With "= 0", Postgres expects few rows in a table without statistics, and sorts the whole backlog.
+    const rows = await this.#select(
+      tx,
+      `o.parked <> 1 order by o.id limit ${limit}`,
+      (column) => `case when size_bytes <= ${SMALL_ROW_BYTES} then ${column} end`,
+    );
+    if (rows.every(({ bytes }) => bytes <= SMALL_ROW_BYTES)) return rows;
+    let total = 0;
+    const fitting = rows.filter(({ bytes }, at) => (total += bytes) <= BATCH_BYTES || at === 0);
+    // The first answer counts: rows that were unparked since are not in this batch.
+    const blocked = new Set(fitting.flatMap(({ id, isBlocked }) => (isBlocked ? [id] : [])));
+    return (
+      await this.byIds(
+        tx,
+        fitting.map(({ id }) => id),
+      )
+    ).map((row) => ({ ...row, isBlocked: blocked.has(row.id) }));
   }
 
   byIds(tx: Tx, ids: readonly bigint[]): Promise<OutboxRow[]> {
-    return this.#select(tx, `o.id in (${ids.join(", ")})`, ids.length);
+    return this.#select(tx, `o.id in (${ids.join(", ")}) order by o.id`, (column) => column);
   }
 
   async delete(tx: Tx, rows: readonly OutboxRow[]): Promise<void> {
     // After a failover of the database, a newer row may have one of the ids.
     const newestMs = Math.max(...rows.map(({ createdMs }) => createdMs));
     const ids = rows.map(({ id }) => id).join(", ");
-    await this.#sql.query(tx, () => `delete from ${this.#table} where id in (${ids}) and created_ms <= ${newestMs}`);
+    await this.#sql.query(tx, () => `${this.#sql.syntax.deleteByIds(this.#table)} where id in (${ids}) and created_ms <= ${newestMs}`);
   }
 
   async park(tx: Tx, rows: readonly OutboxRow[], error: string): Promise<void> {
     const ids = rows.map(({ id }) => id).join(", ");
     const text = asciiJson(error.slice(0, MAX_ERROR_LENGTH)).slice(1, -1).replaceAll('\\"', '"');
-    await this.#sql.query(tx, (bind) => `update ${this.#table} set parked = 1, error = ${bind(text)} where id in (${ids})`);
+    await this.#sql.query(
+      tx,
+      (bind) => `${this.#sql.syntax.updateByIds(this.#table)} set parked = 1, error = ${bind(text)} where id in (${ids})`,
+    );
   }
 
   async unpark(tx: Tx): Promise<void> {
-    await this.#sql.query(tx, () => `update ${this.#table} set parked = 0, error = null where parked = 1`);
+    const { toText, updateByIds } = this.#sql.syntax;
+    const parked = await this.#sql.query<{ number: string }>(
+      tx,
+      () => `select ${toText("id")} as number from ${this.#table} where parked = 1`,
+    );
+    for (let from = 0; from < parked.length; from += BATCH_ROWS) {
+      const ids = parked.slice(from, from + BATCH_ROWS).map(({ number }) => BigInt(number));
+      await this.#sql.query(tx, () => `${updateByIds(this.#table)} set parked = 0, error = null where id in (${ids.join(", ")})`);
+    }
   }
 
   async status(tx: Tx, nowMs: number): Promise<OutboxStatus> {
@@ -108,21 +148,23 @@ export class OutboxRows<Tx> {
     };
   }
 
-  async #select(tx: Tx, condition: string, limit: number): Promise<OutboxRow[]> {
+  async #select(tx: Tx, clauses: string, content: (column: string) => string): Promise<OutboxRow[]> {
     const { toText } = this.#sql.syntax;
-    const columns = `${toText("o.id")} as number, topic, record_key as k, record_value as v, details, ${toText("created_ms")} as created`;
-    type Selected = Record<"number" | "created", string> & Record<"topic" | "details", Value> & Record<"k" | "v", Uint8Array | null>;
-    const rows = await this.#sql.query<Selected>(
-      tx,
-      () => `select ${columns} from ${this.#table} o where ${condition} order by o.id limit ${limit}`,
-    );
-    return rows.map(({ number, topic, k, v, details, created }) => ({
+    const columns = [
+      `${toText("o.id")} as number, topic, ${toText("created_ms")} as created, size_bytes as size`,
+      `${content("record_key")} as k, ${content("record_value")} as v, ${content("details")} as details`,
+      `case when o.key_hash is not null then (select 1 from ${this.#table} p where p.parked = 1 and p.key_hash = o.key_hash limit 1) end as blocked`,
+    ];
+    const rows = await this.#sql.query<Selected>(tx, () => `select ${columns.join(", ")} from ${this.#table} o where ${clauses}`);
+    return rows.map(({ number, topic, k, v, details, created, size, blocked }) => ({
       id: BigInt(number),
       topic: textOf(topic),
       key: k,
       value: v,
-      details: textOf(details),
+      details: textOf(details ?? ""),
       createdMs: Number(created),
+      bytes: Number(size),
+      isBlocked: Boolean(blocked),
     }));
   }
 }

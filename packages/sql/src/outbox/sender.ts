@@ -9,8 +9,9 @@ import {
   topicName,
   withHeaders,
 } from "@ottla/client/internal";
-import { deadline } from "@ottla/runtime";
+import { deadline, messageOf } from "@ottla/runtime";
 import type { Executor } from "../sql/executor.ts";
+import { originalOf } from "../sql/lending.ts";
 import { Monitor } from "./monitor.ts";
 import { type NewRow, OutboxRows } from "./rows.ts";
 
@@ -38,7 +39,8 @@ export class Sender<Tx> {
   }
 
   /** Throws for a wrong `tx` instead of rejecting, so that a synchronous transaction of better-sqlite3 is rolled back. */
-  send(tx: Tx, topic: AnyTopic, records: readonly AnyRecord[]): Promise<void> {
+  send(given: Tx, topic: AnyTopic, records: readonly AnyRecord[]): Promise<void> {
+    const tx = originalOf(given);
     if (Object(tx) !== tx || records.includes(undefined as never) || this.#sql.adapter.isTransaction?.(tx) === false) {
       const fix = "pass it first, as in database.transaction((tx) => outbox.send(tx, topic, record))";
       throw new OptionError("tx", `Cannot send to the outbox without an open transaction: ${fix}`);
@@ -80,6 +82,9 @@ export class Sender<Tx> {
         [record.pending?.key, record.pending?.value].map(async (step) => step && Buffer.from(await topicCodecs.run(step, topic, signal))),
       );
       return completeRecord(topic, record, key, value);
+    } catch (cause) {
+      // By this code a consumer knows that its record is not at fault.
+      throw signal.aborted ? Object.assign(new Error(messageOf(cause), { cause }), { code: "REGISTRY_TIMEOUT" }) : cause;
     } finally {
       cancel();
     }

@@ -1,4 +1,4 @@
-// Everything in which the databases differ.
+// How the databases differ, apart from creating tables.
 import type { Dialect } from "./adapter.ts";
 
 export interface Syntax {
@@ -13,11 +13,18 @@ export interface Syntax {
   unlessPresent(keyColumn: string): string;
   /** Otherwise an error may end the transaction unnoticed, and later statements succeed. */
   readonly failsAfterError: boolean;
+  /** A callback may then write with statements that it has prepared on the same connection, so it cannot be cut off from the database. */
+  readonly isEmbedded: boolean;
+  /** Begin statements on rows that are listed by id. */
+  updateByIds(table: string): string;
+  deleteByIds(table: string): string;
   /** Statements around the work of a transaction that takes our locks. With them the server ends that of a frozen process. */
   guard(timeoutMs: number): Partial<Record<"begin" | "commit" | "rollback", readonly string[]>>;
 }
 
 const RESTORE_SESSION = "set autocommit = @ottla_autocommit, session wait_timeout = @ottla_wait";
+
+const BY_IDS = { updateByIds: (table: string) => `update ${table}`, deleteByIds: (table: string) => `delete from ${table}` };
 
 export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
   postgres: {
@@ -30,7 +37,16 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     randomHex: "left(md5(gen_random_uuid()::text), 16)",
     unlessPresent: () => "on conflict do nothing",
     failsAfterError: true,
-    guard: (timeoutMs) => ({ begin: [`set local idle_in_transaction_session_timeout = ${timeoutMs}`] }),
+    isEmbedded: false,
+    ...BY_IDS,
+    // Not in PGlite, where such a timeout blocks the whole process.
+    guard: (timeoutMs) => ({
+      begin: [
+        `select set_config('idle_in_transaction_session_timeout', '${timeoutMs}', true) as idle,
+          set_config('lock_timeout', coalesce(nullif(current_setting('lock_timeout'), '0'), '${timeoutMs}'), true) as locks
+          where version() not ilike '%emscripten%'`,
+      ],
+    }),
   },
   mysql: {
     quote: "`",
@@ -43,6 +59,10 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     randomHex: "left(sha2(uuid(), 256), 16)",
     unlessPresent: (keyColumn) => `on duplicate key update ${keyColumn} = ${keyColumn}`,
     failsAfterError: false,
+    isEmbedded: false,
+    // A small table would be scanned, which waits for the rows of every open transaction.
+    updateByIds: (table) => `update ${table} force index (primary)`,
+    deleteByIds: (table) => `delete ${table} from ${table} force index (primary)`,
     // A deadlock ends the transaction. With autocommit, each statement that the callback has queued by then would be committed alone.
     guard: (timeoutMs) => ({
       begin: [
@@ -62,6 +82,8 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     randomHex: "lower(hex(randomblob(8)))",
     unlessPresent: () => "on conflict do nothing",
     failsAfterError: false,
+    isEmbedded: true,
+    ...BY_IDS,
     guard: () => ({}),
   },
 };

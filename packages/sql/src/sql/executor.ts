@@ -3,9 +3,12 @@ import { SqlError } from "../errors.ts";
 import { type Adapter, hasRows, type Value } from "./adapter.ts";
 import { SYNTAX, type Syntax } from "./dialects.ts";
 import { describe, isMissingTable } from "./failures.ts";
+import { lend, runReturned } from "./lending.ts";
 import { type TableOptions, Tables } from "./tables.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
+/** Lets a living process roll back before the server closes its connection. */
+const SERVER_GRACE_MS = 1_000;
 
 /** Adds a value to a statement, and returns its placeholder. */
 export type Bind = (value: Value | number | bigint | null) => string;
@@ -47,29 +50,41 @@ export class Executor<Tx> {
     }
   }
 
-  async transaction<T>(work: (tx: Tx) => T | PromiseLike<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
+  async transaction<T>(work: (tx: Tx) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
     let hasSent = false;
-    // In an object, because postgres.js takes a returned array for queries.
-    const { result } = await this.adapter.transaction(async (tx) => {
-      this.#sends.set(tx, null);
-      try {
-        return { result: await this.withSends(tx, () => work(tx)) };
-      } finally {
-        hasSent = this.#sends.get(tx) !== null;
-        this.#sends.delete(tx);
-      }
-    }, timeoutMs);
-    if (hasSent) this.#notify();
-    return result;
+    let forget = (): void => {};
+    try {
+      // In an object, because postgres.js takes a returned array for queries.
+      const { result } = await this.adapter.transaction(async (tx) => {
+        this.#sends.set(tx, null);
+        forget = () => {
+          forget = () => {};
+          hasSent = this.#sends.get(tx) !== null;
+          this.#sends.delete(tx);
+        };
+        return { result: await work(tx).finally(() => forget()) };
+      }, timeoutMs);
+      if (hasSent) this.#notify();
+      return result;
+    } finally {
+      // postgres.js rejects as soon as it loses the connection, while the work continues.
+      forget();
+    }
   }
 
-  /** Waits for the sends that the work has not awaited, also if it fails: they must not reach the connection after the transaction. */
-  async withSends<T>(tx: Tx, work: () => T | PromiseLike<T>): Promise<T> {
+  /** Runs the application's code within a transaction of ours, and waits for the sends that it has not awaited.
+   * @param expired ends the wait for the code, so that one that hangs keeps no connection */
+  async runCallback<T>(tx: Tx, callback: (tx: Tx) => T | PromiseLike<T>, expired?: AbortSignal): Promise<T> {
+    let isOver = false;
+    const lent = lend(tx, () => isOver || !this.#sends.has(tx));
     try {
-      const result = await work();
+      const result = await abortable(runReturned(callback(lent)), this.syntax.isEmbedded ? undefined : expired);
+      isOver = true;
+      if (!this.#sends.has(tx)) throw new Error("The transaction has lost its connection");
       await this.#sends.get(tx);
       return result;
     } finally {
+      isOver = true;
       await this.#sends.get(tx)?.catch(() => {});
     }
   }
@@ -84,10 +99,7 @@ export class Executor<Tx> {
     return sent;
   }
 
-  /**
-   * A transaction that the caller stops waiting for at the timeout. It is rolled back only when its work has ended, because a driver would
-   * commit the work's remaining statements one by one.
-   */
+  /** A transaction that the caller stops waiting for at the timeout. Its work is not interrupted. */
   async timed<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
     const { signal, cancel } = deadline(clock, timeoutMs, "The database's transaction");
     const begun = this.transaction((tx) => {
@@ -98,15 +110,15 @@ export class Executor<Tx> {
   }
 
   /** {@link timed}, for a transaction that takes locks for which other processes may wait. */
-  locking<T>(clock: Clock, timeoutMs: number, work: (tx: Tx) => Promise<T>): Promise<T> {
-    const { begin, commit, rollback } = this.syntax.guard(timeoutMs);
+  locking<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
+    const { begin, commit, rollback } = this.syntax.guard(timeoutMs + SERVER_GRACE_MS);
     return this.timed(clock, timeoutMs, async (tx, expired) => {
       const run = async (statements: readonly string[] = []): Promise<void> => {
         for (const sql of statements) await this.adapter.query(tx, sql, []);
       };
       await run(begin);
       try {
-        const result = await work(tx);
+        const result = await work(tx, expired);
         expired.throwIfAborted();
         await run(commit);
         return result;

@@ -3,8 +3,9 @@ import { messageOf } from "@ottla/runtime";
 
 const MAX_CAUSES = 8;
 
-/** Deadlocks, serialization failures, busy locks, and a server that is full, read-only or shutting down. */
-const TRANSIENT = /^(40...|55P03|53...|57P0.|25006|1021|1020|1053|1114|1205|1213|1290|1836|P2034|SQLITE_(BUSY|LOCKED|FULL|IOERR).*)$/;
+/** Deadlocks, serialization failures, timeouts, and a server that is full, read-only or shutting down. */
+const TRANSIENT =
+  /^(40...|55P03|53...|57...|25006|25P0[34]|1317|1969|3024|REGISTRY_TIMEOUT|1021|1020|1053|1114|1205|1213|1290|1836|P2034|SQLITE_(BUSY|LOCKED|FULL|IOERR).*)$/;
 /** What a deferred constraint or trigger raises, and a statement after an error that the callback has swallowed. */
 const CAUSED_BY_WRITES = /^(2[23]...|P0...|25P02|P200[234]|SQLITE_CONSTRAINT.*)$/;
 /** node:sqlite has only the numbers. */
@@ -19,14 +20,21 @@ interface DriverError {
   readonly cause?: unknown;
 }
 
-export const isTransient = (error: unknown): boolean => hasCode(error, TRANSIENT);
+export const isTransient = (error: unknown): boolean => hasCode(error, TRANSIENT) || describe(error) === "Query read timeout";
 export const isCausedByWrites = (error: unknown): boolean => hasCode(error, CAUSED_BY_WRITES);
 
 export function isMissingTable(error: unknown): boolean {
   return hasCode(error, /^(42P01|1146)$/) || describe(error).includes("no such table");
 }
 
-/** The innermost message. Drizzle's own has the whole statement with its values, and not the reason. */
+/** A missing table, column or privilege, which every record would meet. */
+export function isSchemaError(error: unknown): boolean {
+  return (
+    isMissingTable(error) || hasCode(error, /^(42703|42501|1054|1142|P202[12])$/) || /no such column|has no column/.test(describe(error))
+  );
+}
+
+/** The error's message, or that of its cause if it is Drizzle's, which has the whole statement with its values, and not the reason. */
 export function describe(error: unknown): string {
   return messageOf(causesOf(error).find((each) => each instanceof Error && !("params" in each && each.cause)) ?? error);
 }

@@ -50,7 +50,8 @@ async function untilConsumersFollow(cluster: BrokerCluster): Promise<void> {
 export async function removeData({ ottla, fetched, clients }: BrokerCluster): Promise<void> {
   const admin = ottla.admin();
   const [topics, groups] = await Promise.all([admin.describeTopics(), admin.listGroups(), abortTransactions(admin)]);
-  const others = await deleteStoppedApplications(ottla, topics, groups);
+  // The relay of `@ottla/sql` would take a missing receipt for lost records.
+  const others = (await deleteStoppedApplications(ottla, topics, groups)).filter(({ name }) => !name.startsWith("ottla-outbox-"));
   const [kept] = await Promise.all([deleteUnusedGroups(admin, groups, clients), emptyTopics(admin, others)]);
   fetched.forgetOffsets(await memberClientIds(admin, kept));
 }

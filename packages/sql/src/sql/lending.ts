@@ -1,0 +1,61 @@
+// Guards against the two ways in which a callback's queries miss their transaction: they run too late, or never.
+import { isThenable } from "@ottla/runtime";
+import { SqlError } from "../errors.ts";
+
+const loans = new WeakMap<object, { readonly original: unknown; readonly isOver: () => boolean }>();
+
+/**
+ * Returns a stand-in for `tx` whose methods throw once the callback is over, as do those of the query builders that it returns. After the
+ * first failure in a `Promise.all` the other branches go on, and several drivers would commit their statements one by one.
+ */
+export function lend<T>(tx: T, isOver: () => boolean): T {
+  const handler: ProxyHandler<object> = {
+    get(target, key) {
+      const value: unknown = Reflect.get(target, key);
+      // A proxy must not replace a frozen property.
+      const isMethod =
+        typeof value === "function" && key !== "constructor" && Reflect.getOwnPropertyDescriptor(target, key)?.writable !== false;
+      return isMethod ? new Proxy(value, handler) : value;
+    },
+    apply(target: () => unknown, self: unknown, args: unknown[]) {
+      if (isOver()) throw endedError();
+      const result: unknown = Reflect.apply(target, originalOf(self), args.map(originalOf));
+      return mayRunQueries(result) ? wrap(result) : result;
+    },
+  };
+  const wrap = (original: object): object => {
+    const standIn = new Proxy(original, handler);
+    loans.set(standIn, { original, isOver });
+    return standIn;
+  };
+  return wrap(tx as object) as T;
+}
+
+/** @throws SqlError for a stand-in whose callback is over */
+export function originalOf<T>(value: T): T {
+  const loan = loans.get(value as object);
+  if (loan?.isOver() === true) throw endedError();
+  return loan === undefined ? value : (loan.original as T);
+}
+
+/** Instances of the driver's classes, as opposed to rows, bytes and promises. */
+function mayRunQueries(value: unknown): value is object {
+  if (typeof value !== "object" || value === null || Symbol.iterator in value || value instanceof Promise) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype !== null && Object.getPrototypeOf(prototype) !== null;
+}
+
+function endedError(): SqlError {
+  return new SqlError("INVALID_STATE", "Cannot use tx, or what was made from it: its callback has returned, failed or timed out");
+}
+
+/** The queries of most builders start only when they are awaited, so those in a returned array would be dropped.
+ * @throws SqlError for a query of Kysely, which cannot be awaited */
+export async function runReturned<T>(returned: T | PromiseLike<T>): Promise<T> {
+  const result = await returned;
+  const items: unknown[] = Array.isArray(result) ? result : [result];
+  const results = items.some(isThenable) ? await Promise.all(items) : null;
+  if ((results ?? items).some((item) => mayRunQueries(item) && "compile" in item && "execute" in item))
+    throw new SqlError("INVALID_STATE", "The callback has returned a query that was never run: end it with .execute()");
+  return (results ?? result) as T;
+}
