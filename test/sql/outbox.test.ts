@@ -211,3 +211,16 @@ test("a backlog passes a quota that is too low for a full batch", async () => {
   expect(await outbox.status()).toMatchObject({ waiting: 0, parked: 0 });
   expect(await w.values()).toHaveLength(40);
 });
+
+test("a retry right after the relay has seen a blocked row releases that too", async () => {
+  await send("a1", "a2");
+  await w.pglite.exec("update ottla_outbox set parked = 1 where id = 1");
+  let polls = 0;
+  const racing = w.hooked(async (commit, statements) => {
+    const result = await commit();
+    if (statements[0]?.includes("as blocked") && polls++ === 0) await outbox.retryParked();
+    return result;
+  });
+  await relayFor(6_000, createOutbox(w.ottla, racing));
+  expect(await w.values()).toEqual(["a1", "a2"]);
+});

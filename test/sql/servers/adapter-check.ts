@@ -24,7 +24,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   await execute(connected, "insert into locks values (1, 0), (2, 0)");
   assert.throws(() => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
   await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
-  await checkStrayQueries(connected);
+  await checkStrayQueries(driver, connected);
   const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
   await database.transaction((tx) =>
     outbox.sendAll(
@@ -34,7 +34,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     ),
   );
   await execute(connected, `update ottla_outbox set id = id + ${LARGE_ID}`);
-  assert.equal((await outbox.status()).waiting, values.length);
+  await execute(connected, `update ottla_outbox set parked = 1 where length(record_value) = ${BYTES.length}`);
 
   const stop = new AbortController();
   const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(120_000)]);
@@ -56,6 +56,8 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   const consumer = ottla.consumer({ group: `${topic} '"\\?$1 é`, topics: [topic], signal });
   const consuming = consumer.runExactlyOnce({ database, eachRecord, deadLetterTopic: `${topic}-failed` });
   const checking = async (): Promise<void> => {
+    while ((await outbox.status()).parked < values.length) await delay(50, null, { signal });
+    await outbox.retryParked();
     for await (const { value } of ottla.consumer({ assign: [{ topic: `${topic}-failed`, offset: 0 }], count: 1, signal }))
       assert.equal(String(value), "fails");
     while ((await consumer.lag()).total + (await outbox.status()).waiting > 0) await delay(50, null, { signal });
@@ -74,14 +76,15 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
 }
 
 /** A returned array of queries runs, and a query that was begun in a failed transaction does not. */
-async function checkStrayQueries(connected: Connected): Promise<void> {
+async function checkStrayQueries(driver: string, connected: Connected): Promise<void> {
   const { database, prepareInsert } = connected;
   await execute(connected, "create table accounts (id integer primary key)");
   await database.transaction((tx) => [1, 2].map((id) => prepareInsert(tx)(id)));
   let late: (id: number) => unknown = () => {};
   await assert.rejects(
-    database.transaction((tx) => {
-      late = prepareInsert(tx);
+    database.transaction(async (tx) => {
+      const keep = async (from: unknown): Promise<void> => void (late = prepareInsert(from));
+      await (driver.endsWith("drizzle") ? (tx as Connected["database"]).transaction(keep) : keep(tx));
       throw new Error("on purpose");
     }),
   );

@@ -95,7 +95,7 @@ export class Relay<Tx> {
 
   async #relay(rows: readonly OutboxRow[]): Promise<void> {
     const blocked = rows.filter(({ isBlocked }) => isBlocked);
-    if (blocked.length > 0) return await this.#park(blocked, "An earlier row with this key is parked");
+    if (blocked.length > 0) return await this.#park(blocked, null);
     const receipt = receiptOf(this.#progress, rows);
     const slowAtMs = this.#clock.monotonicMs() + this.#parts.settings.transactionTimeoutMs / 4;
     try {
@@ -136,10 +136,17 @@ export class Relay<Tx> {
     );
   }
 
-  #park(rows: readonly OutboxRow[], why: string): Promise<void> {
+  /** @param rejection null for rows behind a parked one, which may have been released since the poll */
+  #park(rows: readonly OutboxRow[], rejection: string | null): Promise<void> {
     return this.#locking(async (tx) => {
+      await this.#rows.lockParking(tx);
       await this.#requireClaim(tx, this.#progress);
-      await this.#rows.park(tx, rows, why);
+      const current = await this.#rows.byIds(
+        tx,
+        rows.map(({ id }) => id),
+      );
+      const due = current.filter(({ isBlocked }) => isBlocked || rejection !== null);
+      if (due.length > 0) await this.#rows.park(tx, due, rejection ?? "An earlier row with this key is parked");
     });
   }
 

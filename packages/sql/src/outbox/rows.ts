@@ -121,7 +121,13 @@ export class OutboxRows<Tx> {
     );
   }
 
+  /** Makes parking and unparking take turns. A row that is parked behind one that was just released would block its key again. */
+  async lockParking(tx: Tx): Promise<void> {
+    await this.#sql.query(tx, () => `update ${this.#sql.tables.relay} set claim = claim where id = 1`);
+  }
+
   async unpark(tx: Tx): Promise<void> {
+    await this.lockParking(tx);
     const { toText, updateByIds } = this.#sql.syntax;
     const parked = await this.#sql.query<{ number: string }>(
       tx,
@@ -149,11 +155,13 @@ export class OutboxRows<Tx> {
   }
 
   async #select(tx: Tx, clauses: string, content: (column: string) => string): Promise<OutboxRow[]> {
-    const { toText } = this.#sql.syntax;
+    const { toText, hasPartialIndexes } = this.#sql.syntax;
+    // With "=" and statistics that show few keys, Postgres scans the table for each row.
+    const nearest = `p.parked = 1 and p.key_hash ${hasPartialIndexes ? ">=" : "="} o.key_hash order by p.key_hash limit 1`;
     const columns = [
       `${toText("o.id")} as number, topic, ${toText("created_ms")} as created, size_bytes as size`,
       `${content("record_key")} as k, ${content("record_value")} as v, ${content("details")} as details`,
-      `case when o.key_hash is not null then (select 1 from ${this.#table} p where p.parked = 1 and p.key_hash = o.key_hash limit 1) end as blocked`,
+      `case when o.key_hash is not null then o.key_hash = (select p.key_hash from ${this.#table} p where ${nearest}) end as blocked`,
     ];
     const rows = await this.#sql.query<Selected>(tx, () => `select ${columns.join(", ")} from ${this.#table} o where ${clauses}`);
     return rows.map(({ number, topic, k, v, details, created, size, blocked }) => ({
@@ -164,7 +172,7 @@ export class OutboxRows<Tx> {
       details: textOf(details ?? ""),
       createdMs: Number(created),
       bytes: Number(size),
-      isBlocked: Boolean(blocked),
+      isBlocked: Number(blocked) === 1,
     }));
   }
 }

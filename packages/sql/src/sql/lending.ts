@@ -2,6 +2,9 @@
 import { isThenable } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
 
+/** The methods that pass a nested transaction to a callback. */
+const NESTING: ReadonlySet<unknown> = new Set(["transaction", "savepoint", "begin"]);
+
 const loans = new WeakMap<object, { readonly original: unknown; readonly isOver: () => boolean }>();
 
 /**
@@ -15,14 +18,28 @@ export function lend<T>(tx: T, isOver: () => boolean): T {
       // A proxy must not replace a frozen property.
       const isMethod =
         typeof value === "function" && key !== "constructor" && Reflect.getOwnPropertyDescriptor(target, key)?.writable !== false;
-      return isMethod ? new Proxy(value, handler) : value;
+      return isMethod ? new Proxy(value, NESTING.has(key) ? { apply: nest } : handler) : value;
     },
-    apply(target: () => unknown, self: unknown, args: unknown[]) {
-      if (isOver()) throw endedError();
-      const result: unknown = Reflect.apply(target, originalOf(self), args.map(originalOf));
-      return mayRunQueries(result) ? wrap(result) : result;
-    },
+    apply: call,
   };
+  function call(target: () => unknown, self: unknown, args: unknown[]): unknown {
+    if (isOver()) throw endedError();
+    const result: unknown = Reflect.apply(target, originalOf(self), args.map(originalOf));
+    return mayRunQueries(result) ? wrap(result) : result;
+  }
+  function nest(target: () => unknown, self: unknown, args: unknown[]): unknown {
+    const apply = (callback: () => unknown, owner: unknown, given: unknown[]): unknown =>
+      Reflect.apply(
+        callback,
+        owner,
+        given.map((inner) => (typeof inner === "function" || mayRunQueries(inner) ? wrap(inner) : inner)),
+      );
+    return call(
+      target,
+      self,
+      args.map((each) => (typeof each === "function" ? new Proxy(each, { apply }) : each)),
+    );
+  }
   const wrap = (original: object): object => {
     const standIn = new Proxy(original, handler);
     loans.set(standIn, { original, isOver });
@@ -38,11 +55,11 @@ export function originalOf<T>(value: T): T {
   return loan === undefined ? value : (loan.original as T);
 }
 
-/** Instances of the driver's classes, as opposed to rows, bytes and promises. */
+/** Instances of the driver's classes, as opposed to rows, bytes and plain promises. */
 function mayRunQueries(value: unknown): value is object {
-  if (typeof value !== "object" || value === null || Symbol.iterator in value || value instanceof Promise) return false;
+  if (typeof value !== "object" || value === null || Symbol.iterator in value) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype !== null && Object.getPrototypeOf(prototype) !== null;
+  return prototype !== null && prototype !== Promise.prototype && Object.getPrototypeOf(prototype) !== null;
 }
 
 function endedError(): SqlError {

@@ -48,8 +48,7 @@ export class Tables {
   }
 
   statements(only?: TableSet): string[] {
-    const { types, tableOptions } = SYNTAX[this.#dialect];
-    const hasPartialIndexes = this.#dialect !== "mysql";
+    const { types, tableOptions, hasPartialIndexes } = SYNTAX[this.#dialect];
     const table = (name: string, columns: readonly string[]): string =>
       `create table if not exists ${name} (\n  ${columns.join(",\n  ")}\n)${tableOptions}`;
     const offsets = [
