@@ -48,6 +48,7 @@ for (const size of isChosen("jobs") ? [1, 100] : []) {
     "pg-boss",
     () => bossJobs(count, size),
   );
+  console.log(line("  only inserting as many rows", await repeat(() => bareInserts(count, size)), "/s"));
 }
 if (isChosen("latency")) {
   console.log(line("commit to consumer, relay in the process", await repeat(() => latencyMs(connected)), "ms", 1));
@@ -93,6 +94,20 @@ function inTransaction(work: (tx: PgClient) => Promise<unknown>, { executor } = 
 
 function enqueue(transactions: number, send: (tx: PgClient) => Promise<unknown>): Promise<void> {
   return forEachConcurrently(Array(transactions).keys(), SENDERS, async () => void (await inTransaction(send)));
+}
+
+/** What no queue in the database can exceed. */
+async function bareInserts(count: number, size: number): Promise<number> {
+  let offset = 0;
+  await execute(connected, "truncate events");
+  return await rateOf(count, () =>
+    enqueue(count / size, (tx) =>
+      insert(
+        tx,
+        Array.from({ length: size }, () => ({ offset: offset++, value: JOB.text })),
+      ),
+    ),
+  );
 }
 
 async function ourJobs(count: number, size: number): Promise<number> {

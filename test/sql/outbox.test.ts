@@ -70,9 +70,9 @@ test("ids may commit out of order, and exceed 2^53", async () => {
 });
 
 test("a backlog of several batches keeps its order", async () => {
-  await send(...numbered(2_100));
+  await send(...numbered(4_100));
   await relayFor();
-  expect(await w.values()).toEqual(numbered(2_100));
+  expect(await w.values()).toEqual(numbered(4_100));
 });
 
 test("send rejects what is invalid or too large, which rolls back even if it is not awaited", async () => {

@@ -5,9 +5,9 @@ import { asBuffer, hashOf } from "@ottla/runtime";
 import type { Value } from "../sql/adapter.ts";
 import { type Bind, type Executor, textOf } from "../sql/executor.ts";
 
-export const BATCH_ROWS = 1_000;
+export const BATCH_ROWS = 4_000;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
-const SMALL_ROW_BYTES = 8 * 1024;
+const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
 const MAX_ERROR_LENGTH = 1_000;
 
