@@ -1,9 +1,9 @@
 // Each adapter with its real library. The suite installs them here, and compiles this file to check that `tx` has the driver's type.
 import { type Database, fromDrizzle, fromKysely, fromMysql2, fromPg, fromPostgresJs, fromPrisma, fromSqlite } from "@ottla/sql";
 import type { Dialect } from "kysely";
-import type { Connected, DriverName } from "../servers/drivers.ts";
+import type { Connected, DRIVER_NAMES } from "../servers/drivers.ts";
 
-export const DRIVERS: Record<DriverName, (url: string) => Promise<Connected>> = {
+export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Promise<Connected>> = {
   async "postgres/pg"(url) {
     const pool = await pgPool(url);
     return connected(

@@ -20,7 +20,6 @@ export const DRIVER_NAMES = [
   "sqlite/node:sqlite",
   "sqlite/kysely",
 ] as const;
-export type DriverName = (typeof DRIVER_NAMES)[number];
 
 export interface Connected extends AsyncDisposable {
   readonly database: Database<unknown>;
