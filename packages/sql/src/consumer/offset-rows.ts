@@ -39,10 +39,8 @@ export class OffsetRows<Tx> {
     return (await this.#select(tx, (bind) => this.#where(partition, bind))).get(partition.label);
   }
 
-  /** Where a transaction can end unnoticed, this writes the claim, which shows later whether it is still the same. */
+  /** Unlike SELECT FOR UPDATE this works in SQLite too, and shows later whether the transaction is still the same. */
   async lock(tx: Tx, partition: Partition, claim: string): Promise<OffsetRow | undefined> {
-    if (this.#sql.syntax.failsAfterError)
-      return (await this.#select(tx, (bind) => `${this.#where(partition, bind)} for update`)).get(partition.label);
     await this.#sql.query(tx, (bind) => `update ${this.table} set claim = ${bind(claim)} where ${this.#where(partition, bind)}`);
     return await this.read(tx, partition);
   }

@@ -37,7 +37,7 @@ export async function transact<Tx>(
     } catch (error) {
       expired.throwIfAborted();
       // No list of codes covers every lost connection, and a good record must not become a dead letter. So ask the connection.
-      const isOpen = await hasClaim(tx).then((has) => has || sql.syntax.failsAfterError || sql.syntax.isEmbedded, isCausedByWrites);
+      const isOpen = await hasClaim(tx).then((has) => has || sql.syntax.isEmbedded, isCausedByWrites);
       if (isOpen && !isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
       throw error;
     }
