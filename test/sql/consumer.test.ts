@@ -225,3 +225,15 @@ test("a callback that hangs gives its connection back, and PGlite gets no timeou
   });
   expect([await w.seen(), settings[0]]).toEqual([["a"], { lock_timeout: "0" }]);
 });
+
+test("a plain run after one with a database commits as usual", async () => {
+  await w.produce("a", "b", "c");
+  const consumer = w.ottla.consumer({ ...GROUP, count: 2 });
+  await expect(
+    w.run(consumer.runExactlyOnce({ database: w.database, eachRecord: () => Promise.reject(new Error("stop")) })),
+  ).rejects.toThrow("stop");
+  await w.run(consumer.seek(ORDERS, 1));
+  await w.run(consumer.run({ eachRecord() {} }));
+  await w.run(consumer.close());
+  expect(await w.run(w.ottla.admin().fetchGroupOffsets("g"))).toMatchObject([{ offset: 3 }]);
+});

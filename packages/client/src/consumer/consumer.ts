@@ -99,6 +99,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       closing: this.#closing.signal,
       signal: options.signal,
       onActiveChange: (isActive) => {
+        // That of an earlier run with a database lasts until now, because the last commit comes after the run.
+        if (isActive && this.#commits !== null) this.#commits.metadataOf = null;
         this.#groupPartitions?.setReaderActive(isActive);
         if (isActive && !this.#closing.signal.aborted) this.#stallWatch.start();
         else this.#stallWatch.stop();
