@@ -4,10 +4,12 @@ import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import { abortable, delay, forwardAbort } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
 import { Outage } from "../outage.ts";
+import { DEFAULT_TIMEOUT_MS } from "../sql/executor.ts";
 import { isTransient } from "../sql/failures.ts";
 import { type Monitor, OVERDUE_MS } from "./monitor.ts";
 import { readRelayRow } from "./progress.ts";
 import { Relay, type RelayParts } from "./relay.ts";
+import { OutboxRows } from "./rows.ts";
 
 const PERMANENT: readonly ErrorName[] = [
   "TOPIC_AUTHORIZATION_FAILED",
@@ -47,7 +49,7 @@ async function standForElection<Tx>(
   stop: AbortSignal,
 ): Promise<void> {
   const { ottla, settings } = parts;
-  const { traits, host } = ottla.context.cluster;
+  const { traits, host, logger } = ottla.context.cluster;
   const ending = new AbortController();
   using _ = forwardAbort(stop, ending);
   const failures: unknown[] = [];
@@ -61,6 +63,12 @@ async function standForElection<Tx>(
     }
   };
   let term = { revoked: new AbortController(), ended: Promise.resolve() };
+  term.revoked.abort();
+  const beginTerm = (): void => {
+    if (!term.revoked.signal.aborted || ending.signal.aborted) return;
+    const revoked = new AbortController();
+    term = { revoked, ended: supervise(() => new Relay(parts, name, revoked.signal).run(() => outage.end()), revoked.signal) };
+  };
   const hasFirst = (partitions: readonly TopicPartition[]): boolean => partitions.some(({ partition }) => partition === 0);
   const resign = async (partitions: readonly TopicPartition[]): Promise<void> => {
     if (!hasFirst(partitions)) return;
@@ -73,19 +81,25 @@ async function standForElection<Tx>(
     autoCommit: false,
     ...(traits.hasClassicGroups ? { sessionTimeoutMs: settings.transactionTimeoutMs } : {}),
     onAssigned(partitions) {
-      if (!hasFirst(partitions) || ending.signal.aborted) return;
-      const revoked = new AbortController();
-      term = { revoked, ended: supervise(() => new Relay(parts, name, revoked.signal).run(() => outage.end()), revoked.signal) };
+      if (hasFirst(partitions)) beginTerm();
     },
     onRevoked: resign,
     onLost: resign,
   });
-  // Without this, nobody would be elected again once the topic is deleted.
   const watching = supervise(async () => {
+    let before: string | null = null;
     for (;;) {
       monitor.checkLater();
       await delay(host.clock, OVERDUE_MS / 2, ending.signal);
+      // Without this, nobody would be elected again once the topic is deleted.
       await createTopic(ottla, name, ending.signal);
+      // The elected relay may run on a copy of the database, where it never sees our rows.
+      const backlog: string | null = term.revoked.signal.aborted ? await abortable(readBacklog(parts), ending.signal) : null;
+      if (backlog !== null && backlog === before) {
+        logger.warn({ group: name }, "the elected relay of the outbox sends nothing, and may run on a copy of the database; taking over");
+        beginTerm();
+      }
+      before = backlog;
     }
   }, ending.signal);
   member.pause();
@@ -94,6 +108,14 @@ async function standForElection<Tx>(
   term.revoked.abort();
   await Promise.all([watching, term.ended, member.close()]);
   if (failures.length > 0) throw failures[0];
+}
+
+/** @returns a text that changes whenever a relay works on this database; null if no row waits */
+function readBacklog<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<string | null> {
+  return sql.timed(ottla.context.cluster.host.clock, DEFAULT_TIMEOUT_MS, async (tx) => {
+    const [oldest] = await new OutboxRows(sql).next(tx, 1);
+    return oldest === undefined ? null : `${oldest.id} ${JSON.stringify(await readRelayRow(sql, tx))}`;
+  });
 }
 
 async function readName<Tx>({ ottla, sql, settings }: RelayParts<Tx>): Promise<string> {

@@ -76,7 +76,7 @@ export class Monitor<Tx> {
     if (status.oldestAgeMs >= OVERDUE_MS)
       logger.error(
         { ...status },
-        `${status.waiting} rows wait in ${outbox}, the oldest for ${Math.round(status.oldestAgeMs / 1000)} s. Check that a process calls outbox.run(), and that none does on a copy of this database`,
+        `${status.waiting} rows wait in ${outbox}, the oldest for ${Math.round(status.oldestAgeMs / 1000)} s. Check that a process calls outbox.run()`,
       );
   }
 }
