@@ -224,3 +224,58 @@ test("a retry right after the relay has seen a blocked row releases that too", a
   await relayFor(6_000, createOutbox(w.ottla, racing));
   expect(await w.values()).toEqual(["a1", "a2"]);
 });
+
+test("a standby takes over from a relay on a copy of the database, which stops once it has rows", async () => {
+  const copy = fromPGlite(w.pglite, { prefix: "copy_" });
+  await copy.createTables();
+  await w.pglite.exec("update copy_relay set name = (select name from ottla_relay)");
+  const staging = createOutbox(w.client(), copy);
+  const ended = staging.run().catch((error: unknown) => error);
+  await w.clock.advance(10_000);
+  await send("a");
+  await relayFor(65_000);
+  expect(await w.values()).toEqual(["a"]);
+  await copy.transaction((tx) => staging.send(tx, "orders", { value: "staging" }));
+  expect(await w.run(ended)).toMatchObject({ code: "DATABASE_BEHIND" });
+  expect(await w.values()).toEqual(["a"]);
+});
+
+/** As with a registry whose response is not cached yet. */
+const validatedLater = topic("orders", {
+  ...json<string>(),
+  forTopic: () => ({
+    decode: String,
+    headers: [],
+    prepareDecode: () => null,
+    encode: (text: string) => async () => (text === "invalid" ? Promise.reject(new Error("invalid value")) : Buffer.from(text)),
+  }),
+});
+
+test.each([
+  ["one record", "orders", 1],
+  ["several statements", "orders", 101],
+  ["an async codec", validatedLater, 1],
+])("a send that is not awaited is rolled back with the driver's savepoint: %s", async (_, to, count) => {
+  const records = numbered(count).map((value) => ({ value }));
+  for (let steps = 0; steps < 5; steps++)
+    await w.pglite.transaction(async (tx) => {
+      await tx.query("savepoint before");
+      const sending = outbox.sendAll(tx, to as string, records).catch(() => {});
+      for (let step = 0; step < steps; step++) await tx.query("select 1");
+      await tx.query("rollback to before");
+      await sending;
+    });
+  expect(await outbox.status()).toMatchObject({ waiting: 0, parked: 0 });
+});
+
+test("in the driver's transaction, sends of several steps keep their order, and one that it cuts off is reported", async () => {
+  await w.pglite.transaction(async (tx) => {
+    await expect(outbox.send(tx, validatedLater, { value: "invalid" })).rejects.toThrow("invalid value");
+    await Promise.all([outbox.send(tx, validatedLater, { value: "a" }), outbox.send(tx, "orders", { value: "b" })]);
+  });
+  await w.pglite.transaction(async (tx) => void outbox.send(tx, validatedLater, { value: "c" }).catch(() => {}));
+  await outbox.retryParked();
+  await relayFor();
+  expect(await w.values()).toEqual(["a", "b"]);
+  expect(await w.column("select error from ottla_outbox")).toEqual([expect.stringContaining("was not awaited")]);
+});

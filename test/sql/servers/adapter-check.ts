@@ -25,13 +25,17 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   assert.throws(() => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
   await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
   await checkStrayQueries(driver, connected);
+  await checkStraySends(connected, (tx) => outbox.sendAll(tx, topic, Array(101).fill({ value: "rolled back" })));
   const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
-  await database.transaction((tx) =>
-    outbox.sendAll(
-      tx,
-      topic,
-      values.map((value) => ({ key: BYTES, value, headers: { "\\'😀?": BYTES } })),
-    ),
+  // In the driver's own transaction, and too large for one statement.
+  await database.executor.adapter.transaction(
+    (tx) =>
+      outbox.sendAll(
+        tx,
+        topic,
+        values.map((value) => ({ key: BYTES, value, headers: { "\\'😀?": BYTES } })),
+      ),
+    30_000,
   );
   await execute(connected, `update ottla_outbox set id = id + ${LARGE_ID}`);
   await execute(connected, `update ottla_outbox set parked = 1 where length(record_value) = ${BYTES.length}`);
@@ -89,7 +93,32 @@ async function checkStrayQueries(driver: string, connected: Connected): Promise<
     }),
   );
   await assert.rejects(async () => await late(3));
+  if (/^sqlite\/.*sqlite/.test(driver)) {
+    const onConnection = prepareInsert(connected.pool);
+    let branch: Promise<unknown> = Promise.resolve();
+    const failed: Promise<unknown> = database.transaction(async () => {
+      await Promise.resolve();
+      branch = failed.catch(() => onConnection(4));
+      throw new Error("on purpose");
+    });
+    await assert.rejects(failed);
+    await assert.rejects(branch, /has been rolled back/);
+  }
   assert.equal((await execute(connected, "select id from accounts")).length, 2);
+}
+
+/** A send of several statements leaves nothing, wherever a rollback falls between them. */
+async function checkStraySends(connected: Connected, send: (tx: unknown) => Promise<void>): Promise<void> {
+  const { database, query } = connected;
+  for (let steps = 1; steps < 5; steps++)
+    await database.executor.adapter.transaction(async (tx) => {
+      await query(tx, "savepoint unsent");
+      const sending = send(tx).catch(() => {});
+      for (let step = 0; step < steps; step++) await query(tx, "select 1");
+      await query(tx, "rollback to unsent");
+      await sending;
+    }, 30_000);
+  assert.deepEqual(await execute(connected, "select id from ottla_outbox"), []);
 }
 
 /** Postgres ends the transaction that has waited first, and InnoDB the smaller one. The write after it must not be committed. */

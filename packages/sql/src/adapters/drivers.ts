@@ -1,11 +1,8 @@
 // Drivers are typed by their shape, so that this package depends on none.
 import { OptionError } from "@ottla/client";
-import { BoundedMap, deadline, getOrCreate, Limiter, nodeClock } from "@ottla/runtime";
 import { Database } from "../database.ts";
-import { type Adapter, hasRows, type Row, type Value } from "../sql/adapter.ts";
+import type { Adapter, Row, Value } from "../sql/adapter.ts";
 import type { TableOptions } from "../sql/tables.ts";
-
-const CACHED_STATEMENTS = 32;
 
 interface PgClient {
   query(sql: string, values?: Value[]): Promise<{ rows: Row[] }>;
@@ -112,54 +109,6 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
       return rows as Row[];
     },
     isTransaction: (tx) => !("getConnection" in tx),
-  };
-  return new Database(adapter, options);
-}
-
-interface SqliteConnection {
-  exec(sql: string): unknown;
-  prepare(sql: string): { all(...values: Value[]): unknown[]; run(...values: Value[]): unknown };
-}
-
-/** Each connection has one transaction at a time, also with several prefixes. */
-const sqliteTurns = new WeakMap<SqliteConnection, { readonly limiter: Limiter; isOpen: boolean }>();
-
-/**
- * For a connection of better-sqlite3 or node:sqlite. Make all writes with `Database.transaction`: the driver's own cannot be async, and a
- * statement outside would become part of whichever transaction is open.
- */
-export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableOptions): Database<Tx> {
-  requireShape(db, "prepare", "fromSqlite", "a connection of better-sqlite3 or node:sqlite");
-  const turns = sqliteTurns.get(db) ?? { limiter: new Limiter(1), isOpen: false };
-  sqliteTurns.set(db, turns);
-  const statements = new BoundedMap<string, ReturnType<SqliteConnection["prepare"]>>(CACHED_STATEMENTS);
-  const adapter: Adapter<Tx> = {
-    dialect: "sqlite",
-    transaction(callback, timeoutMs) {
-      const wait = deadline(nodeClock, timeoutMs, "Waiting for another transaction of this SQLite connection (they cannot be nested)");
-      return turns.limiter.run(async () => {
-        wait.cancel();
-        db.exec("begin immediate");
-        turns.isOpen = true;
-        try {
-          const result = await callback(db);
-          db.exec("commit");
-          return result;
-        } catch (error) {
-          await adapter.query(db, "rollback", []).catch(() => {}); // some errors have rolled back already
-          throw error;
-        } finally {
-          turns.isOpen = false;
-        }
-      }, wait.signal);
-    },
-    async query(_, sql, values) {
-      const statement = getOrCreate(statements, sql, () => db.prepare(sql));
-      if (hasRows(sql)) return statement.all(...values) as Row[];
-      statement.run(...values);
-      return [];
-    },
-    isTransaction: (tx) => tx === db && turns.isOpen,
   };
   return new Database(adapter, options);
 }

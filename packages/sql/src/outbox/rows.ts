@@ -2,14 +2,16 @@ import type { OutgoingRecord } from "@ottla/client";
 import type { SerializedRecord } from "@ottla/client/internal";
 import { DELIVER_AT } from "@ottla/protocol";
 import { asBuffer, hashOf } from "@ottla/runtime";
+import { SqlError } from "../errors.ts";
 import type { Value } from "../sql/adapter.ts";
-import { type Bind, type Executor, textOf } from "../sql/executor.ts";
+import { type Executor, textOf } from "../sql/executor.ts";
 
 export const BATCH_ROWS = 4_000;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
 const MAX_ERROR_LENGTH = 1_000;
+const NOT_AWAITED = "A transaction has committed without all records of an outbox.send, which failed or was not awaited. Delete this row";
 
 export interface OutboxStatus {
   /** The rows that are not sent yet, without the parked ones. */
@@ -67,17 +69,51 @@ export class OutboxRows<Tx> {
     this.#table = sql.tables.outbox;
   }
 
-  async insert(tx: Tx, topic: string, rows: readonly NewRow[], nowMs: number): Promise<void> {
-    const valuesOf = (row: NewRow, bind: Bind): string => {
-      const [key, value] = [bytesOf(row.record.key), bytesOf(row.record.value)];
-      const keyHash = key && asBuffer(hashOf("sha256", Buffer.concat([Buffer.from(`${topic} `), key]))).readBigInt64BE();
-      return `(${[topic, key, value, detailsOf(row), keyHash, row.record.bytes, nowMs].map(bind).join(", ")})`;
-    };
+  /** @param markId nothing is inserted if this mark has been rolled back */
+  async insert(tx: Tx, topic: string, rows: readonly NewRow[], nowMs: number, markId?: bigint): Promise<void> {
     const columns = "topic, record_key, record_value, details, key_hash, size_bytes, created_ms";
+    await this.#sql.query(tx, (bind) => {
+      const tuples = rows.map((row) => {
+        const [key, value] = [bytesOf(row.record.key), bytesOf(row.record.value)];
+        const keyHash = key && asBuffer(hashOf("sha256", Buffer.concat([Buffer.from(`${topic} `), key]))).readBigInt64BE();
+        return [topic, key, value, detailsOf(row), keyHash, row.record.bytes, nowMs].map(bind).join(", ");
+      });
+      const source = markId === undefined ? `values (${tuples.join("), (")})` : this.#whereMarked(tuples, markId);
+      return `insert into ${this.#table} (${columns}) ${source}`;
+    });
+  }
+
+  #whereMarked(tuples: readonly string[], markId: bigint): string {
+    const mark = `from ${this.#table} where id = ${markId} and topic = ''`;
+    if (this.#sql.syntax.failsAfterError) {
+      // The first row only gives the placeholders their types.
+      const types = "null::text, null::bytea, null::bytea, null::text, null::bigint, null::bigint, null::bigint";
+      return `select * from (values (${[types, ...tuples].join("), (")})) v where column1 is not null and exists (select 1 ${mark})`;
+    }
+    // MySQL and MariaDB have no common form of that. Here the first row's time becomes null, which fails only this statement.
+    const [first, ...others] = tuples;
+    return `values (${[`${first} + (select zero from (select max(0) as zero ${mark}) mark)`, ...others].join("), (")})`;
+  }
+
+  /** Inserts a row that stands for a send in progress. It has no topic, and stays parked.
+   * @returns its id
+   * @throws SqlError if the transaction has been rolled back meanwhile */
+  async mark(tx: Tx, token: bigint, nowMs: number): Promise<bigint> {
+    const columns = "topic, details, size_bytes, parked, key_hash, created_ms, error";
     await this.#sql.query(
       tx,
-      (bind) => `insert into ${this.#table} (${columns}) values ${rows.map((row) => valuesOf(row, bind)).join(", ")}`,
+      (bind) => `insert into ${this.#table} (${columns}) values ('', '', 0, 1, ${[token, nowMs, NOT_AWAITED].map(bind).join(", ")})`,
     );
+    const [mark] = await this.#sql.query<{ number: string }>(
+      tx,
+      (bind) => `select ${this.#sql.syntax.toText("id")} as number from ${this.#table} where parked = 1 and key_hash = ${bind(token)}`,
+    );
+    if (mark === undefined) throw new SqlError("INVALID_STATE", "Cannot send to the outbox: the transaction has been rolled back");
+    return BigInt(mark.number);
+  }
+
+  async unmark(tx: Tx, id: bigint): Promise<void> {
+    await this.#sql.query(tx, () => `${this.#sql.syntax.deleteByIds(this.#table)} where id = ${id} and topic = ''`);
   }
 
   /** The oldest rows that are not parked. It never starts after an earlier batch, because ids are not in the order of commits. */
@@ -131,7 +167,7 @@ export class OutboxRows<Tx> {
     const { toText, updateByIds } = this.#sql.syntax;
     const parked = await this.#sql.query<{ number: string }>(
       tx,
-      () => `select ${toText("id")} as number from ${this.#table} where parked = 1`,
+      () => `select ${toText("id")} as number from ${this.#table} where parked = 1 and topic <> ''`,
     );
     for (let from = 0; from < parked.length; from += BATCH_ROWS) {
       const ids = parked.slice(from, from + BATCH_ROWS).map(({ number }) => BigInt(number));

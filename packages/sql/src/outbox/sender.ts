@@ -9,7 +9,7 @@ import {
   topicName,
   withHeaders,
 } from "@ottla/client/internal";
-import { deadline, messageOf } from "@ottla/runtime";
+import { asBuffer, deadline, messageOf, splitBySize } from "@ottla/runtime";
 import type { Executor } from "../sql/executor.ts";
 import { originalOf } from "../sql/lending.ts";
 import { Monitor } from "./monitor.ts";
@@ -17,10 +17,12 @@ import { type NewRow, OutboxRows } from "./rows.ts";
 
 /** Below the limits of all databases on the values and the size of a statement. */
 const INSERT_ROWS = 100;
-const INSERT_BYTES = 1024 * 1024;
+const INSERT_BYTES = 1_000_000;
 
 export type AnyTopic = string | Topic<unknown, unknown>;
 export type AnyRecord = OutgoingRecord<unknown, unknown>;
+/** The rows of each statement. */
+type Encoding = NewRow[][] | Promise<NewRow[][]>;
 
 /** Encodes records and writes them to the outbox. It needs no broker, so that the application works while the cluster is down. */
 export class Sender<Tx> {
@@ -29,6 +31,8 @@ export class Sender<Tx> {
   readonly #sql: Executor<Tx>;
   readonly #rows: OutboxRows<Tx>;
   readonly #maxRecordBytes: number;
+  /** The last one in progress of each transaction, which later sends must not overtake. */
+  readonly #markedSends = new WeakMap<object, Promise<void>>();
 
   constructor(client: ClientContext, sql: Executor<Tx>, maxRecordBytes: number) {
     this.monitor = new Monitor(client, sql);
@@ -47,29 +51,79 @@ export class Sender<Tx> {
     }
     this.monitor.checkLater();
     // Before the wait for earlier sends, because the caller may reuse its buffers.
-    const encoding = Promise.all(records.map((record) => this.#encode(topic, record)));
-    encoding.catch(() => {}); // awaited below, unless an earlier send has failed
-    return this.#sql.send(tx, async () => {
-      const nowMs = Math.floor(this.#client.cluster.host.clock.wallMs());
-      for (const rows of inStatements(await encoding)) await this.#rows.insert(tx, topicName(topic), rows, nowMs);
-    });
+    const encoding = this.#encodeAll(topic, records);
+    if (encoding instanceof Promise) encoding.catch(() => {}); // awaited below, unless something has failed before
+    const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !this.#markedSends.has(tx as object);
+    return this.#sql.send(tx, () =>
+      isImmediate || this.#sql.owns(tx) ? this.#insert(tx, topic, encoding) : this.#insertMarked(tx, topic, encoding),
+    );
   }
 
-  async #encode(topic: AnyTopic, input: AnyRecord): Promise<NewRow> {
+  /** Rows that are ready go to the driver within the call, and so before its COMMIT or ROLLBACK. */
+  async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, markId?: bigint): Promise<void> {
+    for (const rows of Array.isArray(encoding) ? encoding : await encoding)
+      await this.#rows.insert(tx, topicName(topic), rows, this.#nowMs(), markId);
+  }
+
+  /**
+   * For a send of several steps in the driver's own transaction or savepoint, which may end between them without our knowledge. A mark is
+   * inserted at once, and the rows only where it exists. If the mark is committed and the rest fails, it stays as a parked row.
+   */
+  async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding): Promise<void> {
+    const earlier = this.#markedSends.get(tx as object);
+    const token = asBuffer(this.#client.cluster.host.random.uuid()).readBigInt64BE();
+    const sending = this.#rows.mark(tx, token, this.#nowMs()).then(async (markId) => {
+      await earlier;
+      const [encoded] = await Promise.allSettled([encoding]);
+      if (encoded.status === "fulfilled") await this.#insert(tx, topic, encoded.value, markId);
+      await this.#rows.unmark(tx, markId);
+      if (encoded.status === "rejected") throw encoded.reason;
+    });
+    const settled = sending.catch(() => {});
+    this.#markedSends.set(tx as object, settled);
+    await settled;
+    if (this.#markedSends.get(tx as object) === settled) this.#markedSends.delete(tx as object);
+    await sending;
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.#client.cluster.host.clock.wallMs());
+  }
+
+  #encodeAll(topic: AnyTopic, inputs: readonly AnyRecord[]): Encoding {
+    try {
+      const name = legalName(topicName(topic));
+      const rows = inputs.map((input) => ({ record: this.#serialize(topic, input), hasTimestamp: input.timestamp !== undefined }));
+      if (rows.every(({ record }) => record.pending === null)) return this.#inStatements(name, rows);
+      const completing = rows.map(async (row) => ({ ...row, record: await this.#runCodecSteps(name, row.record) }));
+      return Promise.all(completing).then((complete) => this.#inStatements(name, complete));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #serialize(topic: AnyTopic, input: AnyRecord): SerializedRecord {
     const { cluster, topicCodecs, telemetry } = this.#client;
-    const name = legalName(topicName(topic));
-    let record = copyOfRecord(serializeRecord(topic, input, cluster.host.clock.wallMs(), topicCodecs.bindTopic(topic)));
+    const record = copyOfRecord(serializeRecord(topic, input, cluster.host.clock.wallMs(), topicCodecs.bindTopic(topic)));
     if (record.isDelayed && !cluster.traits.hasExtensions) throw needsExtensionsError("deliverAt");
-    if (telemetry !== null) record = withHeaders(record, telemetry.activeHeaders(record.headers));
-    if (record.pending !== null) record = await this.#runCodecSteps(name, record);
+    return telemetry === null ? record : withHeaders(record, telemetry.activeHeaders(record.headers));
+  }
+
+  #inStatements(topic: string, rows: readonly NewRow[]): NewRow[][] {
+    for (const { record } of rows) this.#checkSize(topic, record);
+    return [...splitBySize(rows, INSERT_BYTES, ({ record }) => Math.max(record.bytes, INSERT_BYTES / INSERT_ROWS))];
+  }
+
+  #checkSize(name: string, record: SerializedRecord): void {
     const fields = [record.key, record.value, ...record.headers.flatMap(({ key, value }) => [key, value])];
     const bytes = fields.reduce((sum, field) => sum + Buffer.byteLength(field ?? ""), 0);
-    if (bytes <= this.#maxRecordBytes) return { record, hasTimestamp: input.timestamp !== undefined };
+    if (bytes <= this.#maxRecordBytes) return;
     const why = `the limit is ${this.#maxRecordBytes}; raise the outbox's maxRecordBytes and the topic's max.message.bytes`;
     throw new ProduceError("MESSAGE_TOO_LARGE", name, null, "not-appended", `Cannot send a record of ${bytes} bytes to "${name}": ${why}`);
   }
 
   async #runCodecSteps(topic: string, record: SerializedRecord): Promise<SerializedRecord> {
+    if (record.pending === null) return record;
     const { cluster, topicCodecs } = this.#client;
     const { signal, cancel } = deadline(
       cluster.host.clock,
@@ -95,14 +149,4 @@ export class Sender<Tx> {
 export function legalName(topic: string): string {
   if (typeof topic === "string" && /^[\w.-]{1,249}$/.test(topic)) return topic;
   throw new OptionError("topic", `Cannot use topic ${JSON.stringify(topic)}: it must be 1 to 249 ASCII letters, digits, ".", "_" and "-"`);
-}
-
-function* inStatements(rows: readonly NewRow[]): Generator<readonly NewRow[]> {
-  let [from, bytes] = [0, 0];
-  for (const [at, { record }] of rows.entries()) {
-    bytes += record.bytes;
-    if (bytes < INSERT_BYTES && at + 1 - from < INSERT_ROWS && at + 1 < rows.length) continue;
-    yield rows.slice(from, at + 1);
-    [from, bytes] = [at + 1, 0];
-  }
 }

@@ -89,6 +89,11 @@ export class Executor<Tx> {
     }
   }
 
+  /** Whether this package has begun the transaction, and so ends it only after its sends. */
+  owns(tx: Tx): boolean {
+    return this.#sends.has(tx);
+  }
+
   /** In a transaction of ours, sends keep their order, and one that fails rolls it back. */
   send(tx: Tx, insert: () => Promise<void>): Promise<void> {
     const earlier = this.#sends.get(tx);
