@@ -25,7 +25,13 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   assert.throws(() => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
   await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
   await checkStrayQueries(driver, connected);
-  await checkStraySends(connected, (tx) => outbox.sendAll(tx, topic, Array(101).fill({ value: "rolled back" })));
+  await checkStraySends(connected, (tx) =>
+    outbox.sendAll(
+      tx,
+      topic,
+      Array.from({ length: 101 }, () => ({ value: "rolled back" })),
+    ),
+  );
   const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
   // In the driver's own transaction, and too large for one statement.
   await database.executor.adapter.transaction(

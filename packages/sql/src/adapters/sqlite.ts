@@ -1,3 +1,4 @@
+// oxlint-disable-next-line no-restricted-imports -- it is deterministic, and only follows the calls of the application
 import { AsyncLocalStorage } from "node:async_hooks";
 import { BoundedMap, deadline, getOrCreate, Limiter, nodeClock } from "@ottla/runtime";
 import { Database } from "../database.ts";
