@@ -6,6 +6,8 @@ const SLOW_MS = 2;
 const MS_PER_BYTE = 1 / (1 << 20);
 /** The weight of the latest sample in the exponential moving average. */
 const WEIGHT = 0.2;
+/** The most of an operation's time that is put down to a busy event loop. */
+const MAX_BUSY_MS = 50;
 
 /**
  * Tells whether one kind of disk operation is at present fast enough to be done synchronously on the event loop. Operations on the thread
@@ -18,8 +20,12 @@ export class LatencyTracker {
     return this.#averageMs < SLOW_MS;
   }
 
-  record(ms: number, bytes: number): void {
-    const delayMs = Math.max(0, ms - bytes * MS_PER_BYTE);
+  /**
+   * @param busyMs how long the event loop did other work meanwhile. If that counted, a busy node would never leave the thread pool, which
+   *   keeps it busy
+   */
+  record(ms: number, bytes: number, busyMs = 0): void {
+    const delayMs = Math.max(0, ms - Math.min(busyMs, MAX_BUSY_MS) - bytes * MS_PER_BYTE);
     this.#averageMs += (delayMs - this.#averageMs) * WEIGHT;
   }
 }

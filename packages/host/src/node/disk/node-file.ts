@@ -13,9 +13,10 @@ const pool = {
   close: promisify(fs.close),
 };
 
-/** Writes and reads up to these sizes may be synchronous. Larger ones would block the event loop even with a fast disk. */
+/** Writes up to this size may be synchronous. Larger ones would block the event loop even with a fast disk. */
 const SYNC_WRITE_BYTES = 4 << 20;
-const SYNC_READ_BYTES = 1 << 20;
+/** Far less for reads: with read-ahead a disk looks fast on average, while every few large reads wait for it. */
+const SYNC_READ_BYTES = 64 << 10;
 /** IOV_MAX of Linux: how many buffers one writev call accepts. */
 const PARTS_PER_CALL = 1024;
 
@@ -69,14 +70,14 @@ export class NodeFile implements DiskFile {
     if (!this.#background && into.byteLength <= SYNC_READ_BYTES && latency.isFast)
       return this.#runNow("read", () => timed(latency, into.byteLength, () => readAllSync(this.#fd, into, position)));
     return this.#inPool("read", async () => {
-      const startedMs = performance.now();
+      const record = startPoolTiming(latency, into.byteLength);
       let done = 0;
       while (done < into.byteLength) {
         const { bytesRead } = await pool.read(this.#fd, into, done, into.byteLength - done, position + done);
         if (bytesRead === 0) break;
         done += bytesRead;
       }
-      latency.record(performance.now() - startedMs, into.byteLength);
+      record();
       return done;
     });
   }
@@ -104,7 +105,7 @@ export class NodeFile implements DiskFile {
       });
     }
     return this.#inPool("write", async () => {
-      const startedMs = performance.now();
+      const record = startPoolTiming(latency, bytes);
       let at = position;
       let remaining = parts;
       while (remaining.length > 0) {
@@ -112,7 +113,7 @@ export class NodeFile implements DiskFile {
         at += bytesWritten;
         remaining = remainingParts(remaining, bytesWritten);
       }
-      latency.record(performance.now() - startedMs, bytes);
+      record();
     });
   }
 
@@ -172,6 +173,19 @@ export function timed<T>(latency: LatencyTracker, bytes: number, run: () => T): 
   } finally {
     latency.record(performance.now() - startedMs, bytes);
   }
+}
+
+function startPoolTiming(latency: LatencyTracker, bytes: number): () => void {
+  const [startedMs, idleBeforeMs] = [performance.now(), idleMs()];
+  return () => {
+    const ms = performance.now() - startedMs;
+    latency.record(ms, bytes, ms - (idleMs() - idleBeforeMs));
+  };
+}
+
+/** Runtimes that do not measure it count as always idle. */
+function idleMs(): number {
+  return performance.nodeTiming?.idleTime ?? performance.now();
 }
 
 function readAllSync(fd: number, into: Uint8Array, position: number): number {
