@@ -11,7 +11,7 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {});
 const { existsSync, readFileSync } = require("node:fs");
 const { createRequire, enableCompileCache } = require("node:module");
 const { dirname, join } = require("node:path");
-const { setFlagsFromString } = require("node:v8");
+const { getHeapSpaceStatistics, setFlagsFromString } = require("node:v8");
 const { compileFunction } = require("node:vm");
 
 // Records pass as buffers outside of V8's heap, and those set off its collections: some ten a second under load, of a heap of a few megabytes.
@@ -20,6 +20,16 @@ setFlagsFromString("--no-incremental-marking");
 // Under that flag, a compiler thread that reaches the heap's limit waits for the main thread to collect. On Node 24, process.exit() would
 // wait for that thread in turn, forever: https://github.com/nodejs/node/issues/54918
 process.on("exit", () => setFlagsFromString("--incremental-marking"));
+
+// With thousands of partitions the heap is no longer small, and marking it in one go would stop the node for over 100 ms.
+const LARGE_HEAP_BYTES = 48 << 20;
+function watchHeap() {
+  const isLarge = getHeapSpaceStatistics().some((space) => space.space_name === "old_space" && space.space_used_size > LARGE_HEAP_BYTES);
+  if (isLarge) setFlagsFromString("--incremental-marking");
+  else setTimeout(watchHeap, 2000).unref();
+}
+// Bun and Deno only imitate these calls.
+if (process.argv[2] === "start" && !process.versions.bun && !process.versions.deno) watchHeap();
 
 // Most of what a node allocates while it starts stays alive. V8 would take that as a reason to enlarge its young generation, which an idle
 // node does not need. Neither does a running mirror, whose records are outside the heap.
