@@ -1,7 +1,7 @@
 import { type Requirement, requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "./access/checks.ts";
-import { withoutStackTracesIfMany } from "./operations/bulk.ts";
+import { withoutStackTracesIfMany } from "./bulk.ts";
 import { describeAcls, describeQuotas, describeUsers, explainAccess } from "./operations/cluster/access.ts";
 import { describeCluster } from "./operations/cluster/describe-cluster.ts";
 import { checkFeature, checkReassignments, checkReplicationFactor } from "./operations/cluster/invalid-calls.ts";

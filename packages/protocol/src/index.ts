@@ -86,4 +86,4 @@ export { isMirrorSetting, mirrorSettings, mirrorSource, topicIdOfMirrorSource } 
 export { NO_OFFSET } from "./no-offset.ts";
 export { version } from "./version.ts";
 export { view } from "./bytes.ts";
-export { assert } from "./assert.ts";
+export { assert, invariantBroken } from "./assert.ts";

@@ -85,6 +85,12 @@ export class FrameAssembler {
 
   /** For a socket that reads into buffers of its own. */
   copyFrom(bytes: Uint8Array): void {
+    // librdkafka sends a TLS record for each of its records, so most calls add a small piece to a large message.
+    if (this.#frame !== null && this.#received + bytes.length < this.#frame.length) {
+      this.#frame.set(bytes, this.#received);
+      this.#received += bytes.length;
+      return;
+    }
     for (let at = 0; at < bytes.byteLength;) {
       const into = this.readBuffer;
       const part = bytes.subarray(at, at + into.byteLength);

@@ -2,6 +2,7 @@ import { type Clock, type Logger, Limiter } from "@ottla/host";
 import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
+import { withoutStackTracesIfMany } from "../bulk.ts";
 import { TopicMetrics } from "./topic-metrics.ts";
 import { damagedReplica } from "./damaged-replica.ts";
 import { FailedLogs } from "./failed-logs.ts";
@@ -142,7 +143,9 @@ export class Partitions {
     // A change of broker settings or topic defaults may affect every topic.
     const topics =
       change.configs || hasJustCaughtUp ? [...this.#image.topics()] : [...change.topics].flatMap((id) => this.#image.topic(id) ?? []);
-    const opened = topics.flatMap((topic) => this.#applyTopic(topic));
+    // Each role that ends makes an error for its producers.
+    const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    const opened = withoutStackTracesIfMany(count, () => topics.flatMap((topic) => this.#applyTopic(topic)));
     // Tells replication that the image has changed, and passes the ids of the brokers whose registration has changed.
     this.#environment.peers.onImageChanged(change.brokers);
     await Promise.all(opened);

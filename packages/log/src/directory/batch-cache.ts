@@ -7,12 +7,12 @@ interface CachedBatch {
   readonly log: CachedLog;
   readonly baseOffset: number;
   readonly nextOffset: number;
-  readonly bytes: Uint8Array;
+  readonly length: number;
   /** The bytes that this entry counts against the limit of the cache. */
   readonly charge: number;
-  /** The ring buffer that holds the bytes; null if the batch has memory of its own. */
-  readonly ring: Ring | null;
-  /** Where the bytes end in `ring`. Evicting the batch releases the ring buffer up to this point. */
+  /** The ring buffer that holds the bytes, or else the bytes. A view of the ring would double what each entry costs the garbage collector. */
+  readonly memory: Ring | Uint8Array;
+  /** Where the bytes end in the ring buffer. Evicting the batch releases it up to this point. */
   readonly ringEnd: number;
   /**
    * Whether the batch was removed from the cache. Its entry stays in the eviction order until it is the oldest, because a ring is released
@@ -88,10 +88,10 @@ export class BatchCache {
       log,
       baseOffset,
       nextOffset,
-      bytes,
+      length: bytes.length,
       // A batch outside the ring buffer keeps its whole ArrayBuffer in memory, so all of that counts.
       charge: (copied === null ? bytes.buffer.byteLength : bytes.length) + ENTRY_BYTES,
-      ring: copied === null ? null : this.#ring,
+      memory: (copied && this.#ring) ?? bytes,
       ringEnd: copied?.end ?? 0,
       dropped: false,
     };
@@ -122,9 +122,9 @@ export class BatchCache {
     for (let at = low; at < log.batches.length; at++) {
       const cached = log.batches.at(at);
       if (cached === undefined || cached.nextOffset > until) break;
-      if (bytes > 0 && bytes + cached.bytes.length > maxBytes) break;
-      parts.push(cached.bytes);
-      bytes += cached.bytes.length;
+      if (bytes > 0 && bytes + cached.length > maxBytes) break;
+      parts.push(cached.memory instanceof Ring ? cached.memory.view(cached.ringEnd, cached.length) : cached.memory);
+      bytes += cached.length;
       nextOffset = cached.nextOffset;
     }
     return { parts, bytes, nextOffset };
@@ -142,7 +142,7 @@ export class BatchCache {
       this.#drop(last);
       // A running disk write may still be reading this unwritten batch, so its bytes must not be overwritten. Abandon the ring buffer: the
       // next batch gets a new one.
-      if (last.ring === this.#ring && last.nextOffset > log.writtenOffset) this.#ring = null;
+      if (last.memory === this.#ring && last.nextOffset > log.writtenOffset) this.#ring = null;
     }
     // If the ring buffer was abandoned, evict as many batches as possible: a single batch that stays in it keeps the whole ring buffer in
     // memory.
@@ -171,7 +171,7 @@ export class BatchCache {
     const oldest = this.#order.at(0);
     if (oldest === undefined || (!oldest.dropped && oldest.nextOffset > oldest.log.writtenOffset)) return false;
     this.#order.shift();
-    oldest.ring?.releaseUpTo(oldest.ringEnd);
+    if (oldest.memory instanceof Ring) oldest.memory.releaseUpTo(oldest.ringEnd);
     if (oldest.dropped) return true;
     oldest.log.batches.shift();
     this.#drop(oldest);

@@ -6,6 +6,8 @@ export interface OpenFile {
   readonly path: string;
   readonly file: DiskFile;
   users: number;
+  /** Whether it was used again since it took its place in the order of eviction. */
+  wasUsed: boolean;
   /**
    * Whether the file was written to since its last sync began. If so, it is synced before it is closed: a later sync through a new file
    * descriptor might not report that the kernel failed to write the data to the disk. Writes that the journal has a copy of
@@ -17,14 +19,14 @@ export interface OpenFile {
 }
 
 /**
- * The open files of a log directory, at most `limit`. The least recently used one is closed first; if all are in use, the next open waits.
+ * The open files of a log directory, at most `limit`. One that was not used lately is closed first; if all are in use, the next open waits.
  * Do not open a second file while you use one: that could deadlock.
  */
 export class OpenFiles {
   readonly #disk: Disk;
   readonly #limit: number;
   readonly #onSyncFailed: (error: unknown) => void;
-  /** The open files by path, the least recently used first. */
+  /** The open files by path, in the order of eviction. */
   readonly #open = new Map<string, OpenFile>();
   readonly #opening = new Map<string, Promise<OpenFile>>();
   readonly #closing = new Set<Promise<void>>();
@@ -48,8 +50,7 @@ export class OpenFiles {
   acquireIfOpen(path: string): OpenFile | null {
     const open = this.#open.get(path);
     if (open === undefined) return null;
-    this.#open.delete(path);
-    this.#open.set(path, open);
+    open.wasUsed = true;
     open.users++;
     return open;
   }
@@ -147,6 +148,7 @@ export class OpenFiles {
         file: await this.retryIfOutOfFiles(() => this.#disk.open(path, mode)),
         // The caller counts as a user from the start, or another open could evict the file before the caller has it.
         users: 1,
+        wasUsed: false,
         unsynced: false,
         closesOnRelease: false,
       };
@@ -161,12 +163,15 @@ export class OpenFiles {
     }
   }
 
-  /** Starts closing the least recently used file that is not in use. Returns null if there is none. */
+  /** Starts closing a file that is not in use. Returns null if there is none. */
   #evict(): Promise<void> | null {
     for (const open of this.#open.values()) {
       if (open.users > 0) continue;
       this.#open.delete(open.path);
-      return this.#close(open);
+      if (!open.wasUsed) return this.#close(open);
+      // It moves to the end, where this loop meets it again. Moving it at each use would cost every write two changes of the map.
+      open.wasUsed = false;
+      this.#open.set(open.path, open);
     }
     return null;
   }

@@ -24,9 +24,14 @@ export class Ring {
     const end = start + bytes.length;
     if (end - this.#released > size) return null;
     this.#taken = end;
-    const position = start % size;
-    this.#memory.set(bytes, position);
-    return { bytes: this.#memory.subarray(position, position + bytes.length), end };
+    this.#memory.set(bytes, start % size);
+    return { bytes: this.view(end, bytes.length), end };
+  }
+
+  /** The bytes of a copy that is not released yet. */
+  view(end: number, length: number): Uint8Array {
+    const position = (end - length) % this.#memory.length;
+    return this.#memory.subarray(position, position + length);
   }
 
   /** Releases everything that was copied up to `end`, which {@link copy} has returned. It may be overwritten from now on. */

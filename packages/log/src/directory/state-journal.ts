@@ -38,6 +38,7 @@ export class StateJournal {
   readonly #path: string;
   /** The last record of each log that exists, by the log's name. */
   readonly #liveRecords: Map<string, Uint8Array>;
+  #liveBytes = 0;
   readonly #states: Map<string, LogState>;
   /** Whether a durable record was damaged. Then the state of some log may be outdated. */
   readonly damaged: boolean;
@@ -56,6 +57,7 @@ export class StateJournal {
     this.#options = options;
     this.#path = `${options.directory}/${options.name}`;
     this.#liveRecords = content.liveRecords;
+    for (const { length } of content.liveRecords.values()) this.#liveBytes += length;
     this.#states = content.states;
     this.damaged = content.damaged;
     this.#size = content.goodBytes;
@@ -94,6 +96,7 @@ export class StateJournal {
 
   remove(name: string): Promise<void> {
     this.#states.delete(name);
+    this.#liveBytes -= this.#liveRecords.get(name)?.length ?? 0;
     if (!this.#liveRecords.delete(name)) return Promise.resolve();
     return this.#append(encodeRecord(encodeRemoved(name)));
   }
@@ -117,6 +120,7 @@ export class StateJournal {
   #keep(name: string, state: LogState): Uint8Array {
     const record = encodeRecord(encodeState(name, state));
     this.#states.set(name, state);
+    this.#liveBytes += record.length - (this.#liveRecords.get(name)?.length ?? 0);
     this.#liveRecords.set(name, record);
     return record;
   }
@@ -165,10 +169,7 @@ export class StateJournal {
   }
 
   #needsCompaction(): boolean {
-    if (this.#size <= COMPACT_BYTES) return false;
-    let live = 0;
-    for (const record of this.#liveRecords.values()) live += record.length;
-    return this.#size > 2 * live + COMPACT_BYTES;
+    return this.#size > 2 * this.#liveBytes + COMPACT_BYTES;
   }
 
   async #compact(): Promise<void> {

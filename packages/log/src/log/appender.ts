@@ -1,4 +1,12 @@
-import { assert, batchCrcMatches, type BatchHeader, ProtocolError, readBatchHeader, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
+import {
+  invariantBroken,
+  batchCrcMatches,
+  type BatchHeader,
+  ProtocolError,
+  readBatchHeader,
+  setBaseOffset,
+  setLeaderEpoch,
+} from "@ottla/protocol";
 import { MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 import { storeIndexInBackground } from "./indexing.ts";
@@ -19,7 +27,8 @@ export class Appender {
     const core = this.#core;
     this.#checkOpen();
     const header = readBatchHeader(batch);
-    assert(header.sizeBytes === batch.length, `the batch header says ${header.sizeBytes} bytes, but the batch has ${batch.length}`);
+    if (header.sizeBytes !== batch.length)
+      invariantBroken(`the batch header says ${header.sizeBytes} bytes, but the batch has ${batch.length}`);
     if (leaderEpoch !== core.epochs.lastEpoch) {
       core.epochs.begin(leaderEpoch, core.endOffset);
       // The error can be ignored here: callers that wait for the batch get it, because the batch is not durable until its epoch is saved.
@@ -62,10 +71,8 @@ export class Appender {
   #checkOpen(): void {
     const core = this.#core;
     if (core.failure !== null) throw core.failure;
-    assert(
-      !core.closed && !core.isMovingEndOffset,
-      `append to log ${core.name} while it is ${core.closed ? "closed" : "being truncated or reset"}`,
-    );
+    if (core.closed || core.isMovingEndOffset)
+      invariantBroken(`append to log ${core.name} while it is ${core.closed ? "closed" : "being truncated or reset"}`);
   }
 
   #addToSegment(segment: Segment, batch: Uint8Array, header: BatchHeader, baseOffset: number): { baseOffset: number; lastOffset: number } {

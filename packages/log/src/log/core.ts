@@ -3,13 +3,15 @@ import { CachedLog } from "../directory/batch-cache.ts";
 import type { LogState } from "../directory/log-state.ts";
 import type { Mark } from "../directory/mark.ts";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
-import { assert } from "@ottla/protocol";
+import { assert, invariantBroken } from "@ottla/protocol";
 import { isDiskFull, LogFailedError } from "../errors.ts";
 import { compactedName, Segment, segmentName } from "../segment/segment.ts";
 import type { LogSettings } from "../settings.ts";
 import { clipDamage, type DamageRange } from "./damage.ts";
 import type { EpochCache } from "./epoch-cache.ts";
 import { RelaxedDurability } from "./relaxed-durability.ts";
+
+const RESOLVED = Promise.resolve();
 
 /** What recovery found when a log was opened. */
 export interface Recovery {
@@ -105,10 +107,10 @@ export class LogCore {
     this.failure ??= failure;
   };
   readonly #onProgress: () => void;
-  readonly #background = new Set<Promise<void>>();
+  #background: Set<Promise<void>> | null = null;
   #isProgressScheduled = false;
   /** Resolves once the last job of {@link exclusive} has ended. */
-  #lastJob: Promise<void> = Promise.resolve();
+  #lastJob: Promise<void> = RESOLVED;
   /** The recovery point (the offset from which recovery scans) in the saved state; -1 before the first save. */
   #savedRecoveryPoint = -1;
 
@@ -143,9 +145,7 @@ export class LogCore {
   }
 
   get active(): Segment {
-    const last = this.segments.at(-1);
-    assert(last !== undefined, `log ${this.name} has no segment`);
-    return last;
+    return this.segments[this.segments.length - 1] ?? invariantBroken(`log ${this.name} has no segment`);
   }
 
   get endOffset(): number {
@@ -158,7 +158,8 @@ export class LogCore {
   }
 
   filePath(segment: Segment): string {
-    return `${this.path}/${segment.hasTemporaryName ? compactedName(segment.base) : segmentName(segment.base)}`;
+    if (segment.hasTemporaryName) return `${this.path}/${compactedName(segment.base)}`;
+    return (segment.path ??= `${this.path}/${segmentName(segment.base)}`);
   }
 
   /** The segment that contains the offset, or the last one before it if the offset is in a gap. */
@@ -236,7 +237,8 @@ export class LogCore {
   notifyProgress(): void {
     if (this.#isProgressScheduled) return;
     this.#isProgressScheduled = true;
-    queueMicrotask(() => {
+    // `queueMicrotask` would create an async resource each time.
+    void RESOLVED.then(() => {
       this.#isProgressScheduled = false;
       this.#onProgress();
     });
@@ -260,13 +262,13 @@ export class LogCore {
   inBackground(what: string, job: Promise<void>): void {
     const guarded = job
       .catch((error: unknown) => this.resources.logger.warn({ err: error, log: this.name }, `Cannot ${what}`))
-      .finally(() => this.#background.delete(guarded));
-    this.#background.add(guarded);
+      .finally(() => this.#background?.delete(guarded));
+    (this.#background ??= new Set()).add(guarded);
   }
 
   /** Resolves once all exclusive and background jobs have finished. */
   async settled(): Promise<void> {
     await this.#lastJob;
-    while (this.#background.size > 0) await Promise.all(this.#background);
+    while (this.#background !== null && this.#background.size > 0) await Promise.all(this.#background);
   }
 }

@@ -18,7 +18,7 @@ export class JournaledWrites {
   readonly #core: LogCore;
   readonly #owner: JournalOwner;
   /** The end offsets of the durable writes behind a gap, by their first offsets. */
-  readonly #behindGap = new Map<number, number>();
+  #behindGap: Map<number, number> | null = null;
   #inFlight = 0;
   /** Resolves once no write so far is in flight. A write may end before an earlier one: in the other file, or refused by the journal. */
   #allSettled: Promise<void> = Promise.resolve();
@@ -66,7 +66,7 @@ export class JournaledWrites {
       this.#inFlight--;
       if (core.failure !== null || endOffset <= core.durableOffset) return;
       if (!isDurable) return this.#owner.onNotJournaled(endOffset);
-      if (from > core.durableOffset) return void this.#behindGap.set(from, endOffset);
+      if (from > core.durableOffset) return void (this.#behindGap ??= new Map()).set(from, endOffset);
       // A truncation waits for the writes in flight before it gives the log another id.
       assert(
         core.journalId === journalId,
@@ -91,9 +91,10 @@ export class JournaledWrites {
 
   #closeGaps(): void {
     const core = this.#core;
-    if (this.#behindGap.size === 0) return;
+    if (this.#behindGap === null) return;
     for (let until = this.#behindGap.get(core.durableOffset); until !== undefined; until = this.#behindGap.get(until))
       core.journaledOffset = until;
     for (const from of this.#behindGap.keys()) if (from < core.durableOffset) this.#behindGap.delete(from);
+    if (this.#behindGap.size === 0) this.#behindGap = null;
   }
 }

@@ -33,8 +33,8 @@ export class Syncer {
   readonly #syncedWaiters = new OffsetWaiters();
   /** The segments that were written to since the last sync began. */
   #unsynced = new Map<Segment, CompletedWrite["unguardedFile"]>();
-  /** The segments of the latest sync that has begun. */
-  #syncing: ReadonlyMap<Segment, unknown> = new Map();
+  /** The segments of the running sync. */
+  #syncing: ReadonlyMap<Segment, unknown> | null = null;
   /** How far the log is written, synced or not. */
   #writtenEnd: Mark;
   /** The offset up to which a sync was requested. */
@@ -61,7 +61,7 @@ export class Syncer {
   }
 
   isSyncing(segment: Segment): boolean {
-    return this.#running !== null && this.#syncing.has(segment);
+    return this.#syncing?.has(segment) === true;
   }
 
   /** Whether a write of this size would go through the journal. */
@@ -108,7 +108,7 @@ export class Syncer {
     this.#interval?.cancel();
     this.#interval = null;
     this.#running = this.#run().finally(() => {
-      this.#running = null;
+      this.#running = this.#syncing = null;
       this.#onSynced();
       if (this.#requestedOffset > this.#begunOffset) this.requestSync(this.#requestedOffset);
     });

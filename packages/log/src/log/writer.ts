@@ -1,5 +1,5 @@
 import { DiskError } from "@ottla/host";
-import { assert } from "@ottla/protocol";
+import { invariantBroken } from "@ottla/protocol";
 import type { OpenFile } from "../directory/open-files.ts";
 import { isDiskFull, LogFailedError } from "../errors.ts";
 import { headerCrcOf } from "../segment/verify.ts";
@@ -81,26 +81,22 @@ export class Writer {
   #start(): void {
     if (this.#writing !== null || this.#groups.length === 0) return;
     if (this.#mustWaitForSync()) return;
-    this.#writing = this.#writeGroups().finally(() => {
-      this.#writing = null;
-      this.#start();
-    });
+    this.#writing = this.#writeGroups();
   }
 
   async #writeGroups(): Promise<void> {
-    for (let group = this.#groups.shift(); group !== undefined; group = this.#groups.shift()) {
+    do {
+      const group = this.#groups.shift() as Group;
       try {
         await this.#write(group);
       } catch (error) {
         await this.#writeFailed(group, error);
-        return;
       }
-      // The write succeeded, but the log failed meanwhile, and the waiting callers got that error. So the bytes do not count as written.
-      // Reopening the log truncates them. If the process restarts first, recovery may keep them.
-      if (this.#core.failure !== null) return;
-      this.#completeWrite(group);
-      if (this.#mustWaitForSync()) return;
-    }
+      // If the log has failed meanwhile, the waiting callers got that error, and even a successful write does not count. Reopening the log
+      // truncates its bytes. If the process restarts first, recovery may keep them.
+      if (this.#core.failure === null) this.#completeWrite(group);
+    } while (this.#groups.length > 0 && !this.#mustWaitForSync());
+    this.#writing = null;
   }
 
   #mustWaitForSync(): boolean {
@@ -112,45 +108,44 @@ export class Writer {
 
   async #write(group: Group): Promise<void> {
     const { segment } = group;
-    const open = this.#core.resources.files.acquireIfOpen(this.#core.filePath(segment)) ?? (await openSegment(this.#core, segment));
+    const { resources } = this.#core;
+    const open = resources.files.acquireIfOpen(this.#core.filePath(segment)) ?? (await openSegment(this.#core, segment));
     try {
       if (!segment.sizeChecked) await checkSize(open, segment);
-      await this.#writeAt(open, segment, group);
+      const write = (): Promise<void> => open.file.write(group.batches, segment.writtenBytes);
+      try {
+        // If the disk is full, `withReserve` frees disk space that was set aside in advance, and repeats the write.
+        await (resources.appendsMayUseReserve ? resources.space.withReserve(write) : write());
+      } catch (error) {
+        await this.#undoWrite(open, segment);
+        throw error;
+      }
       // With more partitions than open files, a sync before each close would be a sync for each write.
       if (this.syncer.mayJournal(group.bytes)) group.unguardedFile = open;
       else open.unsynced = true;
     } finally {
-      this.#core.resources.files.release(open);
+      resources.files.release(open);
     }
   }
 
-  async #writeAt(open: OpenFile, segment: Segment, group: Group): Promise<void> {
-    const { resources } = this.#core;
-    const write = (): Promise<void> => open.file.write(group.batches, segment.writtenBytes);
-    try {
-      // If the disk is full, `withReserve` frees disk space that was set aside in advance, and repeats the write.
-      await (resources.appendsMayUseReserve ? resources.space.withReserve(write) : write());
-    } catch (error) {
-      // A part of the failed write may be in the file. Truncate it, so that the file ends with the last batch that counts as written.
-      await open.file
-        .truncate(segment.writtenBytes)
-        .catch((cause: unknown) =>
-          resources.logger.warn(
-            { err: cause, path: open.path, bytes: segment.writtenBytes },
-            "Cannot truncate the file after a failed write; the next recovery will truncate it",
-          ),
-        );
-      // The truncation needs a sync too. Until then, a power failure may bring the truncated bytes back.
-      open.unsynced = true;
-      throw error;
-    }
+  /** A part of a failed write may be in the file, which must end with the last batch that counts as written. */
+  async #undoWrite(open: OpenFile, { writtenBytes }: Segment): Promise<void> {
+    await open.file
+      .truncate(writtenBytes)
+      .catch((cause: unknown) =>
+        this.#core.resources.logger.warn(
+          { err: cause, path: open.path, bytes: writtenBytes },
+          "Cannot truncate the file after a failed write; the next recovery will truncate it",
+        ),
+      );
+    // The truncation needs a sync too. Until then, a power failure may bring the truncated bytes back.
+    open.unsynced = true;
   }
 
   #completeWrite(group: Group): void {
     const core = this.#core;
     const { segment } = group;
-    const last = group.batches.at(-1);
-    assert(last !== undefined, `a write of log ${core.name} has no batches`);
+    const last = group.batches.at(-1) ?? invariantBroken(`a write of log ${core.name} has no batches`);
     segment.writtenBytes += group.bytes;
     segment.writtenMaxTimestamp = Math.max(segment.writtenMaxTimestamp, group.maxTimestamp);
     this.#pendingBytes -= group.bytes;

@@ -1,5 +1,10 @@
 import { lowerBound } from "@ottla/host";
 
+const MIN_ENTRIES = 8;
+/** Shared by indexes without entries, as those of thousands of quiet partitions are. */
+const NO_INTEGERS = new Uint32Array(0);
+const NO_TIMESTAMPS = new Float64Array(0);
+
 /**
  * A sparse in-memory index of the offsets and timestamps of one segment. Missing entries do no harm: a lookup then scans a little further.
  */
@@ -7,9 +12,9 @@ export class SegmentIndex {
   /** The entries cover the segment from this position on. Earlier ones are in the index files or can be rebuilt from the segment. */
   fromPosition: number;
   readonly #interval: number;
-  #offsets = new Uint32Array(8);
-  #positions = new Uint32Array(8);
-  #timestamps = new Float64Array(8);
+  #offsets = NO_INTEGERS;
+  #positions = NO_INTEGERS;
+  #timestamps = NO_TIMESTAMPS;
   #count = 0;
   /** The next entry is added for the first batch at or after this position. */
   #nextPosition: number;
@@ -33,7 +38,7 @@ export class SegmentIndex {
   /** The memory that the index uses. */
   get bytes(): number {
     // An entry takes 4 bytes for the offset, 4 for the position and 8 for the timestamp.
-    return this.#offsets.length * 16;
+    return Math.max(MIN_ENTRIES, this.#offsets.length) * 16;
   }
 
   /** Adds an entry for a batch, unless the last entry is too close.
@@ -102,7 +107,7 @@ export class SegmentIndex {
   }
 
   #grow(): void {
-    const length = this.#offsets.length * 2;
+    const length = Math.max(MIN_ENTRIES, this.#offsets.length * 2);
     const offsets = new Uint32Array(length);
     offsets.set(this.#offsets);
     this.#offsets = offsets;

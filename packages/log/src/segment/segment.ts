@@ -1,4 +1,4 @@
-import { assert } from "@ottla/protocol";
+import { invariantBroken } from "@ottla/protocol";
 import { SegmentIndex } from "./segment-index.ts";
 
 /** A position in a log: the batch that starts with `offset` is at byte `position` of the segment with the base offset `segmentBase`. */
@@ -39,6 +39,8 @@ export class Segment {
   writtenMaxTimestamp = -1;
   /** Whether the segment has a file. */
   onDisk = false;
+  /** Kept by `LogCore.filePath`, because each write finds its open file by it. */
+  path: string | null = null;
   /** Whether the file still has the name under which compaction wrote it: {@link compactedName}. */
   hasTemporaryName = false;
   /** Whether the size of the file was compared with `writtenBytes`. */
@@ -73,7 +75,8 @@ export class Segment {
 
   /** Adds a batch at the end of the segment; the caller writes its bytes. */
   add(sizeBytes: number, nextOffset: number, maxTimestamp: number): void {
-    assert(nextOffset > this.endOffset, `segment ${this.base} ends at ${this.endOffset}, a batch would end it at ${nextOffset}`);
+    if (!(nextOffset > this.endOffset))
+      invariantBroken(`segment ${this.base} ends at ${this.endOffset}, a batch would end it at ${nextOffset}`);
     // An index entry has the batch's relative offset, its position, and the largest timestamp before it. So it is added before these fields
     // advance.
     this.index?.add(this.endOffset - this.base, this.sizeBytes, this.maxTimestamp);

@@ -122,6 +122,7 @@ function detachedCopy<Value extends object>(value: Value, topics: Topics): Value
     if (field instanceof Uint8Array) copy[name] = (name === "topicId" && topics.sharedIdBytes(field)) || field.slice();
     else if (!Array.isArray(field)) copy[name] = detachedCopy(field, topics);
     else if (typeof field[0] === "object") copy[name] = field.map((each: object) => detachedCopy(each, topics));
+    else copy[name] = field.slice(); // without the spare capacity that decoding has left
   }
   return copy as Value;
 }

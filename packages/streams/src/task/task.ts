@@ -14,7 +14,7 @@ import { carriedSourceTime, withoutSourceTime, withSourceTime } from "./source-t
 import { TaskTime } from "./task-time.ts";
 import { boundOutput } from "./bound-output.ts";
 import { ProcessError } from "../errors.ts";
-import type { Outbox } from "./outbox.ts";
+import type { Outbox, Output } from "./outbox.ts";
 import type { RecordSpans } from "./record-spans.ts";
 import { StepCounts } from "./step-counts.ts";
 import { type BoundCodecs, type TopicCodecs, withoutSchemaIds } from "../program/topic-codecs.ts";
@@ -327,7 +327,7 @@ export class Task implements Stores {
     if (isTimed) this.#current.hasReachedTimedStep = true;
     const sourceMs = isTimed ? this.#current.sourceMs : 0;
     const headers = topic.isInternal ? withSourceTime(record.headers, timestamp, sourceMs) : record.headers;
-    const output = {
+    const output: { -readonly [Name in keyof Output]: Output[Name] } = {
       topic: name,
       isInternal: topic.isInternal,
       isTransactional: topic.isTransactional,
@@ -335,11 +335,10 @@ export class Task implements Stores {
       value: value === null ? null : encoded(topic.value, value),
       timestamp,
     };
-    if (headers.length === 0 && partition === undefined) return this.#options.outbox.add(output);
-    const headerPairs = headers.map((header) => [header.key, header.value] as const);
-    this.#options.outbox.add(
-      partition === undefined ? { ...output, headers: headerPairs } : { ...output, headers: headerPairs, partition },
-    );
+    // A spread would give each record a hidden class of its own on Node.js 20.
+    if (headers.length > 0) output.headers = headers.map((header) => [header.key, header.value] as const);
+    if (partition !== undefined) output.partition = partition;
+    this.#options.outbox.add(output);
   }
 
   #nameOf(topic: TopicUse): string {

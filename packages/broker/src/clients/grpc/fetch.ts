@@ -1,5 +1,5 @@
 import type { Frame } from "@ottla/host";
-import { assert, pb, uuidFromBytes } from "@ottla/protocol";
+import { invariantBroken, pb, uuidFromBytes } from "@ottla/protocol";
 import type { FetchedPartition } from "../../operations/records/fetch.ts";
 import { isolationOf } from "../../partition/reading/readable.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
@@ -26,10 +26,15 @@ export async function fetch({ operations, metrics }: HandlerComponents, frame: U
       rack,
       // A fetch that only waits for records no longer counts against the limit on concurrent requests.
       onWait: () => request.releaseSlot(),
-      partitions: partitions.map(({ topicId, lastEpoch = -1, ...rest }) => ({
-        ...rest,
-        topicId: uuidFromBytes(topicId),
-        lastFetchedEpoch: lastEpoch,
+      // Without a spread, whose results get a hidden class each on Node.js 20.
+      partitions: partitions.map((wanted) => ({
+        topicId: uuidFromBytes(wanted.topicId),
+        partition: wanted.partition,
+        fetchOffset: wanted.fetchOffset,
+        maxBytes: wanted.maxBytes,
+        leaderEpoch: wanted.leaderEpoch,
+        lastFetchedEpoch: wanted.lastEpoch ?? -1,
+        fromLeader: wanted.fromLeader,
       })),
     },
   );
@@ -48,10 +53,8 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
   for (let i = 0; i < fetched.length; i++) {
     const result = fetched[i];
     const { topicId, partition } = requested[i] ?? {};
-    assert(
-      result !== undefined && topicId !== undefined && partition !== undefined,
-      `${fetched.length} answers for ${requested.length} partitions`,
-    );
+    if (result === undefined || topicId === undefined || partition === undefined)
+      invariantBroken(`${fetched.length} answers for ${requested.length} partitions`);
     // All fields of the partition except its records. An empty `records` is not encoded.
     const head = pb.FetchedPartition.encode({
       topicId,

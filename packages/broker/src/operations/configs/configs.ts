@@ -3,7 +3,7 @@ import { pb, ProtocolError, errorFields } from "@ottla/protocol";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
 import { runForAuthorized, authorizationError, clusterAuthorizationError } from "../../access/checks.ts";
-import { mapInTurns } from "../bulk.ts";
+import { mapInTurns } from "../../bulk.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";

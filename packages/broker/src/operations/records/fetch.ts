@@ -5,7 +5,7 @@ import { MemoryReservation } from "../memory-reservation.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { makeBeyondEndRetriable, viewPartition, type PartitionView } from "./partition-view.ts";
-import { mapInTurns } from "../bulk.ts";
+import { mapInTurns } from "../../bulk.ts";
 import { ParkedFetch } from "./parked-fetch.ts";
 import { readPartitions } from "./read-partitions.ts";
 import { RemoteReadError } from "../../partition/reading/download-errors.ts";
@@ -109,7 +109,8 @@ export async function fetch(
           authorizationErrorFor === null ? null : authorizationErrorFor(wanted.topicId),
         ),
       );
-    let views = await viewAll();
+    const viewing = viewAll();
+    let views = viewing instanceof Promise ? await viewing : viewing;
     // After OFFSET_OUT_OF_RANGE a client resets its position. So this broker must be sure that it still leads: if it was frozen for a
     // while, another leader may have taken over and have more records.
     if (views.some(({ isBeyondEnd }) => isBeyondEnd)) {
@@ -121,7 +122,7 @@ export async function fetch(
     }
     const reserved = reserveMemory(components, context, partitions, views, maxBytes);
     if (reserved instanceof Promise) request.onWait?.();
-    const reservation = await reserved;
+    const reservation = reserved instanceof Promise ? await reserved : reserved;
     const { fetched, bytes } = await readPartitions(components, partitions, views, maxBytes, first).catch((error: unknown) => {
       reservation.shrinkTo(0);
       throw error;

@@ -4,7 +4,7 @@ import { topicAuthorizer } from "../../access/checks.ts";
 import { type FoundOffset, listOffset } from "../../partition/reading/list-offsets.ts";
 import { type Isolation, isolationOf } from "../../partition/reading/readable.ts";
 import { recordAt } from "../../partition/reading/record-at.ts";
-import { mapInTurns } from "../bulk.ts";
+import { mapInTurns } from "../../bulk.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";

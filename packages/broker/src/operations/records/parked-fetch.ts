@@ -43,16 +43,26 @@ export class ParkedFetch implements WaitingFetch {
     if (this.#views.some(hasChanged) || draining.aborted) return;
     const woken = new Promise<void>((resolve) => (this.#wake = resolve));
     const timer = timeouts.after(waitMs, this.#wake);
-    signal.addEventListener("abort", this.#wake, { once: true });
-    draining.addEventListener("abort", this.#wake, { once: true });
+    const parked = [parkedOn(signal).add(this), parkedOn(draining).add(this)];
     for (const { partition } of this.#views) partition?.addReader(this);
     await woken;
     for (const { partition } of this.#views) partition?.removeReader(this);
-    signal.removeEventListener("abort", this.#wake);
-    draining.removeEventListener("abort", this.#wake);
+    for (const fetches of parked) fetches.delete(this);
     timer.cancel();
     signal.throwIfAborted();
   }
+}
+
+const parkedBySignal = new WeakMap<AbortSignal, Set<ParkedFetch>>();
+
+/** The fetches that a signal of a connection wakes. Its listener stays, because adding and removing one is a twentieth of a fetch. */
+function parkedOn(signal: AbortSignal): Set<ParkedFetch> {
+  const known = parkedBySignal.get(signal);
+  if (known !== undefined) return known;
+  const fetches = new Set<ParkedFetch>();
+  parkedBySignal.set(signal, fetches);
+  signal.addEventListener("abort", () => fetches.forEach((fetch) => fetch.onPartitionChanged()), { once: true });
+  return fetches;
 }
 
 function hasTransactionEnded({ partition, lastStableOffset }: PartitionView): boolean {

@@ -7,7 +7,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import type { PreparedBatch } from "./batch-preparation.ts";
-import { withoutStackTracesIfMany } from "../bulk.ts";
+import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
 export interface ProduceRequest {

@@ -1,5 +1,5 @@
 import { copyReadResult } from "@ottla/log";
-import { assert, type pb } from "@ottla/protocol";
+import { invariantBroken, type pb } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { FetchedPartition, FetchPartition } from "./fetch.ts";
 import { asProtocolError, leaderHint, isNotLeaderError } from "../find-partition.ts";
@@ -29,7 +29,7 @@ export async function readPartitions(
     const i = (first + n) % views.length;
     const wanted = partitions[i];
     const view = views[i];
-    assert(wanted !== undefined && view !== undefined, `partition ${i} of ${views.length}`);
+    if (wanted === undefined || view === undefined) invariantBroken(`partition ${i} of ${views.length}`);
     const limit = Math.min(wanted.maxBytes, maxBytes - bytes);
     // The first partition that returns records may exceed the limit, so that every fetch makes progress.
     const mayExceedLimit = bytes === 0;

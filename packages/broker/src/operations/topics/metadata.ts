@@ -8,7 +8,7 @@ import { endpointsOf } from "../cluster/addresses.ts";
 import type { BrokerComponents, Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { knownLeader } from "../find-partition.ts";
-import { withoutStackTracesIfMany, mapInTurns } from "../bulk.ts";
+import { withoutStackTracesIfMany, mapInTurns } from "../../bulk.ts";
 import { createTopics } from "./topics.ts";
 
 /**

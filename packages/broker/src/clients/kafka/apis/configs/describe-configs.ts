@@ -1,7 +1,7 @@
 import { kafka, limits, pb, ProtocolError } from "@ottla/protocol";
 import { type ConfigEntry, configSource } from "../../../../operations/configs/config-entries.ts";
 import { RESOURCES_PER_TURN } from "../../../../operations/configs/configs.ts";
-import { mapInTurns } from "../../../../operations/bulk.ts";
+import { mapInTurns } from "../../../../bulk.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { ResponseErrors, duplicates } from "../response-errors.ts";

@@ -4,7 +4,7 @@ import { authorizationError } from "../../../../access/checks.ts";
 import { endpointsOf } from "../../../../operations/cluster/addresses.ts";
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
-import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";

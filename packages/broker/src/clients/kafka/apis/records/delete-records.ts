@@ -1,7 +1,7 @@
 import { requiredRights } from "@ottla/metadata";
 import { assert, kafka, type pb, uuidToBytes, errorName } from "@ottla/protocol";
 import { withTimeout } from "../../../../operations/context.ts";
-import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";

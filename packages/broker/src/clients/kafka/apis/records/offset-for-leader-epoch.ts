@@ -1,6 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { kafka, ProtocolError } from "@ottla/protocol";
-import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";

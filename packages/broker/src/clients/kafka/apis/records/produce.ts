@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { assert, kafka, ProtocolError } from "@ottla/protocol";
+import { invariantBroken, kafka, ProtocolError } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import type { ProducedPartition, ProduceRequest } from "../../../../operations/records/produce.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
@@ -79,7 +79,7 @@ async function buildResponse(
   requested: readonly RequestedTopic[],
   produced: AppendResults,
 ): Promise<kafka.ProduceResponse> {
-  const results = await produced;
+  const results = produced instanceof Promise ? await produced : produced;
   const leaders = new CurrentLeaders(components);
   const texts = new ErrorTextBudget();
   const responses: TopicAnswer[] = [];
@@ -87,8 +87,7 @@ async function buildResponse(
   for (const { name, indexes } of requested) {
     const partitionResponses: PartitionAnswer[] = [];
     for (const index of indexes) {
-      const result = results[at++];
-      assert(result !== undefined, `${results.length} results, and partition ${index} of ${name} is number ${at}`);
+      const result = results[at++] ?? invariantBroken(`${results.length} results, and partition ${index} of ${name} is number ${at}`);
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.countError("Produce", error.code);

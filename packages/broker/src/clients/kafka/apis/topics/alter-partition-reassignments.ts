@@ -1,7 +1,7 @@
 import { requiredRights } from "@ottla/metadata";
 import { kafka, type pb } from "@ottla/protocol";
 import { clusterAuthorizationError } from "../../../../access/checks.ts";
-import { withoutStackTracesIfMany } from "../../../../operations/bulk.ts";
+import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { reassignmentError } from "../../../../operations/cluster/invalid-calls.ts";
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";

@@ -6,7 +6,7 @@ const STACK_TRACES_MAX = 100;
 const ITEMS_PER_TURN = 2000;
 
 /**
- * Runs a function that handles `count` partitions of one request, with stack traces disabled if there are many. The stack trace is most of
+ * Runs a function that handles `count` partitions, with stack traces disabled if there are many. The stack trace is most of
  * the cost of an error, and a request with a hundred thousand invalid partitions must not block other requests.
  */
 export function withoutStackTracesIfMany<T>(count: number, run: () => T): T {
