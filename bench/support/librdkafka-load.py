@@ -44,7 +44,8 @@ def paced(count, send):
         while sent < due:
             send(sent)
             sent += 1
-        producer.poll(0.0005)
+        # A shorter timeout is rounded down to none, and this loop would take a whole core from the servers.
+        producer.poll(0.001)
 
 
 stopped = threading.Event()
