@@ -116,7 +116,7 @@ async function checkStrayQueries(driver: string, connected: Connected): Promise<
 /** A send of several statements leaves nothing, wherever a rollback falls between them. */
 async function checkStraySends(connected: Connected, send: (tx: unknown) => Promise<void>): Promise<void> {
   const { database, query } = connected;
-  for (let steps = 1; steps < 5; steps++)
+  for (let steps = 0; steps < 5; steps++)
     await database.executor.adapter.transaction(async (tx) => {
       await query(tx, "savepoint unsent");
       const sending = send(tx).catch(() => {});

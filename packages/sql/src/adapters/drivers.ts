@@ -104,8 +104,8 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
     async query(connection, sql, values) {
       // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
       const [rows] = await (values.length === 0 ? connection.query(sql) : connection.execute(sql, values));
-      // Statements with lists rarely come again, and the server's limit on prepared ones is for all its clients together.
-      if (values.length > 0 && /\), \(| in \(/.test(sql)) connection.unprepare(sql);
+      // Statements with lists or ids rarely come again, and the server's limit on prepared ones is for all its clients together.
+      if (values.length > 0 && /\), \(| in \(| union /.test(sql)) connection.unprepare(sql);
       return rows as Row[];
     },
     isTransaction: (tx) => !("getConnection" in tx),

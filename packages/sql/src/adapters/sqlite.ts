@@ -16,7 +16,7 @@ interface SqliteConnection {
 
 /** Each connection has one transaction at a time, also with several prefixes. */
 const sqliteTurns = new WeakMap<SqliteConnection, { readonly limiter: Limiter; isOpen: boolean }>();
-const callingTransaction = new AsyncLocalStorage<{ isRolledBack: boolean }>();
+const callingTransaction = new AsyncLocalStorage<{ readonly db: SqliteConnection; isRolledBack: boolean }>();
 const guardedPrototypes = new WeakSet<object>();
 
 /**
@@ -34,7 +34,7 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
     dialect: "sqlite",
     transaction<T>(callback: (tx: Tx) => Promise<T>, timeoutMs: number) {
       const wait = deadline(nodeClock, timeoutMs, "Waiting for another transaction of this SQLite connection (they cannot be nested)");
-      const state = { isRolledBack: false };
+      const state = { db, isRolledBack: false };
       const run = async (): Promise<T> => {
         wait.cancel();
         db.exec("begin immediate");
@@ -76,10 +76,17 @@ function rejectAfterRollback(instance: object, methods: readonly string[]): void
   for (const name of methods) {
     const method = prototype[name];
     if (typeof method !== "function") continue;
-    prototype[name] = function (this: { readonly readonly?: boolean }, ...args: unknown[]): unknown {
-      if (callingTransaction.getStore()?.isRolledBack === true && this.readonly !== true)
+    prototype[name] = function (this: object, ...args: unknown[]): unknown {
+      const calling = callingTransaction.getStore();
+      if (calling?.isRolledBack === true && mayWrite(this, calling.db))
         throw new SqlError("INVALID_STATE", "Cannot run this statement: the transaction whose callback started it has been rolled back");
       return Reflect.apply(method, this, args);
     };
   }
+}
+
+/** @param target a statement of better-sqlite3, one of node:sqlite, which does not tell its connection, or a connection */
+function mayWrite(target: object, db: SqliteConnection): boolean {
+  if ("database" in target && "readonly" in target) return target.database === db && target.readonly !== true;
+  return "sourceSQL" in target ? !/^\s*select\b/i.test(String(target.sourceSQL)) : target === db;
 }

@@ -90,9 +90,10 @@ export class OutboxRows<Tx> {
       const types = "null::text, null::bytea, null::bytea, null::text, null::bigint, null::bigint, null::bigint";
       return `select * from (values (${[types, ...tuples].join("), (")})) v where column1 is not null and exists (select 1 ${mark})`;
     }
-    // MySQL and MariaDB have no common form of that. Here the first row's time becomes null, which fails only this statement.
-    const [first, ...others] = tuples;
-    return `values (${[`${first} + (select zero from (select max(0) as zero ${mark}) mark)`, ...others].join("), (")})`;
+    // MySQL and MariaDB have no common form of that, so here the statement fails instead. Without the mark this has the rows null and 0:
+    // MySQL rejects two rows in every SQL mode, and SQLite takes the null.
+    const zero = `(select zero from (select max(0) as zero ${mark} union select 0) mark order by zero)`;
+    return `values (${tuples.map((tuple, at) => (at === 0 ? `${tuple} + ${zero}` : tuple)).join("), (")})`;
   }
 
   /** Inserts a row that stands for a send in progress. It has no topic, and stays parked.
