@@ -101,6 +101,7 @@ export class Reader {
 
   async #readSegment(segment: Segment, from: number, until: number, maxBytes: number): Promise<ReadResult | "damaged"> {
     const core = this.#core;
+    const { version } = core;
     // Readers and the writer share one open file, so it is opened with "write", which means for reading and writing.
     const open = await core.resources.files.acquire(core.filePath(segment), "write");
     try {
@@ -122,7 +123,7 @@ export class Reader {
         const walk = this.#walk(bytes.subarray(0, read), place, { from, until, maxBytes });
         if (walk.kind === "damaged" || (walk.kind === "more" && read < length)) return "damaged";
         if (walk.kind === "found") {
-          this.#remember(segment, walk.nextOffset, place.position + walk.end);
+          if (core.version === version) this.#remember(segment, walk.nextOffset, place.position + walk.end);
           return {
             parts: walk.end > walk.start ? [bytes.subarray(walk.start, walk.end)] : [],
             bytes: walk.end - walk.start,

@@ -85,18 +85,21 @@ export class Writer {
   }
 
   async #writeGroups(): Promise<void> {
-    do {
-      const group = this.#groups.shift() as Group;
-      try {
-        await this.#write(group);
-      } catch (error) {
-        await this.#writeFailed(group, error);
-      }
-      // If the log has failed meanwhile, the waiting callers got that error, and even a successful write does not count. Reopening the log
-      // truncates its bytes. If the process restarts first, recovery may keep them.
-      if (this.#core.failure === null) this.#completeWrite(group);
-    } while (this.#groups.length > 0 && !this.#mustWaitForSync());
-    this.#writing = null;
+    try {
+      do {
+        const group = this.#groups.shift() as Group;
+        try {
+          await this.#write(group);
+        } catch (error) {
+          await this.#writeFailed(group, error);
+        }
+        // If the log has failed meanwhile, the waiting callers got that error, and even a successful write does not count. Reopening the log
+        // truncates its bytes. If the process restarts first, recovery may keep them.
+        if (this.#core.failure === null) this.#completeWrite(group);
+      } while (this.#groups.length > 0 && !this.#mustWaitForSync());
+    } finally {
+      this.#writing = null;
+    }
   }
 
   #mustWaitForSync(): boolean {
