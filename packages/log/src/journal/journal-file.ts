@@ -13,6 +13,8 @@ export const JOURNAL_FILE_NAMES = ["writes-0.journal", "writes-1.journal"] as co
 const PADDING_BYTES = 256 << 10;
 /** Larger frames would use up the zeros too soon to pay for them. */
 const FRAMES_PER_PADDING = 16;
+/** A disk that discards freed blocks at once holds up the syncs of the other file meanwhile, so a file is emptied in steps. */
+const EMPTYING_STEP_BYTES = 2 << 20;
 let zeros: Uint8Array | undefined;
 
 /** A log whose writes are in the journal. */
@@ -119,7 +121,7 @@ export class JournalFile {
       this.logs.size === 0 && !this.#isWriting,
       () => `S4: ${this.#name} is emptied at ${this.#end} bytes, but ${this.logs.size} logs need it (a write runs: ${this.#isWriting})`,
     );
-    if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks);
+    if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks, this.#size);
     this.#end = this.#size = 0;
     this.isSealed = false;
   }
@@ -131,8 +133,9 @@ export class JournalFile {
 }
 
 /** Empties a file of the journal durably. The mark falls first, because a file that is shorter than its mark counts as damaged. */
-export async function emptyJournalFile(name: string, file: DiskFile, marks: MarkFile): Promise<void> {
+export async function emptyJournalFile(name: string, file: DiskFile, marks: MarkFile, sizeInUse = 0): Promise<void> {
   await marks.lower(name, journalMark(0));
+  for (let size = sizeInUse - EMPTYING_STEP_BYTES; size > 0; size -= EMPTYING_STEP_BYTES) await file.truncate(size);
   await file.truncate(0);
   await file.sync();
 }

@@ -78,6 +78,35 @@ test("a large write syncs its segment and is not written twice", async () => {
   expect(directory.journalBytes).toBe(0);
 });
 
+test("a busy log syncs its segment once for every 512 KiB, without waiting for a trim", async () => {
+  const rig = new Rig();
+  const { logs } = await start(rig, 1, 16 << 20);
+  await write(rig, logs);
+  const synced = await syncedDuring(rig, async () => {
+    for (let count = 0; count < 18; count++) await write(rig, logs, "record", 50_000);
+  });
+  expect(synced.filter((path) => path.endsWith(".log"))).toHaveLength(1);
+});
+
+test.each(["none", "all", "random"] as const)(
+  "a power failure while a large file is half emptied is no damage (kept: %s)",
+  async (keep) => {
+    const rig = new Rig();
+    const { log, logs } = await start(rig, 1, 16 << 20);
+    for (let count = 0; count < 100; count++) await write(rig, logs, "record", 50_000);
+    const written = await contentOf(rig, log);
+    let steps = 0;
+    rig.disk.keepAtFault = keep;
+    rig.disk.fault = (operation, path) => (operation === "truncate" && path === FIRST_FILE && ++steps === 3 ? "crash" : undefined);
+    await rig.host.clock.advance(61_000);
+    expect(steps).toBe(3);
+    rig.restart(keep);
+    const reopened = (await start(rig)).log;
+    expect(await contentOf(rig, reopened)).toEqual(written);
+    expect(reopened.relaxedDurability).toBe(false);
+  },
+);
+
 test("a small write behind a large one is acknowledged only with it", async () => {
   const rig = new Rig();
   const { log } = await start(rig);

@@ -9,6 +9,9 @@ import { openSegment } from "./segment-files.ts";
 import { verifyWritten } from "./verify-written.ts";
 import { OffsetWaiters } from "./waiters.ts";
 
+/** A large write waits for a sync of its segment, and so for all journaled writes before it. This bounds them, and the work of a trim. */
+const MAX_JOURNALED_BYTES = 512 << 10;
+
 /** Batches that one call has written to a segment. */
 export interface CompletedWrite {
   readonly segment: Segment;
@@ -33,6 +36,7 @@ export class Syncer {
   readonly #syncedWaiters = new OffsetWaiters();
   /** The segments that were written to since the last sync began. */
   #unsynced = new Map<Segment, CompletedWrite["unguardedFile"]>();
+  #unsyncedBytes = 0;
   /** The segments of the running sync. */
   #syncing: ReadonlyMap<Segment, unknown> | null = null;
   /** How far the log is written, synced or not. */
@@ -78,6 +82,7 @@ export class Syncer {
   onWritten({ segment, batches, bytes, unguardedFile }: CompletedWrite, end: Mark): void {
     const from = this.#writtenEnd.offset;
     this.#unsynced.set(segment, this.#unsynced.get(segment) ?? unguardedFile);
+    this.#unsyncedBytes += bytes;
     this.#writtenEnd = end;
     const { settings, syncedMark } = this.#core;
     const { flush } = settings;
@@ -87,7 +92,7 @@ export class Syncer {
       this.#journaled.add(from, end, batches, bytes);
       // Compaction waits for the mark to leave a segment, so it should not stay behind until the next trim.
       const beginsLaterSegment = end.position === bytes && segment.base > syncedMark.segmentBase;
-      if (isRequested || beginsLaterSegment) this.requestSync(end.offset);
+      if (isRequested || beginsLaterSegment || this.#unsyncedBytes > MAX_JOURNALED_BYTES) this.requestSync(end.offset);
     } else if (flush.kind === "commit" || isRequested) this.requestSync(end.offset);
     else if (flush.kind === "interval") {
       this.#interval ??= this.#core.resources.clock.after(flush.ms, () => {
@@ -152,6 +157,7 @@ export class Syncer {
     this.#core.syncedMark = end;
     this.#writtenEnd = end;
     this.#unsynced.clear();
+    this.#unsyncedBytes = 0;
     this.#journaled.onSynced();
     this.#requestedOffset = this.#begunOffset = end.offset;
   }
@@ -162,6 +168,7 @@ export class Syncer {
     const end = this.#writtenEnd;
     this.#syncing = segments;
     this.#unsynced = new Map();
+    this.#unsyncedBytes = 0;
     this.#begunOffset = end.offset;
     const syncs: Promise<unknown>[] = [];
     for (const [segment, unguardedFile] of segments) {
