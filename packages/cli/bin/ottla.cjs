@@ -21,11 +21,12 @@ setFlagsFromString("--no-incremental-marking");
 // wait for that thread in turn, forever: https://github.com/nodejs/node/issues/54918
 process.on("exit", () => setFlagsFromString("--incremental-marking"));
 
-// With thousands of partitions the heap is no longer small, and marking it in one go would stop the node for over 100 ms.
+// With thousands of partitions the heap is no longer small, and marking it in one go would stop the node for over 100 ms. V8 would
+// also let it grow to four times what is alive.
 const LARGE_HEAP_BYTES = 48 << 20;
 function watchHeap() {
   const isLarge = getHeapSpaceStatistics().some((space) => space.space_name === "old_space" && space.space_used_size > LARGE_HEAP_BYTES);
-  if (isLarge) setFlagsFromString("--incremental-marking");
+  if (isLarge) for (const flag of ["--incremental-marking", "--heap-growing-percent=50"]) setFlagsFromString(flag);
   else setTimeout(watchHeap, 2000).unref();
 }
 // Bun and Deno only imitate these calls.
