@@ -63,7 +63,7 @@ async function lone(count: number, isGroup: boolean): Promise<number[]> {
   const topic = `new-${count}-${isGroup}`;
   const partitions = isGroup ? 100 : 6;
   const copies = isGroup ? 1 : count;
-  const records = isGroup ? 500 : 3_000 / count;
+  const records = isGroup ? 1_000 : 10_000 / count;
   await ottla.admin().createTopic({ name: topic, partitions });
   await using consumers = new Consumers(count, (client) =>
     isGroup ? client.consumer({ group: topic, topics: [topic] }) : client.consumer({ assign: [topic], offsetReset: "earliest" }),

@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
 import { NodeProcess } from "../test/rigs/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
-import { runSendLoads, sendLoads } from "./support/loads.ts";
+import { runFirstSends, runSendLoads, sendLoads } from "./support/loads.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 import { fetchClients, fetchNats, peersDirectory, startNats } from "./support/send-peers.ts";
@@ -41,7 +41,10 @@ await using node = await NodeProcess.start({
 const runs: { client: string; rates: number[] }[] = [];
 for (let round = 0; round < rounds; round++) for (const client of clients) runs.push({ client, rates: await measure(client, round) });
 
-for (const [at, { name, callers, records }] of sendLoads.entries()) {
+for (const [at, { name, callers, records }] of [
+  ...sendLoads,
+  { name: "the first 1,000 awaited sends", callers: 1, records: 1 },
+].entries()) {
   const ratesOf = (client: string): number[] => runs.filter((run) => run.client === client).map(({ rates }) => rates[at] ?? Number.NaN);
   for (const client of clients) {
     const rates = ratesOf(client);
@@ -66,6 +69,7 @@ async function measure(client: string, round: number): Promise<number[]> {
 }
 
 async function runLoads(client: string, packages: string, address: string, topic: string): Promise<number[]> {
-  const { loads } = await runSendLoads(process.execPath, { client, packages, address, topic, seconds: options.seconds });
-  return loads.map(({ rate }) => rate);
+  const target = { client, packages, address, topic, seconds: options.seconds };
+  const reports = [await runSendLoads(process.execPath, target), await runFirstSends(process.execPath, target)];
+  return reports.flatMap(({ loads }) => loads.map(({ rate }) => rate));
 }

@@ -1,3 +1,5 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { ClusterProcesses } from "../../test/rigs/cluster-processes.ts";
@@ -11,7 +13,10 @@ export type Policy = "commit" | "os";
 /** A new cluster of Ottla or of Kafka. Benchmarks measure both in the same way, through Kafka's protocol. */
 export interface Subject extends AsyncDisposable {
   readonly bootstrap: string;
+  /** In the order of the node ids. */
   readonly pids: readonly number[];
+  /** How long a single node took from the start of its process until it listened. */
+  readonly startMs?: number | undefined;
   /** The settings that topics need, so that Kafka syncs as the policy says. */
   readonly topicConfigs: Readonly<Record<string, string>>;
 }
@@ -28,7 +33,8 @@ export async function ottla({ nodes, policy, directory }: SubjectOptions): Promi
   const cluster = await ClusterProcesses.start({ directory: place, nodes, settings });
   return {
     bootstrap: cluster.kafkaBootstrap.join(","),
-    pids: cluster.running.map(({ pid }) => pid),
+    pids: Array.from({ length: nodes }, (_, at) => cluster.node(at + 1).pid),
+    startMs: cluster.running[0]?.startMs,
     topicConfigs: {},
     [Symbol.asyncDispose]: async () => {
       await cluster[Symbol.asyncDispose]();
@@ -44,10 +50,23 @@ export async function kafka(libs: string, { nodes, policy, directory }: SubjectO
   const place = join(directory, "kafka");
   if (nodes === 1) {
     const node = await KafkaProcess.start(libs, place, { fresh: true });
-    return { bootstrap: node.bootstrap, pids: [node.pid], topicConfigs, [Symbol.asyncDispose]: () => node.kill() };
+    return { bootstrap: node.bootstrap, pids: [node.pid], startMs: node.startMs, topicConfigs, [Symbol.asyncDispose]: () => node.kill() };
   }
   const cluster = await KafkaCluster.start(libs, place);
   return { bootstrap: cluster.bootstrap, pids: cluster.pids, topicConfigs, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
+}
+
+/** A bare server that only takes records, for the one topic that it has from its start. */
+export async function floor(directory: string, topic: string, partitions: number): Promise<Subject> {
+  const args = [join(import.meta.dirname, "floor-server.ts"), join(directory, "floor"), topic, String(partitions)];
+  const child = spawn(process.execPath, [...process.execArgv, ...args], { stdio: ["pipe", "pipe", "inherit"] });
+  const [address] = await once(child.stdout, "data", { signal: AbortSignal.timeout(30_000) });
+  return {
+    bootstrap: String(address).trim(),
+    pids: [child.pid ?? -1],
+    topicConfigs: {},
+    [Symbol.asyncDispose]: async () => void child.kill(),
+  };
 }
 
 export async function cpuSeconds(pids: readonly number[]): Promise<number> {

@@ -36,6 +36,11 @@ export function runFixedSendLoad(node: string, target: LoadTarget, records: numb
   return run(node, "send", target, [`1x1000x${records}`]);
 }
 
+/** The first 1,000 awaited sends of a process, once it is connected. */
+export function runFirstSends(node: string, target: LoadTarget): Promise<LoadReport> {
+  return run(node, "send", target, ["1x1x1000"]);
+}
+
 /** @param records how many records the topic has */
 export function runConsumeLoad(node: string, target: LoadTarget, records: number, ...style: ["async"] | []): Promise<LoadReport> {
   return run(node, "consume", target, [`${records}`, ...style]);

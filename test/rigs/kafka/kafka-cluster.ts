@@ -46,7 +46,7 @@ export class KafkaCluster implements AsyncDisposable {
   }
 
   get pids(): number[] {
-    return [...this.#running.values()].map(({ pid }) => pid);
+    return [...this.#running].sort(([one], [other]) => one - other).map(([, { pid }]) => pid);
   }
 
   async startNode(nodeId: number, fresh = false): Promise<void> {
