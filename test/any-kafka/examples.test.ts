@@ -58,7 +58,7 @@ describe.concurrent("examples", () => {
     await collector.printed(/lines sent: 2/);
     expect(await valuesOf("logs")).toEqual(["one", "two"]);
     await using loader = await start("feed-warehouse/load.ts", "logs", join(directory, "warehouse.duckdb"));
-    await loader.printed(/Storing logs-\d+ up to offset 1/);
+    await loader.printed(/Storing logs-\d+ up to offset 2/); // the collector has put a marker at offset 0
   });
 
   test("track-activity", async () => {
