@@ -70,9 +70,10 @@ export class Connection {
       });
       return dialled.session;
     } catch (error) {
-      // Retire a channel that could not connect: it would refuse calls during its backoff, whereas a new one notices at once when the peer
-      // is back. Keep the channel if it evidently works: the peer itself has "rejected" the session, or other sessions are open.
-      if (error instanceof NetworkError && error.reason.kind !== "rejected" && this.streams.size === 0) this.#retired = true;
+      // A channel that could not connect would refuse calls during its backoff, whereas a new one notices at once when the peer is back.
+      // Open sessions show that it works. But one whose peer has rejected a session may lead to the wrong node: containers swap addresses
+      // before DNS knows it, and only a new channel resolves the name again.
+      if (error instanceof NetworkError && (this.streams.size === 0 || error.reason.kind === "rejected")) this.#retired = true;
       if (this.#retired && this.#channel.getConnectivityState(false) === this.#grpc.connectivityState.CONNECTING) this.#events.onGivenUp();
       throw this.#withTlsReason(error);
     } finally {

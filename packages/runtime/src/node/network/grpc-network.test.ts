@@ -4,7 +4,7 @@ import http2 from "node:http2";
 import net from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { networkContract } from "../../contract/network-contract.ts";
-import type { ListenTls, Reason, Session } from "../../network.ts";
+import { type ListenTls, type Reason, type Session, sessionRejection } from "../../network.ts";
 import { GrpcNetwork } from "./grpc-network.ts";
 
 networkContract("gRPC over loopback", () => ({ dialling: new GrpcNetwork(), listening: new GrpcNetwork(), host: "127.0.0.1" }));
@@ -91,6 +91,42 @@ test.skipIf(onlyLoopback)(
       await session.closed;
     }
     await dialling.close();
+  },
+);
+
+test.skipIf(onlyLoopback).each([0, 1])(
+  `a name is resolved again after its old address has led to another node, which has %i open sessions${onlyLoopback ? " (macOS has only 127.0.0.1)" : ""}`,
+  async (openSessions) => {
+    const lookup = vi.spyOn(dns.promises, "lookup");
+    onTestFinished(() => lookup.mockRestore());
+    const network = new GrpcNetwork();
+    const name = "test.v1.Test/Stream";
+    let port = 0;
+    for (const node of ["2", "3"]) {
+      const accept = ({ attributes }: Session) => {
+        if (attributes["ottla-node"] !== node) throw sessionRejection("WRONG_NODE", `this is node ${node}`);
+        return { "ottla-node": node };
+      };
+      const listener = await network.listen({ host: `127.0.0.${node}`, port }, [{ name, accept }], {
+        maxFrameBytes: 1 << 20,
+        maxSessions: 10,
+      });
+      onTestFinished(() => listener.close(0));
+      ({ port } = listener.address);
+    }
+    onTestFinished(() => network.close());
+    const dial = (node: string) =>
+      network.dial({ host: "ottla-3.ottla", port }, name, {
+        ...options,
+        attributes: { "ottla-node": node },
+        signal: AbortSignal.timeout(5000),
+      });
+
+    lookup.mockResolvedValue([{ address: "127.0.0.2", family: 4 }] as never);
+    if (openSessions > 0) await dial("2");
+    await expect(dial("3")).rejects.toThrow("this is node 2");
+    lookup.mockResolvedValue([{ address: "127.0.0.3", family: 4 }] as never);
+    expect((await dial("3")).attributes).toMatchObject({ "ottla-node": "3" });
   },
 );
 
