@@ -1,8 +1,10 @@
 import { Ottla } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
+import { SchemaRegistry } from "@ottla/schemas";
 import { expect, test } from "vitest";
 import { command } from "../../packages/cli/src/commands/command.test.kit.ts";
+import { copyRegistry } from "../../packages/cli/src/schemas/copy-registry.ts";
 import { askRegistry } from "../formats/registry.ts";
 import { temporaryDirectory } from "./ottla.ts";
 
@@ -52,6 +54,20 @@ test("the steps of the guide move records, a group and a schema, and move them b
   await using after = new Ottla({ bootstrap: target.bootstrap });
   expect(await after.producer().send("orders", { value: "b" })).toMatchObject({ offset: 1 });
   expect((await mirror("back", "--from", to, "--to", from)).output).toMatch(/orders +1 +0.*billing +ready.*has all records/s);
+});
+
+test("a second move reserves schema ids above those that the first has reserved", async () => {
+  await using directory = await temporaryDirectory();
+  await using source = await startNode(`${directory.path}/source`);
+  await using target = await startNode(`${directory.path}/target`);
+  const registryOf = (node: Node) => new SchemaRegistry({ url: `http://${httpOf(node)}/registry` });
+  const register = async (node: Node, type: string) =>
+    (await askRegistry<{ id: number }>(httpOf(node), "POST", `/subjects/${type}/versions`, { schema: `"${type}"` })).id;
+  const options = { dryRun: false, reservesIds: true, signal: new AbortController().signal };
+  await register(source, "string");
+  await copyRegistry(registryOf(source), registryOf(target), options);
+  await copyRegistry(registryOf(target), registryOf(source), options);
+  expect(await register(source, "int")).toBeGreaterThanOrEqual((await register(target, "long")) + 1_000_000);
 });
 
 test.each([

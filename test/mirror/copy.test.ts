@@ -189,6 +189,29 @@ test("a source that sends nothing for its last offsets has compacted them, or is
     await untilStatus(both, { topics: [{ lag: 0 }, { lag: 1 }] });
   }));
 
+test("a busy partition does not hide one for which the source sends nothing", () =>
+  withOrders({}, async (both, source) => {
+    const { cluster } = both.start().route.source;
+    await caughtUp(both);
+    const { transport } = cluster.connection(1)!;
+    const fetch = transport.fetch.bind(transport);
+    // Two of the three transfers stay occupied, as by a backlog, so the later topics share their fetches.
+    transport.fetch = vi.fn<typeof fetch>(() => new Promise(() => {}));
+    await both.until(() => expect(transport.fetch).toHaveBeenCalledTimes(1));
+    await source.admin.createTopic({ name: "second", partitions: 1 });
+    await both.until(() => expect(transport.fetch).toHaveBeenCalledTimes(2));
+    transport.fetch = async (request, options) => {
+      await both.pause(200);
+      if (request().partitions.length > 1) await send(source, ["more"], "busy");
+      const response = await fetch(request, options);
+      for (const each of response.partitions) if (Buffer.from(each.records).includes("withheld")) each.records = new Uint8Array();
+      return response;
+    };
+    for (const name of ["busy", "plain"]) await source.admin.createTopic({ name, partitions: 1 });
+    await send(source, ["withheld"], "plain");
+    await untilNotice(both, '"plain" is not being copied: partition 0: the source sends no records from offset 0');
+  }));
+
 test("records that the target loses in a quiet partition are copied again", () =>
   withOrders({ target: { settings: { "log.flush.policy": "os" } } }, async (both, source, target) => {
     await startAndCatchUp(both);

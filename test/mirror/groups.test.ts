@@ -1,5 +1,5 @@
 import { pb, uuidFromText, uuidToBytes } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { caughtUp, committed, numbered, ORDERS, send, startAndCatchUp, untilStatus, withOrders } from "./mirror.test.kit.ts";
 
 test("a group is ready once it has stopped, and continues with the next record", () =>
@@ -80,6 +80,23 @@ test("a slow mirror does not put back an offset that another has replaced", () =
     await startAndCatchUp(both);
     both.kill();
     await both.pause(20_000);
+    expect(await committed(target, "billing")).toEqual([9]);
+  }));
+
+test("an offset that has waited for its records does not replace a later one from another mirror", () =>
+  withOrders({}, async (both, source, target) => {
+    const commit = (offset: number) => source.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset }]);
+    const slow = both.start(1);
+    await commit(4);
+    await both.pause(5_000);
+    const paused = vi.spyOn(slow, "followGroups").mockResolvedValue([]);
+    await send(source, numbered(9));
+    await commit(9);
+    await startAndCatchUp(both);
+    both.kill();
+    await commit(12);
+    paused.mockRestore();
+    await both.pause(5_000);
     expect(await committed(target, "billing")).toEqual([9]);
   }));
 
