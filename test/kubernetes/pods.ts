@@ -106,10 +106,13 @@ export class Pods implements AsyncDisposable {
     const startedMs = performance.now();
     for (;;) {
       const waiting = ordinals.filter((ordinal) => this.#running.get(ordinal)?.ready !== true);
-      const [first] = waiting;
       const tookMs = performance.now() - startedMs;
-      if (first === undefined) return tookMs;
-      if (tookMs > withinMs) throw new Error(`Pods ${waiting.join(", ")} are not ready after ${withinMs} ms:\n${await this.log(first)}`);
+      if (waiting.length === 0) return tookMs;
+      if (tookMs > withinMs) {
+        // The cause may be in a pod that is ready.
+        const logs = await Promise.all(this.running.map(async (ordinal) => `Pod ${ordinal}:\n${await this.log(ordinal)}`));
+        throw new Error(`Pods ${waiting.join(", ")} are not ready after ${withinMs} ms.\n${logs.join("")}`);
+      }
       await delay(PROBE_EVERY_MS);
     }
   }
