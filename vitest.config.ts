@@ -3,6 +3,7 @@ import { configDefaults, defineConfig, type TestProjectInlineConfiguration } fro
 import { CiReporter } from "./scripts/ci-reporter.ts";
 import { boundImports } from "./test/support/bound-imports.ts";
 import { bundledThreads } from "./test/support/bundled-threads.ts";
+import { TEST_V8_OPTIONS } from "./test/support/v8-options.ts";
 
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
@@ -69,6 +70,7 @@ function project(
       env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)), CLIENT_PROTOCOL: protocol },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
+      execArgv: [...TEST_V8_OPTIONS],
       // Only a test that hangs meets these: they are far above what a busy machine needs.
       testTimeout: 300_000,
       hookTimeout: 300_000,

@@ -1,4 +1,5 @@
 # How .ci/run runs its steps. The lanes "first" and "alone" run one after the other, and then "computing" beside "waiting".
+# From the end of the first lane on, the lane "idle" takes the processor time that the others leave.
 # Only a failure in the first lane ends the run. No step is retried.
 export CI=true CI_IS_BUILT=true
 # The last line of a step's output.
@@ -35,8 +36,10 @@ run_steps() {
   for name in "${chosen[@]}"; do rm -rf "${logs:?}/$name" && mkdir -p "$logs/$name/counts"; done
   trap stop_steps INT TERM
   if run_lanes first; then
+    run_lane idle &
     run_lanes alone || true
     run_lanes computing waiting || true
+    wait
   fi
   report
 }
@@ -71,9 +74,10 @@ run_lane() {
 
 # What a step cannot do on this machine it says in lines that begin with SKIPPED; those must be permitted.
 run_step() {
-  local folder=$logs/$1 started=$SECONDS result=passed rejected
+  local folder=$logs/$1 started=$SECONDS result=passed rejected limit=30m niceness=0
+  if [ "${lane_of[$1]}" = idle ]; then limit=80m niceness=19; fi
   echo "==> $1"
-  CI_REPORTS=$folder/counts timeout --kill-after=30s 30m bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
+  CI_REPORTS=$folder/counts timeout --kill-after=30s "$limit" nice -n "$niceness" bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
   wait $! || result="FAILED (exit $?)"
   grep '^SKIPPED: ' "$folder/output" || true
   rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true

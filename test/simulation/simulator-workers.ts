@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { SimulationReport } from "@ottla/simulator";
+import { SIMULATION_V8_OPTIONS } from "../support/v8-options.ts";
 import type { Job } from "./simulator-worker.ts";
 
 /** Real time that one seed may take, apart from its waits for a processor. Under `nice` those last for as long as other work runs. */
@@ -11,22 +12,6 @@ const SEED_TIMEOUT_MS = 600_000;
  * garbage.
  */
 const SEEDS_PER_PROCESS = 50;
-
-/** These options make a seed faster. It runs much code for a short time, and with the defaults V8 spends a quarter of the processor time on
- * compilation. With less inlining each compilation is shorter. Most functions never run often enough to be optimized, so each is compiled
- * to simple machine code (Sparkplug) at once instead of being interpreted first, and none is discarded. With a larger heap there are fewer
- * full garbage collections, which discard compiled code. Garbage is collected in one go on the main thread, because the other workers need
- * the other cores. */
-const V8_OPTIONS = [
-  "--max-semi-space-size=64",
-  "--initial-heap-size=1024",
-  "--single-threaded-gc",
-  "--no-incremental-marking",
-  "--max-inlined-bytecode-size=120",
-  "--max-inlined-bytecode-size-cumulative=250",
-  "--always-sparkplug",
-  "--no-flush-bytecode",
-];
 
 /** A pool of processes that run simulations. */
 export class Workers implements Disposable {
@@ -75,7 +60,7 @@ export class Workers implements Disposable {
   #start(): ChildProcess {
     const child = fork(this.#bundle, {
       serialization: "advanced",
-      execArgv: ["--enable-source-maps", ...V8_OPTIONS],
+      execArgv: ["--enable-source-maps", ...SIMULATION_V8_OPTIONS],
     });
     this.#all.add(child);
     child.once("exit", () => this.#all.delete(child));

@@ -5,17 +5,6 @@ import { build } from "esbuild";
 import { bundled } from "../../scripts/support/bundle-command.ts";
 import { type Edit, edited } from "./edited-source.ts";
 
-/** A seed runs much code for a short time, so with the defaults V8 spends much of it on compilation and garbage collection. */
-export const SIMULATION_V8_OPTIONS = [
-  "--max-semi-space-size=64",
-  "--initial-heap-size=1024",
-  "--single-threaded-gc",
-  "--max-inlined-bytecode-size=120",
-  "--max-inlined-bytecode-size-cumulative=250",
-  "--always-sparkplug",
-  "--no-flush-bytecode",
-];
-
 /** Bundles a program, so that it can have planted faults and runs without the TypeScript loader.
  * @returns a file that exists until this process ends */
 export async function bundleProgram(entry: URL, edits: readonly Edit[]): Promise<string> {

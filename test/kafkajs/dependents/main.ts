@@ -2,7 +2,7 @@
 // Installs ./project, which is written for kafkajs, with @ottla/kafkajs in its place, and runs its tests. By default each server gets one
 // package manager; with --all or --manager it gets each. --keep leaves the installed projects.
 // The parts: dependents (the project's tests), packaging (types, Jest, esbuild), original (the same on kafkajs itself), and differential
-// (the tests in test/kafkajs, on Apache Kafka).
+// (the tests in test/kafkajs, on the newest Apache Kafka; with --all or --server on each).
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -53,6 +53,10 @@ function managersOn(server: string): string[] {
   return parts.includes("dependents") ? (managers ?? [PAIRS[server]!]) : [];
 }
 
+function comparesOn(server: string): boolean {
+  return parts.includes("differential") && (server === NEWEST_KAFKA || values.all === true || values.server !== undefined);
+}
+
 async function runParts(): Promise<void> {
   const needsNpm = parts.includes("packaging") || parts.includes("original");
   const projects = await installProjects(scratch, new Set([...servers.flatMap(managersOn), ...(needsNpm ? ["npm"] : [])]));
@@ -65,11 +69,11 @@ async function runParts(): Promise<void> {
     if (parts.includes("original")) await runTests("kafkajs itself", projects.get("original")!, [...DEPENDENTS, ...PACKAGING], env);
   }
   for (const server of servers) {
-    if (!parts.includes("dependents") && !parts.includes("differential")) break;
+    if (!parts.includes("dependents") && !comparesOn(server)) continue;
     await using kafka = server === "ottla" ? null : await startKafka(server);
     const env = { ...common, ...(kafka && { BROKERS: kafka.bootstrap }) };
     for (const manager of managersOn(server)) await runTests(`${manager} on ${server}`, projects.get(manager)!, DEPENDENTS, env);
-    if (kafka === null || !parts.includes("differential")) continue;
+    if (kafka === null || !comparesOn(server)) continue;
     const vitest: Command = [
       process.execPath,
       "node_modules/vitest/vitest.mjs",

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { bundleProgram, SIMULATION_V8_OPTIONS } from "../../support/bundle-program.ts";
+import { bundleProgram } from "../../support/bundle-program.ts";
+import { SIMULATION_V8_OPTIONS } from "../../support/v8-options.ts";
 import type { Edit } from "../../support/edited-source.ts";
 import { wholeNumber } from "../../support/whole-number.ts";
 

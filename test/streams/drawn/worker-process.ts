@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import type { Job, Report } from "./worker.ts";
-import { bundleProgram, SIMULATION_V8_OPTIONS } from "../../support/bundle-program.ts";
+import { bundleProgram } from "../../support/bundle-program.ts";
+import { SIMULATION_V8_OPTIONS } from "../../support/v8-options.ts";
 
 /** Real time, on a busy machine. */
 const CASE_TIMEOUT_MS = 600_000;
@@ -23,7 +24,7 @@ export class WorkerProcess implements Disposable {
 
   run(job: Job): Promise<Report> {
     if (this.#caseCount++ % CASES_PER_PROCESS === 0) this.#stop();
-    const child = (this.#child ??= fork(this.#bundle, { execArgv: SIMULATION_V8_OPTIONS }));
+    const child = (this.#child ??= fork(this.#bundle, { execArgv: [...SIMULATION_V8_OPTIONS] }));
     return new Promise((resolve) => {
       const timeout = setTimeout(() => child.kill("SIGKILL"), CASE_TIMEOUT_MS);
       const end = (report: Report): void => {
