@@ -27,4 +27,7 @@ export const REGRESSION_SEEDS = [
   { seed: 1126, voters: 5, steps: 3000 },
   // A suspended node continued to vote, because a late snapshot had replaced the lost entries.
   { seed: 17889, voters: 3, steps: 3000 },
+  // The simulation wiped a majority, because it counted on a suspended node that had got its entries back.
+  { seed: 434089543, voters: 3, steps: 3000 },
+  { seed: 38625190, voters: 5, steps: 3000 },
 ];

@@ -32,6 +32,8 @@ export class World {
   sentSnapshots: SentSnapshot[] = [];
   /** Old copies of disks, by directory id. */
   readonly diskCopies = new Map<string, SimulatedDisk>();
+  /** By directory id, the term in which an old copy was last restored. */
+  readonly #restoredInTerm = new Map<string, number>();
   /** How often each kind of event happened. */
   readonly counts = { crashes: 0, wipes: 0, oldDisks: 0, suspensions: 0, reads: 0, changes: 0, transfers: 0, installs: 0, elections: 0 };
   #trace = 0;
@@ -168,6 +170,7 @@ export class World {
   restoreDiskCopy(voter: SimulatedVoter, copy: SimulatedDisk): void {
     this.counts.oldDisks++;
     this.checks.beforeDiskRestore(voter);
+    this.#restoredInTerm.set(voter.self.directoryId, voter.disk.term);
     voter.restoreDiskCopy(copy);
     this.#disks.set(voter.self.directoryId, voter.disk);
     this.checks.onStarted(voter);
@@ -179,8 +182,7 @@ export class World {
    */
   keepsMajority(voters: readonly Voter[], lost: SimulatedVoter | null): boolean {
     const left = voters.filter(
-      (voter) =>
-        this.directoryExists(voter) && !this.checks.lacksEntriesAfterRestore(this.node(voter.nodeId)) && voter.nodeId !== lost?.self.nodeId,
+      (voter) => this.directoryExists(voter) && !this.#mayBeSuspended(this.node(voter.nodeId)) && voter.nodeId !== lost?.self.nodeId,
     );
     return left.length * 2 > voters.length;
   }
@@ -205,6 +207,12 @@ export class World {
 
   isMember({ raft, self }: SimulatedVoter): boolean {
     return includes(raft.voters?.voters ?? [], self);
+  }
+
+  /** A late append or snapshot can replace the lost entries after the leader has noticed the loss. Its verdict holds for its term. */
+  #mayBeSuspended(voter: SimulatedVoter): boolean {
+    const isSameTerm = this.#restoredInTerm.get(voter.self.directoryId) === voter.disk.term;
+    return voter.suspended || isSameTerm || this.checks.lacksEntriesAfterRestore(voter);
   }
 
   /** Runs a step of a node, checks it, and sends its messages. */
