@@ -4,7 +4,8 @@ import { Ottla } from "@ottla/client";
 import * as dropIn from "@ottla/kafkajs";
 import { type Cluster, startCluster } from "@ottla/test";
 import original, { type Consumer, type ConsumerConfig, type Kafka, type KafkaConfig, type Producer, type ProducerConfig } from "kafkajs";
-import { afterAll, beforeAll, expect, vi } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
+import { untilTrue } from "../support/wait.ts";
 
 export type Library = typeof original;
 export const libraries = { kafkajs: original, ottla: dropIn as unknown as Library };
@@ -35,7 +36,15 @@ export class Scene implements AsyncDisposable {
     await this.native.admin().createTopic({ name: topic, partitions, configs });
     // A busy Kafka may take longer to show the topic than the client waits.
     const ends = Array.from({ length: partitions }, (_, partition) => ({ topic, partition, at: -1 }));
-    await vi.waitFor(() => this.native.admin().listOffsets(ends), 60_000);
+    const isShown = (): Promise<boolean> =>
+      this.native
+        .admin()
+        .listOffsets(ends)
+        .then(
+          () => true,
+          () => false,
+        );
+    await untilTrue(isShown, 60_000, `the offsets of ${topic}`);
     await using producer = this.native.producer();
     const recordsOf = (partition: number) => Array.from({ length: records }, (_, at) => ({ partition, value: `${partition}:${at}` }));
     await producer.sendAll(topic, Array.from({ length: partitions }, (_, partition) => recordsOf(partition)).flat());
