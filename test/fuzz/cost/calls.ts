@@ -44,6 +44,7 @@ export function callTargets({ send, topicId }: Fixture): CostTarget[] {
       kept: [
         () => `admin/describeTopics [[${repeat(KNOWN)}]]`,
         () => `admin/describeConfigs [[${listOf(90_000, (at) => `{"topic":"t${at}"}`)}]]`,
+        () => `admin/planGroupReset ["${KNOWN}",[${listOf(100_000, (at) => `"t${at}"`)}],"beginning"]`,
       ],
       input: ({ below }, size) => {
         const [method, before, item, after] = methods[below(methods.length)] as (typeof methods)[number];

@@ -175,7 +175,17 @@ export class Metadata {
    * topic is known.
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason
    */
-  async resolve(name: string, callerSignal: AbortSignal): Promise<TopicInfo> {
+  resolve(name: string, signal: AbortSignal): Promise<TopicInfo> {
+    return this.refreshUntil(() => {
+      const error = this.topicError(name);
+      if (error !== null) throw error;
+      return this.topic(name);
+    }, signal);
+  }
+
+  /** Refreshes at least once, and until `find` has a result.
+   * @throws ClosedError, or the signal's reason */
+  async refreshUntil<T>(find: () => T | undefined, callerSignal: AbortSignal): Promise<T> {
     const { clock, closing } = this.#options;
     // This call adds its listeners to a child signal, so that they do not pile up on a `callerSignal` that many calls share.
     using childSignal = createChildSignal(callerSignal);
@@ -188,10 +198,8 @@ export class Metadata {
         this.refresh().catch(() => delay(clock, MIN_INTERVAL_MS, signal)),
         signal,
       );
-      const error = this.topicError(name);
-      if (error !== null) throw error;
-      const known = this.#topics.byName(name);
-      if (known !== undefined) return known;
+      const found = find();
+      if (found !== undefined) return found;
     }
   }
 

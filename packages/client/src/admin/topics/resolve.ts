@@ -2,6 +2,7 @@ import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/pro
 import { createChildSignal } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
+import type { Failure } from "../../errors.ts";
 import type { TopicPartition } from "../../records.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { throwFailures } from "../results.ts";
@@ -28,20 +29,7 @@ export async function withTopics<T>(
   );
   const timeoutOrAbort = signal === undefined ? limit.signal : AbortSignal.any([limit.signal, signal]);
   try {
-    const topics = new Map<string, TopicInfo>();
-    const failures = await Promise.all(
-      names.map(async (name) => {
-        try {
-          topics.set(name, await cluster.metadata.resolve(name, timeoutOrAbort));
-          return [];
-        } catch (error) {
-          if (!(error instanceof ProtocolError)) throw error;
-          const { message, details } = error;
-          return [{ item: `topic "${name}"`, error: error.error, message, ...(details && { details }) }];
-        }
-      }),
-    );
-    throwFailures(action, failures.flat());
+    const topics = await resolveAll(cluster, action, names, timeoutOrAbort);
     const missing = wanted.flatMap(({ topic, partition }) => {
       const count = topics.get(topic)?.partitions.length ?? 0;
       return partition === null || (Number.isInteger(partition) && partition >= 0 && partition < count)
@@ -60,6 +48,39 @@ export async function withTopics<T>(
     timer.cancel();
     for (const unwatch of unwatchers) unwatch();
   }
+}
+
+/** Waits once for all topics. A wait for each takes kilobytes, and a node runs this for HTTP calls that may name 100,000. */
+async function resolveAll(
+  { metadata }: Cluster,
+  action: string,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<Map<string, TopicInfo>> {
+  const topics = new Map<string, TopicInfo>();
+  const failures = new Map<string, Failure>();
+  const pending = (): string[] => names.filter((name) => !topics.has(name) && !failures.has(name));
+  const fail = (name: string, { error, message, details }: ProtocolError): void =>
+    void failures.set(name, { item: `topic "${name}"`, error, message, ...(details && { details }) });
+  const settle = (): true | undefined => {
+    for (const name of pending()) {
+      const [error, topic] = [metadata.topicError(name), metadata.topic(name)];
+      if (error !== null) fail(name, error);
+      else if (topic !== undefined) topics.set(name, topic);
+    }
+    return pending().length === 0 || undefined;
+  };
+  try {
+    if (names.length > 0) await metadata.refreshUntil(settle, signal);
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    for (const name of pending()) fail(name, error);
+  }
+  throwFailures(
+    action,
+    names.flatMap((name) => failures.get(name) ?? []),
+  );
+  return topics;
 }
 
 /** Looks up a topic in the map that {@link withTopics} passes to `use`. */
