@@ -32,6 +32,8 @@ interface Run {
   rejections: number;
   /** Where kafkajs has crashed because a broker died before it could commit: the error, and how many records it then read again. */
   readonly crashes: { readonly error: string; repeats: number }[];
+  /** After a change of leader, kafkajs may fetch from the new one in the middle of the old one's batch, and then repeats the rest of it. */
+  readonly refetched: string[];
 }
 
 /** The applications that move, and what they have done. */
@@ -52,7 +54,7 @@ export class Applications {
 
   async start(names: readonly Name[], { kafkaBootstrap }: Cluster): Promise<void> {
     for (const name of names) {
-      const started: Run = { name, bootstrap: kafkaBootstrap, records: [], rejections: 0, crashes: [] };
+      const started: Run = { name, bootstrap: kafkaBootstrap, records: [], rejections: 0, crashes: [], refetched: [] };
       this.#runs.push(started);
       this.#stops.set(name, await this.#launch(started));
     }
@@ -112,7 +114,7 @@ function collect(into: Run, line: string): void {
   else if (line.includes("NOT_ENOUGH_REPLICAS")) into.rejections += 1;
 }
 
-async function startKafkajs({ name, bootstrap, records, crashes }: Run): Promise<Stop> {
+async function startKafkajs({ name, bootstrap, records, crashes, refetched }: Run): Promise<Stop> {
   const retry = { retries: 10, maxRetryTime: 500 };
   const kafka = new Kafka({ brokers: bootstrap.split(","), logLevel: logLevel.NOTHING, connectionTimeout: 10_000, retry });
   // A large minBytes makes it fetch and commit twice a second, instead of for every batch.
@@ -129,12 +131,19 @@ async function startKafkajs({ name, bootstrap, records, crashes }: Run): Promise
     crashes.push({ error: payload.error.message, repeats: 0 });
     abandoned = new Set(uncommitted);
   });
+  const lastBatches = new Map<string, readonly [first: number, last: number]>();
+  consumer.on(consumer.events.END_BATCH_PROCESS, ({ payload }) => {
+    if (payload.batchSize > 0)
+      lastBatches.set(`${payload.topic} ${payload.partition}`, [Number(payload.firstOffset), Number(payload.lastOffset)]);
+  });
   await consumer.run({
     async eachMessage({ message, ...from }) {
       const place = `${from.topic} ${from.partition} ${message.offset}`;
       const crash = crashes.at(-1);
+      const [first, last] = lastBatches.get(`${from.topic} ${from.partition}`) ?? [0, -1];
       uncommitted.add(place);
       if (crash !== undefined && abandoned.delete(place)) crash.repeats += 1;
+      else if (Number(message.offset) >= first && Number(message.offset) <= last) refetched.push(place);
       else records.push({ topic: from.topic, partition: from.partition, key: String(message.key), value: String(message.value) });
     },
   });

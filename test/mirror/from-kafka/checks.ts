@@ -72,6 +72,7 @@ export async function checkGroups({ kafka, applications, programs }: Move): Prom
     const runs = applications.runsOf(name);
     requireSame(`What ${name} has read`, byPartition(applications.recordsOf(name)), expected);
     print(`${name}: read ${runs.map(({ records }) => records.length).join(" + ")} records; none skipped or repeated by a move`);
+    for (const { refetched } of runs) if (refetched.length > 0) print(`  it fetched these twice from one cluster: ${refetched.join(", ")}`);
     for (const { bootstrap, crashes } of runs)
       for (const { error, repeats } of crashes)
         print(
