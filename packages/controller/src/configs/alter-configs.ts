@@ -1,3 +1,4 @@
+import { groupBy } from "@ottla/host";
 import { isMirrorSetting, pb, ProtocolError } from "@ottla/protocol";
 import { splitList } from "@ottla/settings";
 import { type ConfigTarget, findTarget } from "./config-target.ts";
@@ -18,9 +19,10 @@ interface Change {
 
 /** Alters settings of several resources. For each resource either all changes are made or none. */
 export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.AlterConfigsAnswer {
-  const resourceKeys = call.resources.map(({ type, name }) => `${type}/${name}`);
-  const alter = (resource: pb.AlterResource, at: number): void => {
-    if (resourceKeys.filter((each) => each === resourceKeys[at]).length > 1)
+  const keyOf = ({ type, name }: pb.AlterResource): string => `${type}/${name}`;
+  const byKey = groupBy(call.resources, keyOf);
+  const alter = (resource: pb.AlterResource): void => {
+    if (byKey.get(keyOf(resource))?.length !== 1)
       throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${resource.name}": the request names it twice`);
     // The target is the topic, group or broker whose settings change, or the cluster-wide defaults.
     const target = findTarget(context, resource);
@@ -30,10 +32,10 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
     if (!call.validateOnly) write(context, target, changes);
   };
   return {
-    resources: call.resources.map((resource, at) => ({
+    resources: call.resources.map((resource) => ({
       type: resource.type,
       name: resource.name,
-      ...outcomeOf(() => alter(resource, at)),
+      ...outcomeOf(() => alter(resource)),
     })),
   };
 }
@@ -85,9 +87,14 @@ function changedList(target: ConfigTarget, name: string, operation: pb.AlterOper
     throw new ProtocolError("INVALID_CONFIG", `Cannot append to or subtract from ${name}: it is not a list; set it instead`);
   const present = splitList(setting.value ?? "");
   const givenItems = splitList(items);
-  if (operation === pb.AlterOperation.ALTER_APPEND) return [...present, ...givenItems.filter((item) => !present.includes(item))].join(",");
-  if (operation === pb.AlterOperation.ALTER_SUBTRACT) return present.filter((item) => !givenItems.includes(item)).join(",");
+  if (operation === pb.AlterOperation.ALTER_APPEND) return [...present, ...without(givenItems, present)].join(",");
+  if (operation === pb.AlterOperation.ALTER_SUBTRACT) return without(present, givenItems).join(",");
   throw new ProtocolError("INVALID_REQUEST", `Cannot change ${name} by operation ${operation}: 0 sets, 1 deletes, 2 appends, 3 subtracts`);
+}
+
+function without(items: readonly string[], others: readonly string[]): string[] {
+  const excluded = new Set(others);
+  return items.filter((item) => !excluded.has(item));
 }
 
 function settingOf(target: ConfigTarget, name: string): pb.DescribedConfig {

@@ -163,5 +163,6 @@ function addSubscriber(subscribers: Map<string, Map<string, number>>, { memberId
 }
 
 function sameTopics(one: readonly string[], other: readonly string[]): boolean {
-  return one.length === other.length && one.every((topic) => other.includes(topic));
+  const others = new Set(other);
+  return one.length === other.length && one.every((topic) => others.has(topic));
 }
