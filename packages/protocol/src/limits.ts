@@ -7,6 +7,8 @@ export const limits = {
   listItems: 1_000_000,
   /** The topics, partitions, groups, users and so on that one request names. No broker holds more. */
   namedItems: 100_000,
+  /** The brokers or passwords that one HTTP call of an admin method names. Each takes a request of its own, or milliseconds to salt. */
+  costlyItems: 1_000,
   /** The groups whose lag history one request asks for. */
   lagHistoryGroups: 100,
   /** How many of the live brokers, those with the lowest ids, keep the lag history. */

@@ -7,8 +7,8 @@ import type { CostTarget } from "./target.ts";
 /** About the bytes of one item as JSON, so that the longest input comes close to the limit on items. */
 const ITEM_BYTES = 42;
 
-/** The methods of `Admin` that describe what a list names, with their arguments around that list, and an item of it. */
-const methods: readonly (readonly [method: string, before: string, item: (name: string) => unknown, after: string])[] = [
+/** The methods of `Admin` that take a list, with their arguments around that list, and an item of it. */
+const methods: readonly (readonly [method: string, before: string, item: (name: string, at: number) => unknown, after: string])[] = [
   ["describeTopics", "", (name) => name, ""],
   ["describeConfigs", "", (topic) => ({ topic }), ""],
   ["describeGroups", "", (name) => name, ""],
@@ -18,6 +18,14 @@ const methods: readonly (readonly [method: string, before: string, item: (name: 
   ["listOffsets", "", (topic) => ({ topic, partition: 0, at: "latest" }), ""],
   ["fetchGroupOffsets", `"${KNOWN}",`, (topic) => ({ topic, partition: 0 }), ""],
   ["planGroupReset", `"${KNOWN}",`, (topic) => topic, ',"beginning"'],
+  ["groupLagHistory", "", (name) => name, ""],
+  ["alterConfigs", "", (topic) => ({ resource: { topic }, set: { "retention.ms": "1" } }), ',{"validateOnly":true}'],
+  ["alterConfigs", "", (_, broker) => ({ resource: { broker }, set: { "log.retention.ms": "1" } }), ',{"validateOnly":true}'],
+  ["commitGroupOffsets", '"other",', (_, partition) => ({ topic: KNOWN, partition, offset: 0 }), ""],
+  ["electLeaders", "", (topic) => ({ topic, partition: 0 }), ""],
+  ["deleteGroups", "", (name) => `no-${name}`, ""],
+  ["deleteTopics", "", (name) => `no-${name}`, ""],
+  ["deleteUsers", "", (name) => `no-${name}`, ""],
 ];
 
 /** Calls that name one thing many times, or many things that do not exist. An input is the path, a space and the body. The gateway passes
@@ -34,6 +42,7 @@ export function callTargets({ send, topicId }: Fixture): CostTarget[] {
       kept: [
         () => `describeConfigs {"resources":[${repeat({ type: 2, name: KNOWN })}]}`,
         () => `describeConfigs {"resources":[${listOf(90_000, (at) => `{"type":32,"name":"g${at}"}`)}]}`,
+        () => `alterConfigs {"resources":[${listOf(100_000, (at) => `{"type":2,"name":"t${at}"}`)}]}`,
         () => `fetchOffsets {"group":"${KNOWN}","partitions":[${repeat({ topicId })}]}`,
       ],
       input: (draw, size) => Buffer.from(drawCall(draw, Math.ceil(size / ITEM_BYTES), topicId)),
@@ -45,11 +54,14 @@ export function callTargets({ send, topicId }: Fixture): CostTarget[] {
         () => `admin/describeTopics [[${repeat(KNOWN)}]]`,
         () => `admin/describeConfigs [[${listOf(90_000, (at) => `{"topic":"t${at}"}`)}]]`,
         () => `admin/planGroupReset ["${KNOWN}",[${listOf(100_000, (at) => `"t${at}"`)}],"beginning"]`,
+        () => `admin/describeConfigs [[${listOf(90_000, (at) => `{"broker":${at}}`)}]]`,
+        () => `admin/describeLogDirs {"nodes":[${listOf(90_000, String)}]}`,
+        () => `admin/setPasswords [[${listOf(90_000, (at) => `{"name":"u${at}","password":"p"}`)}]]`,
       ],
       input: ({ below }, size) => {
         const [method, before, item, after] = methods[below(methods.length)] as (typeof methods)[number];
         const isDistinct = below(2) === 0;
-        const list = listOf(Math.ceil(size / ITEM_BYTES), (at) => JSON.stringify(item(isDistinct ? `${KNOWN}${at}` : KNOWN)));
+        const list = listOf(Math.ceil(size / ITEM_BYTES), (at) => JSON.stringify(isDistinct ? item(`${KNOWN}${at}`, at) : item(KNOWN, 1)));
         return Buffer.from(`admin/${method} [${before}[${list}]${after}]`);
       },
       run,

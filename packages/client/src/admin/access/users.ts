@@ -19,8 +19,13 @@ export async function listUsers(cluster: Cluster, limits: CallLimits): Promise<U
 /** Salts each password for every SCRAM mechanism, and stores the results in the cluster.
  * @throws AdminError naming each user that was refused */
 export async function setPasswords(cluster: Cluster, users: readonly UserPassword[], limits: CallLimits): Promise<void> {
-  const changes = await Promise.all(users.map(({ name: user, ...rest }) => credentialChanges(cluster.host, { user, ...rest })));
-  await alter(cluster, "set the password of", changes.flat(), limits);
+  const changes: pb.CredentialChange[] = [];
+  // One at a time, because the salting shares Node's thread pool with all file access of the process.
+  for (const { name: user, ...rest } of users) {
+    limits.signal?.throwIfAborted();
+    changes.push(...(await credentialChanges(cluster.host, { user, ...rest })));
+  }
+  await alter(cluster, "set the password of", changes, limits);
 }
 
 /** @throws AdminError naming each user that does not exist */
