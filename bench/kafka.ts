@@ -11,7 +11,6 @@ import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { kcatConsume, kcatProduce, linesOf1KiB } from "./support/librdkafka.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
-import { warmMemory } from "./support/warm-memory.ts";
 
 const { rounds, kafkaLibs, directory } = await benchOptions();
 const nodes = process.env["NODES"] === "3" ? 3 : 1;
@@ -56,7 +55,6 @@ async function measure(subject: Subject, into: Figures): Promise<void> {
     const topic = `bench-${client}`;
     const produce = load(client, bootstrap, topic);
     await createKafkaTopic(bootstrap, topic, 6, topicConfigs, nodes);
-    await warmMemory(directory);
     const discarded = await produce();
     await delay(1_000);
     const before = await cpuSeconds(pids);

@@ -18,7 +18,6 @@ import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { kcatConsume, kcatProduce, linesOf1KiB } from "./support/librdkafka.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
-import { warmMemory } from "./support/warm-memory.ts";
 
 const { rounds, kafkaLibs, directory } = await benchOptions();
 const records = Number(process.env["RECORDS"] ?? 1_000_000);
@@ -167,7 +166,6 @@ function requestMeanwhile(bootstrap: string): () => Promise<number> {
 async function load(pid: number, bootstrap: string, name: string, extra: readonly string[], into: Run): Promise<void> {
   const topic = `bench-${name}`;
   if (extra.length === 0 && name !== "on") await createKafkaTopic(bootstrap, topic, 6, {});
-  await warmMemory(directory);
   await kcatProduce(bootstrap, topic, lines, records, extra);
   const before = await cpuSeconds([pid]);
   into.produced.push(await kcatProduce(bootstrap, topic, lines, records, extra));

@@ -1,7 +1,9 @@
 // Transactions of 100 records in three partitions, three nodes: transactions a second from 32 and from 1 000 producers, the 99th percentile
 // of a commit at 20 transactions a second, and the brokers' CPU for each record of a transactional and of an idempotent producer. With
 // --kafka-libs the same against Kafka.
-// --rounds N  --kafka-libs DIR; in the environment: ONLY=throughput for the first figure alone
+// --rounds N  --kafka-libs DIR; in the environment: ONLY=throughput for the first figure alone, ONLY=latency for it and the percentile,
+// SYNC_MS=N for a disk whose syncs take at least that long
+import { CloudVolume } from "./support/cloud-volume.ts";
 import { cpuSeconds, kafka, ottla, type Subject } from "./support/kafka-subject.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
 import { benchOptions } from "./support/options.ts";
@@ -17,11 +19,13 @@ const pacedPerSecond = 20;
 const many = 1_000;
 
 const { rounds, kafkaLibs, directory } = await benchOptions();
+const syncMs = process.env["SYNC_MS"];
+const volume = syncMs === undefined ? null : new CloudVolume(directory, Number(syncMs));
 const figures = new Map<string, number[]>();
 const note = (what: string, value: number): void => void figures.set(what, [...(figures.get(what) ?? []), value]);
 
-async function measure(who: string, subject: Subject): Promise<void> {
-  await using running = subject;
+async function measure(who: string, startSubject: () => Promise<Subject>): Promise<void> {
+  await using running = await (volume?.under(startSubject) ?? startSubject());
   const { bootstrap } = running;
   await createKafkaTopic(bootstrap, topic, partitions, running.topicConfigs, 3);
 
@@ -33,6 +37,7 @@ async function measure(who: string, subject: Subject): Promise<void> {
   const commits = (await load(some, (1_000 * some.length) / pacedPerSecond, pacedSeconds)).sort((a, b) => a - b);
   note(`${who}: p99 of a commit`, commits[Math.floor(commits.length * 0.99)] ?? Number.NaN);
   await close(some);
+  if (process.env["ONLY"] === "latency") return;
 
   const idempotent = await cpuOfRecords(running, null);
   note(`${who}: CPU of an idempotent producer's record, µs`, idempotent.recordMicros);
@@ -114,8 +119,8 @@ async function cpuOfRecords(
 
 console.log(machine());
 for (let round = 0; round < rounds; round += 1) {
-  await measure("Ottla", await ottla({ nodes: 3, policy: "commit", directory }));
-  if (kafkaLibs) await measure("Kafka", await kafka(kafkaLibs, { nodes: 3, policy: "commit", directory }));
+  await measure("Ottla", () => ottla({ nodes: 3, policy: "commit", directory }));
+  if (kafkaLibs) await measure("Kafka", () => kafka(kafkaLibs, { nodes: 3, policy: "commit", directory }));
 }
 for (const [what, values] of figures) {
   const unit = what.includes("CPU") ? "" : what.includes("p99") ? "ms" : "transactions/s";
@@ -123,4 +128,5 @@ for (const [what, values] of figures) {
 }
 if (kafkaLibs)
   for (const what of ["transactions", `transactions of ${many} producers`])
-    console.log(ratio(`${what}: Ottla over Kafka`, figures.get(`Ottla: ${what}`) ?? [], figures.get(`Kafka: ${what}`) ?? []));
+    if (figures.has(`Ottla: ${what}`))
+      console.log(ratio(`${what}: Ottla over Kafka`, figures.get(`Ottla: ${what}`) ?? [], figures.get(`Kafka: ${what}`) ?? []));

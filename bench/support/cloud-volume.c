@@ -1,4 +1,4 @@
-// Preloaded into a server, gives its syncs the limits of a network volume such as AWS gp3: none returns within a millisecond, and 3,000
+// Preloaded into a server, gives its syncs the limits of a network volume such as AWS gp3: none returns within LATENCY_NS, and 3,000
 // begin in a second at most. Each process keeps the number of its syncs in the file $SYNC_COUNTS/<pid>, as 8 bytes.
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SECOND_NS = 1000000000, LATENCY_NS = SECOND_NS / 1000, SPACING_NS = SECOND_NS / 3000 };
+enum { SECOND_NS = 1000000000, SPACING_NS = SECOND_NS / 3000 };
 
 static _Atomic int64_t *syncs;
 static _Atomic int64_t free_from_ns;

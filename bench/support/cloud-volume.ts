@@ -7,11 +7,12 @@ export class CloudVolume {
   readonly #library: string;
   readonly #counts: string;
 
-  constructor(directory: string) {
+  constructor(directory: string, syncMs = 1) {
     this.#library = join(directory, "cloud-volume.so");
     this.#counts = join(directory, "syncs");
     mkdirSync(this.#counts);
-    execFileSync("cc", ["-O2", "-shared", "-fPIC", "-o", this.#library, join(import.meta.dirname, "cloud-volume.c")]);
+    const latency = `-DLATENCY_NS=${Math.round(syncMs * 1e6)}`;
+    execFileSync("cc", ["-O2", latency, "-shared", "-fPIC", "-o", this.#library, join(import.meta.dirname, "cloud-volume.c")]);
   }
 
   /** Each process that `start` starts gets a volume of its own. */

@@ -8,7 +8,6 @@ import type { Store } from "../../../test/backup/store.ts";
 import { usage } from "../process-usage.ts";
 import { line, ratio } from "../report.ts";
 import { throughput } from "../run-ottla.ts";
-import { warmMemory } from "../warm-memory.ts";
 import { megabytes, type Size } from "./size.ts";
 
 const RATE = 10_000;
@@ -36,7 +35,6 @@ export async function measureProduce(stores: readonly Store[], { rounds, directo
       await throughput(cluster.bootstrap, ["produce", "--topic", "warm-up", "--records", String(Math.ceil(records / 3))]);
       await backedUp(cluster, store);
     }
-    await warmMemory(directory);
     for (let round = 0; round < rounds; round += 1)
       for (const { cluster, store, runs } of subjects) runs.push(await measure(cluster, store, `round-${round}`, records));
   } finally {
