@@ -45,10 +45,8 @@ try {
   const mib = (bytes: number): number => Math.round(bytes / 2 ** 20);
   console.log(`${served.rounds} records written and read back meanwhile, the longest round ${Math.round(served.longestMs)} ms`);
   console.log(`${mib(outcome.floodedBytes)} MiB of requests whose answers nobody read; ${outcome.thrownOut} times somebody was thrown out`);
-  console.log(
-    `Memory of the node, the most in each tenth: ${memory.tenths().map(mib).join(" ")} MiB; level after ${memory.levelFrom()} cases`,
-  );
-  if (memory.mostBytes > MOST_RSS_BYTES) throw new Error(`${mib(memory.mostBytes)} MiB are more than ${mib(MOST_RSS_BYTES)}`);
+  console.log(`Live MiB of the node in each tenth: ${memory.tenths().map(mib).join(" ") || "the run is too short"}`);
+  if (memory.mostRssBytes > MOST_RSS_BYTES) throw new Error(`${mib(memory.mostRssBytes)} MiB are more than ${mib(MOST_RSS_BYTES)}`);
   if (memory.grows) throw new Error("The node's memory grows");
   if (served.rounds === 0) throw new Error("The well-behaved client was never served");
   console.log(

@@ -1,37 +1,26 @@
 /** Above what there was before, growth that may be chance. */
-const CHANCE_BYTES = 48 * 2 ** 20;
+const CHANCE_BYTES = 32 * 2 ** 20;
 
 /** What a node's memory did while cases were run, to tell a level from growth. */
 export class MemoryRecord {
-  readonly #samples: { readonly done: number; readonly bytes: number }[] = [];
+  mostRssBytes = 0;
+  readonly #liveBytes: number[] = [];
 
-  add(done: number, bytes: number): void {
-    this.#samples.push({ done, bytes });
+  add(rssBytes: number, liveBytes: number): void {
+    this.mostRssBytes = Math.max(this.mostRssBytes, rssBytes);
+    this.#liveBytes.push(liveBytes);
   }
 
-  get mostBytes(): number {
-    return this.#most(() => true);
-  }
-
-  /** The most in each tenth of the cases. */
+  /** The least live memory in each tenth of the run, which leaves out a large request in progress. Empty after a short run. */
   tenths(): number[] {
-    const total = this.#samples.at(-1)?.done ?? 0;
-    return Array.from({ length: 10 }, (_, at) => this.#most(({ done }) => Math.min(9, Math.floor((done * 10) / total)) === at));
+    const { length } = this.#liveBytes;
+    if (length < 10) return [];
+    return Array.from({ length: 10 }, (_, at) => Math.min(...this.#liveBytes.slice((at * length) / 10, ((at + 1) * length) / 10)));
   }
 
-  /** After so many cases there was no more than a twentieth to come. */
-  levelFrom(): number {
-    const level = this.mostBytes / 1.05;
-    return this.#samples.find(({ bytes }) => bytes >= level)?.done ?? 0;
-  }
-
-  /** Whether the second half needed more than the first did. */
+  /** Whether the end needed more than the first half did. */
   get grows(): boolean {
     const tenths = this.tenths();
-    return Math.max(...tenths.slice(5)) > Math.max(...tenths.slice(0, 5)) + CHANCE_BYTES;
-  }
-
-  #most(where: (sample: { readonly done: number }) => boolean): number {
-    return this.#samples.filter(where).reduce((most, { bytes }) => Math.max(most, bytes), 0);
+    return tenths.length > 0 && Math.min(...tenths.slice(8)) > Math.max(...tenths.slice(0, 5)) + CHANCE_BYTES;
   }
 }

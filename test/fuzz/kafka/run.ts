@@ -54,7 +54,7 @@ export async function fuzzKafka({ seed, from, until, dataDir, lanes, maxMs = Inf
   const look = async (): Promise<void> => {
     const count = done;
     const { rssBytes } = await usage(node.pid);
-    memory.add(count, rssBytes);
+    memory.add(rssBytes, await target.liveBytes());
     const perSecond = Math.round((count * 1000) / (performance.now() - startedMs));
     progress(count, `${count} cases, ${perSecond}/s, ${Math.round(rssBytes / 2 ** 20)} MiB`);
   };

@@ -1,6 +1,9 @@
+import { join } from "node:path";
 import { encodeBatchSync, kafka, type Uuid } from "@ottla/protocol";
 import { NodeProcess } from "../../rigs/node-process.ts";
 import { KafkaWire } from "../../compat/rig/wire.ts";
+import { measureProcess } from "../../soak/measure.ts";
+import { bundleProgram } from "../../support/bundle-program.ts";
 import { type Seeds, seedsFor } from "./seeds.ts";
 
 const TOPIC = "fuzz";
@@ -14,11 +17,15 @@ export interface Target extends AsyncDisposable {
   readonly topic: string;
   readonly servedTopic: string;
   readonly seeds: Seeds;
+  /** The memory that a garbage collection leaves. RSS rises for minutes without a leak, while V8 and the allocator grow. */
+  liveBytes(): Promise<number>;
 }
 
-export async function startTarget(dataDir: string): Promise<Target> {
+export async function startTarget(directory: string): Promise<Target> {
+  const probe = await bundleProgram(new URL("probe.ts", import.meta.url), []);
   const node = await NodeProcess.start({
-    dataDir,
+    dataDir: join(directory, "data"),
+    env: { FUZZ_PROBES: directory, NODE_OPTIONS: `--require "${probe}"` },
     settings: {
       "grpc.listeners": "127.0.0.1:0",
       // What is written by accident shall not fill the disk, nor make everybody wait for it.
@@ -36,7 +43,19 @@ export async function startTarget(dataDir: string): Promise<Target> {
     const { apiKeys } = await wire.ask(kafka.apis.apiVersions, 0, {});
     const answered = new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion] as const]));
     const seeds = seedsFor(answered, TOPIC, topicId);
-    return { node, address, topic: TOPIC, servedTopic: "served", seeds, [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
+    // One measurement at a time, because they share a file.
+    let last = Promise.resolve(0);
+    const liveBytes = (): Promise<number> =>
+      (last = last.then(async () => Number((await measureProcess(node.pid, directory))["liveBytes"])));
+    return {
+      node,
+      address,
+      topic: TOPIC,
+      servedTopic: "served",
+      seeds,
+      liveBytes,
+      [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
+    };
   } catch (error) {
     await node.kill();
     throw error;
