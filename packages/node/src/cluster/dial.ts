@@ -77,9 +77,14 @@ export async function dialNode(
  * which TLS fails is dialled in plaintext, and a wrong certificate only causes a warning.
  */
 async function dialWithTls(network: Network, address: Address, service: string, options: DialOptions, tls: NodeTls): Promise<Session> {
+  const dial = (): Promise<Session> => network.dial(address, service, { ...options, tls: tls.dial });
   let session: Session;
   try {
-    session = await network.dial(address, service, { ...options, tls: tls.dial });
+    session = await dial().catch((error: unknown) => {
+      // A peer that is stopping does this too. Only one that rejects the certificate does it again.
+      if (error instanceof NetworkError && error.reason.tls?.code === "CLOSED_AFTER_HANDSHAKE") return dial();
+      throw error;
+    });
   } catch (error) {
     const { code = "", message = "" } = error instanceof NetworkError ? error.reason : {};
     if (code === "TLS_FAILED") warnOfRefusal(tls, address, message);
