@@ -16,8 +16,8 @@ export class Browsing implements AsyncDisposable {
   private constructor(browser: Browser, context: BrowserContext) {
     this.#browser = browser;
     this.context = context;
-    // The time limit of the test counts, also on a busy machine.
-    context.setDefaultTimeout(0);
+    // Enough for a busy machine, but below the limit of the test, whose error would not say what it waited for.
+    context.setDefaultTimeout(200_000);
     context.on("weberror", (error) => this.problems.push(error.error().message));
   }
 

@@ -46,6 +46,9 @@ describe.skipIf(browserPath === null)("the console with much to show (skipped wi
   test("a thousand topics with ten thousand partitions are listed, and each is found", async () => {
     const names = Array.from({ length: 1000 }, (_, at) => `topic-${String(at).padStart(3, "0")}`);
     await ottla.admin().createTopics(names.map((name) => ({ name, partitions: 10 })));
+    // A busy machine may need longer to open these logs than the page waits for records.
+    const last = Array.from({ length: 10 }, (_, partition) => ({ topic: "topic-999", partition, at: "latest" as const }));
+    await ottla.admin().listOffsets(last, { timeoutMs: 200_000 });
     const page = await browsing.open(shown.url);
     await page.getByText("1,001 topics, 10,004 partitions").waitFor();
     await page.getByRole("link", { name: "Topics" }).click();

@@ -66,6 +66,7 @@ export function testEverydayWork(start: () => Promise<{ shop: Shop; url: string 
     // Swedish dates are written as in ISO 8601.
     await search("or an offset or time", `${noon.toLocaleDateString("sv")} 12:00`);
     await shows(rows().first(), idOf(first));
+    await page.locator("[role=status][aria-busy=false]").waitFor();
     const pageSize = Number(await page.getByRole("list", { name: "Records" }).getByRole("listitem").first().getAttribute("aria-setsize"));
     const turn = (name: string): Promise<void> => page.getByRole("button", { name, disabled: false }).click();
     for (const pages of [1, 2]) {
