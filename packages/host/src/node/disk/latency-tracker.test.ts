@@ -12,3 +12,13 @@ test.each([
   for (let count = 0; count < 20; count++) tracker.record(ms, 0, busyMs);
   expect(tracker.isFast).toBe(isFast);
 });
+
+test("reads that wait for the disk now and then are fast on average, but not steady", () => {
+  const latency = new LatencyTracker();
+  const read = (mebibytes: number) => Array.from({ length: mebibytes }, () => latency.record(0.3, 1 << 20));
+  read(64);
+  expect(latency.isSteady).toBe(true);
+  latency.record(8, 1 << 20);
+  read(63);
+  expect([latency.isFast, latency.isSteady]).toEqual([true, false]);
+});

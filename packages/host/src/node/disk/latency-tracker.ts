@@ -8,6 +8,8 @@ const MS_PER_BYTE = 1 / (1 << 20);
 const WEIGHT = 0.2;
 /** The most of an operation's time that is put down to a busy event loop. */
 const MAX_BUSY_MS = 50;
+/** More than a kernel reads ahead. */
+const STEADY_BYTES = 64 << 20;
 
 /**
  * Tells whether one kind of disk operation is at present fast enough to be done synchronously on the event loop. Operations on the thread
@@ -15,9 +17,15 @@ const MAX_BUSY_MS = 50;
  */
 export class LatencyTracker {
   #averageMs = 0;
+  #bytesSinceSlow = 0;
 
   get isFast(): boolean {
     return this.#averageMs < SLOW_MS;
+  }
+
+  /** Whether no recent operation was slow. With read-ahead a disk looks fast on average, while every few large reads wait for it. */
+  get isSteady(): boolean {
+    return this.#bytesSinceSlow >= STEADY_BYTES;
   }
 
   /**
@@ -27,5 +35,6 @@ export class LatencyTracker {
   record(ms: number, bytes: number, busyMs = 0): void {
     const delayMs = Math.max(0, ms - Math.min(busyMs, MAX_BUSY_MS) - bytes * MS_PER_BYTE);
     this.#averageMs += (delayMs - this.#averageMs) * WEIGHT;
+    this.#bytesSinceSlow = delayMs < SLOW_MS ? this.#bytesSinceSlow + bytes : 0;
   }
 }

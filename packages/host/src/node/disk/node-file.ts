@@ -15,8 +15,9 @@ const pool = {
 
 /** Writes up to this size may be synchronous. Larger ones would block the event loop even with a fast disk. */
 const SYNC_WRITE_BYTES = 4 << 20;
-/** Far less for reads: with read-ahead a disk looks fast on average, while every few large reads wait for it. */
+/** The same for reads, and for those that all seem to come from the page cache. */
 const SYNC_READ_BYTES = 64 << 10;
+const SYNC_CACHED_READ_BYTES = 1 << 20;
 /** IOV_MAX of Linux: how many buffers one writev call accepts. */
 const PARTS_PER_CALL = 1024;
 
@@ -67,7 +68,7 @@ export class NodeFile implements DiskFile {
 
   read(into: Uint8Array, position: number): Promise<number> {
     const latency = this.#latencies.read;
-    if (!this.#background && into.byteLength <= SYNC_READ_BYTES && latency.isFast)
+    if (!this.#background && into.byteLength <= (latency.isSteady ? SYNC_CACHED_READ_BYTES : SYNC_READ_BYTES) && latency.isFast)
       return this.#runNow("read", () => timed(latency, into.byteLength, () => readAllSync(this.#fd, into, position)));
     return this.#inPool("read", async () => {
       const record = startPoolTiming(latency, into.byteLength);
