@@ -7,6 +7,9 @@ import type { TopicPartition } from "../../records.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { throwFailures } from "../results.ts";
 
+/** A call ends after the first round that has an unknown topic, so names that do not exist cost little, however many there are. */
+const TOPICS_PER_ROUND = 10_000;
+
 /** Resolves the names of topics, and keeps their metadata up to date while `use` runs.
  * @param action the verb for error messages, such as "delete records of"
  * @param wanted the partitions that must exist; with `partition: null` only the topic must
@@ -19,7 +22,7 @@ export async function withTopics<T>(
   use: (topics: ReadonlyMap<string, TopicInfo>) => Promise<T>,
 ): Promise<T> {
   const names = [...new Set(wanted.map(({ topic }) => checkedName(topic)))];
-  const unwatchers = names.map((name) => cluster.metadata.watch(name));
+  const unwatchers: (() => void)[] = [];
   const { timeoutMs = cluster.requestTimeoutMs } = limits;
   using child = createChildSignal(limits.signal);
   const { signal } = child;
@@ -29,7 +32,12 @@ export async function withTopics<T>(
   );
   const timeoutOrAbort = signal === undefined ? limit.signal : AbortSignal.any([limit.signal, signal]);
   try {
-    const topics = await resolveAll(cluster, action, names, timeoutOrAbort);
+    const topics = new Map<string, TopicInfo>();
+    for (let at = 0; at < names.length; at += TOPICS_PER_ROUND) {
+      const round = names.slice(at, at + TOPICS_PER_ROUND);
+      for (const name of round) unwatchers.push(cluster.metadata.watch(name));
+      for (const [name, topic] of await resolveAll(cluster, action, round, timeoutOrAbort)) topics.set(name, topic);
+    }
     const missing = wanted.flatMap(({ topic, partition }) => {
       const count = topics.get(topic)?.partitions.length ?? 0;
       return partition === null || (Number.isInteger(partition) && partition >= 0 && partition < count)
@@ -50,7 +58,7 @@ export async function withTopics<T>(
   }
 }
 
-/** Waits once for all topics. A wait for each takes kilobytes, and a node runs this for HTTP calls that may name 100,000. */
+/** Waits once for all topics, because a wait for each takes kilobytes. */
 async function resolveAll(
   { metadata }: Cluster,
   action: string,
@@ -71,7 +79,7 @@ async function resolveAll(
     return pending().length === 0 || undefined;
   };
   try {
-    if (names.length > 0) await metadata.refreshUntil(settle, signal);
+    await metadata.refreshUntil(settle, signal);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     for (const name of pending()) fail(name, error);
