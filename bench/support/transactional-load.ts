@@ -3,10 +3,19 @@ import { KafkaWire } from "../../test/compat/rig/wire.ts";
 
 const { endTxn, findCoordinator, initProducerId, metadata, produce } = kafka.apis;
 
-/** Errors that pass, so the request is repeated: the coordinator moves, or the producer's last transaction is still ending. */
-const passing = new Set(["NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS", "CONCURRENT_TRANSACTIONS"]);
+/** Errors that pass, so the request is repeated: the topic is new, the coordinator moves, or the last transaction is still ending. */
+const passing = new Set([
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "LEADER_NOT_AVAILABLE",
+  "NOT_LEADER_OR_FOLLOWER",
+  "NOT_COORDINATOR",
+  "COORDINATOR_NOT_AVAILABLE",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "CONCURRENT_TRANSACTIONS",
+]);
 /** The pause before a repeated request. Java's producer waits as long while its last transaction is still ending. */
 const retryMs = 20;
+const maxAttempts = 6000;
 
 export interface TransactionalProducerOptions {
   readonly bootstrap: string;
@@ -80,10 +89,14 @@ export class TransactionalProducer {
 
   async #findBrokers(): Promise<void> {
     await using first = await KafkaWire.connect(this.#options.bootstrap.split(",")[0] ?? "");
-    const { brokers, topics } = await first.ask(metadata, 9, { topics: [{ name: this.#options.topic }] });
+    await repeat(async () => {
+      const { topics } = await first.ask(metadata, 9, { topics: [{ name: this.#options.topic }] });
+      const partitions = topics[0]?.partitions ?? [];
+      this.#leaders = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ leaderId }) => leaderId);
+      return [...topics, ...partitions].find(({ errorCode }) => errorCode !== 0)?.errorCode ?? 0;
+    });
+    const { brokers } = await first.ask(metadata, 9, { topics: [] });
     for (const { nodeId, host, port } of brokers) this.#wires.set(nodeId, await KafkaWire.connect(`${host}:${port}`));
-    const partitions = topics[0]?.partitions ?? [];
-    this.#leaders = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ leaderId }) => leaderId);
     this.#coordinator = brokers[0]?.nodeId ?? -1;
     const key = this.#options.transactionalId;
     if (key === null) return;
@@ -102,10 +115,10 @@ export class TransactionalProducer {
 }
 
 async function repeat(attempt: () => Promise<number>): Promise<void> {
-  for (;;) {
+  for (let attempts = 1; ; attempts++) {
     const error = errorName(await attempt());
     if (error === "NONE") return;
-    if (!passing.has(error)) throw new Error(`A broker answered ${error}`);
+    if (!passing.has(error) || attempts === maxAttempts) throw new Error(`A broker answered ${error}`);
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }
