@@ -13,6 +13,8 @@ export function recover(world: World): void {
     settle(world);
     // A node is suspended when it lacks entries that it had acknowledged. It restarts with an empty directory.
     restartSuspended(world);
+    // By now a leader has suspended every node whose loss it had noticed.
+    if (round === 10 * electionTicks) world.forgetRestores();
     if (round % electionTicks === 0) {
       startBootstrap(world);
       // Tells each node which other nodes are learners. `true`: all of them, none is left out at random.

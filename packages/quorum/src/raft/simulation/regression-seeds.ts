@@ -30,4 +30,6 @@ export const REGRESSION_SEEDS = [
   // The simulation wiped a majority, because it counted on a suspended node that had got its entries back.
   { seed: 434089543, voters: 3, steps: 3000 },
   { seed: 38625190, voters: 5, steps: 3000 },
+  // The simulation never proposed to add a voter, because it distrusted a restored node for the rest of the term.
+  { seed: 568376443, voters: 3, steps: 3000 },
 ];

@@ -176,6 +176,11 @@ export class World {
     this.checks.onStarted(voter);
   }
 
+  /** Counts on the restored nodes again, if they have all their entries and are not suspended. */
+  forgetRestores(): void {
+    this.#restoredInTerm.clear();
+  }
+
   /**
    * Whether a majority of the voters would remain without `lost`. Nodes that were restored from an old copy of their disk do not count,
    * because a leader will suspend them: tell them to stop voting, as they lack entries that they had acknowledged.
