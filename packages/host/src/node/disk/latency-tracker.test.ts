@@ -22,3 +22,16 @@ test("reads that wait for the disk now and then are fast on average, but not ste
   read(63);
   expect([latency.isFast, latency.isSteady]).toEqual([true, false]);
 });
+
+test("a slow read ends the steady state only if the disk was read", () => {
+  let blocks = 0;
+  const latency = new LatencyTracker(() => blocks);
+  for (let round = 0; round < 2; round++) {
+    latency.record(20, 64 << 20);
+    latency.record(8, 1 << 20);
+    expect(latency.isSteady).toBe(true);
+    blocks += 2048;
+    latency.record(8, 1 << 20);
+    expect(latency.isSteady).toBe(false);
+  }
+});

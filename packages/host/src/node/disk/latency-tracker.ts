@@ -16,16 +16,23 @@ const STEADY_BYTES = 64 << 20;
  * pool are measured too, so that a disk that has become fast again is noticed.
  */
 export class LatencyTracker {
+  readonly #countBlocks: (() => number) | undefined;
+  #blocks = 0;
   #averageMs = 0;
-  #bytesSinceSlow = 0;
+  #bytesSinceWait = 0;
+
+  /** @param countBlocks how many blocks the disk has transferred so far. Without it, every delay counts as a wait for the disk */
+  constructor(countBlocks?: () => number) {
+    this.#countBlocks = countBlocks;
+  }
 
   get isFast(): boolean {
     return this.#averageMs < SLOW_MS;
   }
 
-  /** Whether no recent operation was slow. With read-ahead a disk looks fast on average, while every few large reads wait for it. */
+  /** Whether no recent operation waited for the disk. With read-ahead it looks fast on average, while every few large reads wait. */
   get isSteady(): boolean {
-    return this.#bytesSinceSlow >= STEADY_BYTES;
+    return this.#bytesSinceWait >= STEADY_BYTES;
   }
 
   /**
@@ -35,6 +42,20 @@ export class LatencyTracker {
   record(ms: number, bytes: number, busyMs = 0): void {
     const delayMs = Math.max(0, ms - Math.min(busyMs, MAX_BUSY_MS) - bytes * MS_PER_BYTE);
     this.#averageMs += (delayMs - this.#averageMs) * WEIGHT;
-    this.#bytesSinceSlow = delayMs < SLOW_MS ? this.#bytesSinceSlow + bytes : 0;
+    this.#bytesSinceWait = delayMs >= SLOW_MS && this.#wasDiskUsed() ? 0 : this.#bytesSinceWait + bytes;
   }
+
+  /** Since the previous delay. If not, the thread only waited for a processor, and the thread pool would wait too. */
+  #wasDiskUsed(): boolean {
+    if (this.#countBlocks === undefined) return true;
+    const before = this.#blocks;
+    this.#blocks = this.#countBlocks();
+    return this.#blocks > before;
+  }
+}
+
+/** Only Node.js on Linux is known to count the reads that miss the page cache. */
+export function readLatencyTracker(): LatencyTracker {
+  const isCounted = process.platform === "linux" && !("bun" in process.versions || "deno" in process.versions);
+  return new LatencyTracker(isCounted ? () => process.resourceUsage().fsRead : undefined);
 }

@@ -7,7 +7,7 @@ import { diskError, hasCode } from "./errors.ts";
 import { lockDirectory } from "./lock.ts";
 import { makeDirectories } from "./make-directories.ts";
 import { type LatencyTrackers, NodeFile, timed } from "./node-file.ts";
-import { LatencyTracker } from "./latency-tracker.ts";
+import { LatencyTracker, readLatencyTracker } from "./latency-tracker.ts";
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -33,7 +33,7 @@ export class NodeDisk implements Disk {
   /** Finds the unit in which a file system counts its blocks, which `statfs` does not always report. */
   readonly #blockSizes = new BlockSizes();
   /** Shared by all files. They tell whether reads and writes are at present fast enough to be done synchronously. */
-  readonly #latencies: LatencyTrackers = { read: new LatencyTracker(), write: new LatencyTracker() };
+  readonly #latencies: LatencyTrackers = { read: readLatencyTracker(), write: new LatencyTracker() };
 
   open(file: string, mode: OpenMode, { background = false }: OpenOptions = {}): Promise<DiskFile> {
     // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
