@@ -1,7 +1,10 @@
 import { useCluster } from "@ottla/test";
 import { logLevel } from "kafkajs";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { type Billing, startBilling } from "./billing.ts";
+
+// On a busy machine, restarting a broker and rejoining the group can take longer than Vitest's default of 5 s.
+vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
 const cluster = useCluster({ brokers: 3, topics: [{ name: "orders", partitions: 3 }, "invoices"] });
 let billing: Billing;

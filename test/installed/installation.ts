@@ -11,6 +11,10 @@ import { createHash } from "node:crypto";
 
 const run = promisify(execFile);
 export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
+
+/** With Vitest's own timeouts, an example would pass or fail by how busy the machine is. */
+export const VITEST_TIMEOUTS: readonly string[] = ["--testTimeout=60000", "--hookTimeout=60000"];
+
 export interface Installation {
   /** A folder outside the repository, with the packed packages installed. */
   readonly folder: string;

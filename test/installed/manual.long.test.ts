@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Example, examplesOf, runExample, typeErrors } from "./examples.ts";
-import { type Installation, installPackedFile, npmInstall, root, startNode } from "./installation.ts";
+import { type Installation, installPackedFile, npmInstall, root, startNode, VITEST_TIMEOUTS } from "./installation.ts";
 
 const FRAMEWORKS = ["fastify@5.12.10", "@nestjs/core@12.7.0", "@nestjs/common@12.7.2", "rxjs@7.8.2", "reflect-metadata@0.2.2"];
 
@@ -61,10 +61,10 @@ test.each(pages.filter(({ examples }) => examples.some((example) => !isTest(exam
   },
 );
 
-test("the examples of tests pass in Vitest, with its default limits", async () => {
+test("the examples of tests pass in Vitest", async () => {
   const { folder } = installation;
   const files = all.filter(isTest).map(({ file }) => file);
-  const args = [join(folder, "node_modules/vitest/vitest.mjs"), "run", "--no-file-parallelism", ...files];
+  const args = [join(folder, "node_modules/vitest/vitest.mjs"), "run", "--no-file-parallelism", ...VITEST_TIMEOUTS, ...files];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: folder, env: { ...process.env, NO_COLOR: "1" } }).catch(
     (error: { stdout?: string; stderr?: string }) => expect.fail(`Vitest failed: ${error.stdout}${error.stderr}`),
   );

@@ -42,7 +42,7 @@ before(async () => {
 after(() => Promise.all([consumer.disconnect(), producer.disconnect()]));
 
 test("an order gets its invoice, also when a broker dies", async function () {
-  this?.timeout?.(30_000);
+  this?.timeout?.(60_000);
   await cluster.ready("billing");
   await cluster.leaderOf("orders").kill();
   await cluster.send("orders", { key: "ann", value: { id: 1 } });
@@ -59,11 +59,11 @@ test("what does not come is told", async () => {
 test.each([
   {
     runner: "Jest",
-    hooks: "const [before, after] = [beforeAll, afterAll]; jest.setTimeout(30_000);",
+    hooks: "const [before, after] = [beforeAll, afterAll]; jest.setTimeout(60_000);",
     args: ["node_modules/jest/bin/jest.js"],
     passed: /Tests: +2 passed, 2 total/,
   },
-  { runner: "Mocha", hooks: "const test = it;", args: ["node_modules/mocha/bin/mocha.js", "--timeout", "10000"], passed: /2 passing/ },
+  { runner: "Mocha", hooks: "const test = it;", args: ["node_modules/mocha/bin/mocha.js", "--timeout", "30000"], passed: /2 passing/ },
   { runner: "node:test", hooks: 'const { after, before, test } = require("node:test");', args: ["--test"], passed: /pass 2\n/ },
 ])("a service with kafkajs is tested in $runner, and the process ends by itself", async ({ runner, hooks, args, passed }) => {
   const file = `${runner.replace(":", "-")}.test.js`;

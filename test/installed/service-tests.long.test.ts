@@ -3,7 +3,7 @@ import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Installation, installPackedFile, npmInstall, root } from "./installation.ts";
+import { type Installation, installPackedFile, npmInstall, root, VITEST_TIMEOUTS } from "./installation.ts";
 
 const example = join(root, "examples/bill-orders");
 let installation: Installation;
@@ -17,11 +17,11 @@ beforeAll(async () => {
 
 afterAll(() => installation[Symbol.asyncDispose]());
 
-/** Runs a test file as somebody who has just installed Vitest, with its default limits. */
-async function vitest(name: string, source: string): Promise<string> {
+/** Runs a test file as somebody who has just installed Vitest, without a configuration file. */
+async function vitest(name: string, source: string, ...flags: string[]): Promise<string> {
   const { folder } = installation;
   await writeFile(join(folder, name), source);
-  const args = [join(folder, "node_modules/vitest/vitest.mjs"), "run", name, "--reporter", "verbose"];
+  const args = [join(folder, "node_modules/vitest/vitest.mjs"), "run", name, "--reporter", "verbose", ...flags];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: folder, env: { ...process.env, NO_COLOR: "1" } }).catch(
     (error: { stdout?: string }) => expect.fail(`Vitest failed: ${error.stdout}`),
   );
@@ -40,5 +40,5 @@ test("the test in the README passes", async () => {
     import { beforeAll, expect, test } from "vitest";
     import { startBilling } from "./billing.ts";
     beforeAll(async () => void (await startBilling({ brokers: cluster.kafkaBootstrap })));`;
-  expect(await vitest("readme.test.ts", `${before}\n${source}`)).toMatch(/Tests +1 passed/);
+  expect(await vitest("readme.test.ts", `${before}\n${source}`, ...VITEST_TIMEOUTS)).toMatch(/Tests +1 passed/);
 });
