@@ -55,6 +55,11 @@ export class GroupPartitions implements PartitionSource {
   #started: Promise<void> | null = null;
   /** Set while `start` waits for the first assignment; its functions end that wait. */
   #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
+  /**
+   * Set when another process has taken the instance id. Joining again would fence that process in turn, so only a loop or `run` that
+   * begins after the program has seen the error does so.
+   */
+  #fenced: { readonly error: GroupError; isReported: boolean } | null = null;
   /** The result of {@link leave}, which runs only once. */
   #finalLeave: Promise<void> | null = null;
   /** True while the consumer is leaving the group, for good or because it is idle. New assignments are ignored meanwhile. */
@@ -90,6 +95,10 @@ export class GroupPartitions implements PartitionSource {
   /** Joins the group, unless that is done already. Resolves when the consumer has its first assignment, which may be empty.
    * @throws GroupError when the cluster refuses the consumer, or no broker answers in time */
   start(): Promise<void> {
+    if (this.#fenced !== null) {
+      this.#fenced.isReported = true;
+      return Promise.reject(this.#fenced.error);
+    }
     this.#started ??= this.#start().catch((error: unknown) => {
       this.#started = null; // the next call tries again
       throw error;
@@ -116,6 +125,7 @@ export class GroupPartitions implements PartitionSource {
       }
     } catch (error) {
       if (ended.signal.aborted) return null;
+      if (this.#fenced !== null && error === this.#fenced.error) this.#fenced.isReported = true;
       throw error;
     } finally {
       for (const stop of stopListening) stop();
@@ -125,6 +135,7 @@ export class GroupPartitions implements PartitionSource {
   /** Called when a `for await` loop or `consumer.run` begins and ends. */
   setReaderActive(isActive: boolean): void {
     this.#progressWatch.isReaderActive = isActive;
+    if (isActive && this.#fenced?.isReported === true) this.#fenced = null;
   }
 
   /** Resolves when `onAssigned`, `onRevoked` and `onLost` have ended. */
@@ -278,6 +289,7 @@ export class GroupPartitions implements PartitionSource {
   }
 
   #onRefused(reason: GroupError): void {
+    if (reason.error === "FENCED_INSTANCE_ID" && this.#joining === null) this.#fenced = { error: reason, isReported: false };
     this.#started = null;
     this.#progressWatch.stop();
     this.#missingTopicsWatch?.stop();
