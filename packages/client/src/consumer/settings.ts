@@ -170,6 +170,11 @@ function toAssignment(entry: Assignable): Assignment {
 /** @throws OptionError unless the target is "beginning", "end", or a valid offset or timestamp */
 export function checkTarget(target: SeekTarget): void {
   if (target === "beginning" || target === "end") return;
+  if (typeof target !== "number" && (typeof target !== "object" || target === null))
+    throw new OptionError(
+      "offset",
+      `Cannot seek to the ${typeof target} ${String(target)}: use "beginning", "end", a number or { timestamp }`,
+    );
   const number = typeof target === "number" ? target : "offset" in target ? target.offset : target.timestamp;
   if (!Number.isSafeInteger(number) || number < 0)
     throw new OptionError(
