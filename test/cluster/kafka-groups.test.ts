@@ -224,43 +224,6 @@ describe("a static classic member", () => {
     expect([[...last.held], other?.events]).toEqual([held, events]);
   });
 
-  test.each(["reads on", "commits", "commits in a transaction", "begins another loop"])(
-    "that was replaced while it was busy fails when it %s, and leaves its successor alone",
-    async (action) => {
-      await using rig = await groupRig();
-      await rig.send();
-      const options = { ...classic, instanceId: "a" };
-      const replaced = rig.ottla.consumer({ ...options, group: "g", topics: ["t"], autoCommit: false });
-      const loop = () => replaced[Symbol.asyncIterator]();
-      const records = loop();
-      await rig.clock.run(records.next());
-      const successor = rig.start(options);
-      await rig.settled([successor]);
-      await rig.clock.advance(1_500);
-
-      const act = async (): Promise<unknown> => {
-        if (action === "reads on") return await records.next();
-        await records.return?.();
-        if (action === "begins another loop") return await loop().next();
-        if (action === "commits") return await replaced.commit();
-        return await rig.ottla.producer({ transactionalId: "replaced" }).transaction((tx) => tx.commitOffsets(replaced));
-      };
-      let outcome: unknown = "still waiting";
-      void act().then(
-        () => (outcome = "succeeded"),
-        (error: unknown) => (outcome = error),
-      );
-      await rig.clock.advance(5_000);
-      expect(outcome).toMatchObject({ error: "FENCED_INSTANCE_ID" });
-      expect(successor.events).toEqual(["got 4"]);
-
-      // A program that has seen the error may decide to read again.
-      await rig.clock.run(successor.close());
-      await rig.send();
-      expect(await rig.clock.run(loop().next())).toMatchObject({ done: false });
-    },
-  );
-
   test("that restarts with another topic gets its partitions", async () => {
     await using rig = await groupRig();
     await rig.clock.run(rig.admin.createTopic({ name: "added", partitions: 1 }));

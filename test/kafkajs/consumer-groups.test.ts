@@ -233,6 +233,29 @@ test.concurrent("a static member stays in its group after a disconnect, and cras
   expect(result).toMatchObject({ crashes: [{ restart: false }], members: 1 });
 });
 
+test.concurrent("a replaced static member crashes, also if a callback that was still running throws", async () => {
+  const crashes = await onOttla(async (scene) => {
+    const topic = await scene.topic("t", { records: 1 });
+    const config = { ottla: { instanceId: "pod-1" } };
+    const [one, other] = [await subscriber(scene, topic, config), await subscriber(scene, topic, config)];
+    const [ofOne, ofOther] = [payloadsOf(one, "CRASH"), payloadsOf(other, "CRASH")];
+    let calls = 0;
+    await one.run({
+      partitionsConsumedConcurrently: 2,
+      eachBatch: async ({ isStale }) => {
+        if (++calls > 1) return;
+        await until(() => Number(isStale()), 1);
+        throw new Error("The bank does not respond");
+      },
+    });
+    await until(() => calls, 1);
+    await collect(other);
+    await until(() => ofOne.length + ofOther.length, 1);
+    return [ofOne, ofOther];
+  });
+  expect(crashes).toMatchObject([[{ restart: false }], []]);
+});
+
 test.concurrent("wrong options in ottla are rejected by name", async () => {
   const result = await onOttla(async (scene) => {
     const configs = [

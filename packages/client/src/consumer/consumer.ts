@@ -351,7 +351,14 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         { group: this.#settings.group },
         'with concurrency or order: "key", tx.commitOffsets(consumer) commits only up to the first unfinished record, so the results of later ones are written again after a restart. Use runExactlyOnce, or remove these options',
       );
+    this.#groupPartitions?.requirePositions();
     const offsetsToStore = await this.#offsetsToStore(offsets);
+    // No error, because only the program knows whether this transaction has results of those records: it may have skipped them.
+    if (offsets === undefined && this.#source.partitions.hasDroppedUncommitted)
+      this.#cluster.warnOnce(
+        { group: this.#settings.group },
+        "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken, so their results may be written twice. Use runExactlyOnce, or discard those results in onRevoked and onLost",
+      );
     return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
   }
 
@@ -407,6 +414,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Continues the partition at the target. */
   async seek(partition: TopicPartition, target: SeekTarget): Promise<void> {
     checkTarget(target);
+    this.#groupPartitions?.allowRejoin();
     const partitions = await this.#startedPartitions();
     await partitions.seek([{ partition: partitions.find(partition), target }]);
   }
@@ -414,6 +422,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** {@link seek} for every assigned partition. */
   async seekAll(target: SeekTarget): Promise<void> {
     checkTarget(target);
+    this.#groupPartitions?.allowRejoin();
     const partitions = await this.#startedPartitions();
     await partitions.seek(partitions.all.map((partition) => ({ partition, target })));
   }

@@ -242,6 +242,7 @@ export class DeliveryTracker {
     partition.processing.began();
     cursor.index = index;
     partition.position = nextOffset;
+    partition.lastDelivered = last?.offset ?? partition.lastDelivered;
   }
 
   #stopProcessing(): void {

@@ -92,6 +92,8 @@ export class Partition {
   undelivered: Cursor | null = null;
   /** The records between `undelivered` and `batches`. */
   codecWait: CodecWait | null = null;
+  /** The offset of the last record that a sequential reader got; -1 if none since the last seek. */
+  lastDelivered = -1;
   #position = -1;
   #processed = -1;
   #committed = { offset: -1, leaderEpoch: -1 };
@@ -230,6 +232,7 @@ export class Partition {
     this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
     this.position = offset;
     this.processed = offset;
+    this.lastDelivered = -1;
     return freed;
   }
 

@@ -42,6 +42,8 @@ export class Partitions {
   readonly #pausedByLabel = new Map<string, boolean>();
   /** The labels of the partitions that were removed last. A callback may pause its partition without knowing that it has been lost. */
   readonly #removedLabels = new Set<string>();
+  /** Whether a partition was ever removed with records that were delivered and not committed. */
+  hasDroppedUncommitted = false;
   #failure: Error | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
@@ -123,6 +125,7 @@ export class Partitions {
     if (this.#removedLabels.size >= MAX_REMOVED_LABELS) this.#removedLabels.clear();
     for (const partition of partitions) {
       this.#removedLabels.add(partition.label);
+      this.hasDroppedUncommitted ||= partition.lastDelivered >= Math.max(0, partition.committed);
       partition.revoke();
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }

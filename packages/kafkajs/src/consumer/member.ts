@@ -155,6 +155,8 @@ export class Member {
       const error = session.translate(isFromAssigner(thrown) ? thrown.cause : thrown);
       // As in kafkajs, the error of the first join is neither retried nor wrapped.
       if (!this.#hasJoined) throw error;
+      // Retrying a callback's error instead would join again, and fence the process that has replaced this one.
+      if (thrown instanceof GroupError && thrown.error === "FENCED_INSTANCE_ID") return { error };
       failure ??= { error };
     }
     return failure;

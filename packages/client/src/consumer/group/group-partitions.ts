@@ -11,7 +11,7 @@ import { Partitions } from "../partitions.ts";
 import { GroupEndDetector } from "./group-end.ts";
 import { Handover, type HandoverOptions } from "./handover.ts";
 import { HeartbeatMember } from "./heartbeat-member.ts";
-import { refusalError } from "./member-errors.ts";
+import { notMemberError, refusalError } from "./member-errors.ts";
 import type { MemberOptions } from "./member.ts";
 import { MissingTopicsWatch } from "./missing-watch.ts";
 import { ProgressWatch } from "./progress-watch.ts";
@@ -52,12 +52,13 @@ export class GroupPartitions implements PartitionSource {
   readonly #noPartitionsWatch: NoPartitionsWatch;
   /** Settles when the consumer has left the group because it had no reader: neither a `for await` loop nor a call of `consumer.run`. */
   #leavingWhileIdle: Promise<void> = Promise.resolve();
+  #hasLeftIdle = false;
   #started: Promise<void> | null = null;
   /** Set while `start` waits for the first assignment; its functions end that wait. */
   #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
   /**
-   * Set when another process has taken the instance id. Joining again would fence that process in turn, so only a loop or `run` that
-   * begins after the program has seen the error does so.
+   * Set when another process has taken the instance id. Joining again would fence that process in turn, so that waits until a
+   * reader has got the error (`isReported`), and then for {@link allowRejoin}.
    */
   #fenced: { readonly error: GroupError; isReported: boolean } | null = null;
   /** The result of {@link leave}, which runs only once. */
@@ -96,7 +97,7 @@ export class GroupPartitions implements PartitionSource {
    * @throws GroupError when the cluster refuses the consumer, or no broker answers in time */
   start(): Promise<void> {
     if (this.#fenced !== null) {
-      this.#fenced.isReported = true;
+      this.#fenced.isReported ||= this.#progressWatch.isReaderActive;
       return Promise.reject(this.#fenced.error);
     }
     this.#started ??= this.#start().catch((error: unknown) => {
@@ -135,7 +136,18 @@ export class GroupPartitions implements PartitionSource {
   /** Called when a `for await` loop or `consumer.run` begins and ends. */
   setReaderActive(isActive: boolean): void {
     this.#progressWatch.isReaderActive = isActive;
-    if (isActive && this.#fenced?.isReported === true) this.#fenced = null;
+    if (isActive) this.allowRejoin();
+  }
+
+  /** Called when the program begins anew, with a reader or a seek. */
+  allowRejoin(): void {
+    if (this.#fenced?.isReported === true) this.#fenced = null;
+    this.#hasLeftIdle = false;
+  }
+
+  /** @throws GroupError if the consumer has left for lack of a reader, and so has forgotten which records it had delivered */
+  requirePositions(): void {
+    if (this.#hasLeftIdle && this.partitions.hasDroppedUncommitted) throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
   }
 
   /** Resolves when `onAssigned`, `onRevoked` and `onLost` have ended. */
@@ -289,7 +301,7 @@ export class GroupPartitions implements PartitionSource {
   }
 
   #onRefused(reason: GroupError): void {
-    if (reason.error === "FENCED_INSTANCE_ID" && this.#joining === null) this.#fenced = { error: reason, isReported: false };
+    if (reason.error === "FENCED_INSTANCE_ID" && this.hasStarted) this.#fenced = { error: reason, isReported: false };
     this.#started = null;
     this.#progressWatch.stop();
     this.#missingTopicsWatch?.stop();
@@ -307,6 +319,7 @@ export class GroupPartitions implements PartitionSource {
     cluster.logger.error({ group: group.group }, what);
     this.#started = null;
     this.#leavingWhileIdle = this.#leave();
+    this.#hasLeftIdle = true;
   }
 
   async #leave(): Promise<void> {

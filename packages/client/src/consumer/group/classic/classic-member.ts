@@ -93,7 +93,10 @@ export class ClassicMember implements Member {
     const { instanceId, returns } = this.#options.settings;
     const mustTell = instanceId === undefined ? this.id !== "" : !returns;
     const left = mustTell ? this.#requests.leave() : Promise.resolve();
+    const { id } = this;
     this.stop();
+    // Without its id, a static member that joins again would count as a new process, and fence one that has replaced it meanwhile.
+    if (!mustTell) this.#requests.memberId = id;
     await left;
   }
 
