@@ -122,6 +122,7 @@ export async function groupRig() {
     ottla,
     admin,
     workers,
+    machine: (name: string): MemoryHost => nodes.machine(name),
     start(options: Options): Worker {
       const worker = new Worker(nodes.machine(`worker-${workers.length}`), options);
       workers.push(worker);

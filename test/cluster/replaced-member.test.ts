@@ -10,11 +10,10 @@ async function twoMembers({ idleMs = 0, instanceId = "a" } = {}) {
   const rig = await groupRig();
   const { clock } = rig;
   const options = { sessionTimeoutMs: 6_000, rebalanceTimeoutMs: 20_000, assignor: "range" } as const;
-  const hostOwner = rig.start({ group: "other" });
   await rig.send();
   const warnings: string[] = [];
   const logger = { ...silentLogger, error: (_: unknown, message: string) => void warnings.push(message) };
-  const ottla = new Ottla({ bootstrap: "node-1:9092", protocol: "kafka", host: hostOwner.host, logger });
+  const ottla = new Ottla({ bootstrap: "node-1:9092", protocol: "kafka", host: rig.machine("first"), logger });
   const first = ottla.consumer({ ...options, instanceId: "a", group: "g", topics: ["t"], autoCommit: false });
   const loop = () => first[Symbol.asyncIterator]();
   const records = loop();

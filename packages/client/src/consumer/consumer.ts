@@ -353,13 +353,21 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     this.#groupPartitions?.requirePositions();
     const offsetsToStore = await this.#offsetsToStore(offsets);
-    // No error, because only the program knows whether this transaction has results of those records: it may have skipped them.
-    if (offsets === undefined && this.#source.partitions.hasDroppedUncommitted)
+    if (offsets === undefined) this.#checkDroppedRecords(transaction);
+    this.#source.partitions.droppedRecords.areRecent = false;
+    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
+  }
+
+  #checkDroppedRecords(transaction: OffsetTransaction): void {
+    const { droppedRecords } = this.#source.partitions;
+    const moved = droppedRecords.processedDuring(transaction);
+    if (moved !== undefined) throw partitionMovedError(this.#settings.group ?? "", moved.label);
+    // Only the program knows whether it has kept results of earlier records for this transaction: it may have skipped them.
+    if (droppedRecords.exist)
       this.#cluster.warnOnce(
         { group: this.#settings.group },
         "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken, so their results may be written twice. Use runExactlyOnce, or discard those results in onRevoked and onLost",
       );
-    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
@@ -536,6 +544,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     }
   }
+}
+
+function partitionMovedError(group: string, partition: string): GroupError {
+  const why = "the group took the partition during this transaction, and its records are delivered again";
+  const fix = "Seek the other partitions back and repeat the transaction, or use runExactlyOnce";
+  return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit ${partition} for group "${group}": ${why}. ${fix}`);
 }
 
 function partitionLostError(group: string, partition: string): GroupError {

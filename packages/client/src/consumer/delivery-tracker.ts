@@ -1,5 +1,6 @@
 import { abortable } from "@ottla/runtime";
 import { RecordDecodeError } from "../errors.ts";
+import { transactionOrder } from "../producer/transactions/transaction-order.ts";
 import type { ConsumerBatch, ReceivedRecord } from "../records.ts";
 import type { BadRecords } from "./bad-records.ts";
 import { decodeRecord, decodeRecords } from "./decode.ts";
@@ -249,6 +250,7 @@ export class DeliveryTracker {
     const partition = this.#processing;
     this.#processing = null;
     if (partition === null) return;
+    partition.lastTransaction = transactionOrder.latest;
     partition.openBatch.end();
     partition.processing.ended();
   }

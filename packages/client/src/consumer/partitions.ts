@@ -4,6 +4,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "../records.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
+import { DroppedRecords } from "./dropped-records.ts";
 import { Fetcher } from "./fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
 import type { LogChange } from "./log-identity.ts";
@@ -42,8 +43,7 @@ export class Partitions {
   readonly #pausedByLabel = new Map<string, boolean>();
   /** The labels of the partitions that were removed last. A callback may pause its partition without knowing that it has been lost. */
   readonly #removedLabels = new Set<string>();
-  /** Whether a partition was ever removed with records that were delivered and not committed. */
-  hasDroppedUncommitted = false;
+  readonly droppedRecords = new DroppedRecords();
   #failure: Error | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
@@ -122,10 +122,10 @@ export class Partitions {
     const removed = new Set(partitions);
     this.#all = this.#all.filter((partition) => !removed.has(partition));
     this.#fetcher.remove(removed);
+    this.droppedRecords.add(partitions);
     if (this.#removedLabels.size >= MAX_REMOVED_LABELS) this.#removedLabels.clear();
     for (const partition of partitions) {
       this.#removedLabels.add(partition.label);
-      this.hasDroppedUncommitted ||= partition.lastDelivered >= Math.max(0, partition.committed);
       partition.revoke();
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }

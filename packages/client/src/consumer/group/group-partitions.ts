@@ -143,11 +143,13 @@ export class GroupPartitions implements PartitionSource {
   allowRejoin(): void {
     if (this.#fenced?.isReported === true) this.#fenced = null;
     this.#hasLeftIdle = false;
+    this.partitions.droppedRecords.areRecent = false;
   }
 
   /** @throws GroupError if the consumer has left for lack of a reader, and so has forgotten which records it had delivered */
   requirePositions(): void {
-    if (this.#hasLeftIdle && this.partitions.hasDroppedUncommitted) throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
+    if (this.#hasLeftIdle && this.partitions.droppedRecords.areRecent)
+      throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
   }
 
   /** Resolves when `onAssigned`, `onRevoked` and `onLost` have ended. */

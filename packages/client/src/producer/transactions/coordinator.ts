@@ -28,6 +28,8 @@ export interface StoredOffsets {
 
 /** An open transaction, as a consumer that commits offsets in it sees it. */
 export interface OffsetTransaction {
+  /** Its number in `transactionOrder`; null until it sends a record. */
+  number: number | null;
   /** The offsets to check after the commit. */
   readonly stored: Set<StoredOffsets>;
   /** @param cluster the consumer's, which knows the topics of the offsets */

@@ -3,6 +3,7 @@ import type { RecordMetadata, TopicPartitionOffset } from "../../records.ts";
 import type { Topic } from "../../topic/topic.ts";
 import type { OffsetSource, OutgoingRecord, SendOptions, Transaction } from "../api.ts";
 import type { OffsetTransaction } from "./coordinator.ts";
+import { transactionOrder } from "./transaction-order.ts";
 
 type AnyTopic = string | Topic<unknown, unknown>;
 type AnyRecord = OutgoingRecord<unknown, unknown>;
@@ -52,14 +53,14 @@ export class OpenTransaction implements Transaction {
 
   send(topic: AnyTopic, record: AnyRecord, options: SendOptions = {}): Promise<RecordMetadata> {
     return this.#runOperation("send", () => {
-      this.#operations++;
+      this.#countSend();
       return this.#options.recordSender.send(topic, record, options);
     });
   }
 
   sendAll(topic: AnyTopic, records: readonly AnyRecord[], options: SendOptions = {}): Promise<RecordMetadata[]> {
     return this.#runOperation("send", () => {
-      if (records.length > 0) this.#operations++;
+      if (records.length > 0) this.#countSend();
       return this.#options.recordSender.sendAll(topic, records, options);
     });
   }
@@ -95,6 +96,11 @@ export class OpenTransaction implements Transaction {
   /** Called after the commit: notifies the consumers whose offsets were part of the transaction. */
   onCommitted(): void {
     for (const run of this.#afterCommit) run();
+  }
+
+  #countSend(): void {
+    this.#operations++;
+    this.#options.offsets.number ??= ++transactionOrder.latest;
   }
 
   #runOperation<T>(action: string, run: () => Promise<T>): Promise<T> {

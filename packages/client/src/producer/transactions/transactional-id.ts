@@ -60,6 +60,7 @@ export class TransactionalId {
     const producer = this.#producer;
     const parts = this.#parts;
     return {
+      number: null,
       stored: new Set(),
       commitOffsets: async (cluster, offsets, limits) => {
         const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, limits);
