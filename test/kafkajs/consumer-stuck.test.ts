@@ -46,3 +46,28 @@ test.concurrent("a crash is reported although a listener of STOP disconnects", (
     await until(() => crashes.length, 1);
     expect(crashes).toMatchObject([{ restart: false, error: { message: "a mistake" } }]);
   }));
+
+test.concurrent("a static member that is replaced while its callback hangs crashes, and does not fence its successor", () =>
+  onOttla(async (scene) => {
+    const topic = await scene.topic("t", { records: 1 });
+    const config = { ottla: { instanceId: "pod-1" } };
+    const stuck = await subscriber(scene, topic, { ...config, rebalanceTimeout: 500 });
+    const successor = await subscriber(scene, topic, config);
+    const crashes = [payloadsOf(stuck, "CRASH"), payloadsOf(successor, "CRASH")];
+    let release = () => {};
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const seen = await collect(stuck, { eachMessage: () => released });
+    try {
+      await until(() => seen.length, 1);
+      // A third member starts a rebalance, in which the stuck one loses its partition and stops its heartbeats.
+      const joining = collect(await subscriber(scene, topic));
+      const commit = () => stuck.commitOffsets([{ topic, partition: 0, offset: "0" }]);
+      await until(() => commit().catch(({ type }: { type: string }) => type), "UNKNOWN_MEMBER_ID");
+      await Promise.all([joining, collect(successor)]);
+    } finally {
+      release();
+    }
+    await until(() => crashes.flat().length > 0);
+    expect(crashes).toMatchObject([[{ restart: false }], []]);
+    await untilCommitted(scene, { "t-0": 1 });
+  }));

@@ -1,0 +1,82 @@
+import { json, string, topic } from "@ottla/client";
+import { type MemoryHost, silentLogger } from "@ottla/host";
+import { run, stream } from "@ottla/streams";
+import { Gate, heldDialledConnection, heldSession, MessageFlow, ProcessClock } from "@ottla/testbed";
+import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+import { PROTOCOLS } from "./simulated.test.kit.ts";
+
+/** A session lasts 45 s by default. */
+const BEYOND_SESSION_MS = 60_000;
+const [input, copies, counts] = [topic("in", string()), topic("copies", string()), topic("counts", json<number>())];
+
+/** Makes the timers and messages of a machine wait while the gate is held. */
+function freezable(host: MemoryHost, gate: Gate) {
+  const { network } = host;
+  const [dial, dialFramed] = [network.dial.bind(network), network.dialFramed.bind(network)];
+  const flow = new MessageFlow(host.clock, gate, new Gate());
+  network.dial = async (...args) => heldSession(await dial(...args), flow);
+  network.dialFramed = async (...args) => heldDialledConnection(await dialFramed(...args), flow);
+  return { ...host, clock: new ProcessClock(host.clock, gate) };
+}
+
+const cases = PROTOCOLS.flatMap((protocol) =>
+  ["idle", "busy"].flatMap((when) => [
+    { protocol, when, guarantee: "at-least-once", hasState: false } as const,
+    { protocol, when, guarantee: "at-least-once", hasState: true } as const,
+    { protocol, when, guarantee: "exactly-once", hasState: true } as const,
+  ]),
+);
+
+test.each(cases)(
+  "of a frozen process and its successor with the same instanceId, one ends: $protocol, $guarantee, $when, state: $hasState",
+  async ({ protocol, when, guarantee, hasState }) => {
+    await using nodes = new SimulatedNodes();
+    const { clock } = nodes;
+    await nodes.start([1]);
+    const ottla = nodes.client();
+    await clock.run(ottla.admin().createTopics([input, copies, counts].map(({ name }) => ({ name, partitions: 1 }))));
+    const errors: unknown[] = [];
+    const start = async (name: string, gate: Gate, freezesAt?: string) => {
+      let hasFrozen = false;
+      const records = stream(input).peek((value) => {
+        if (value !== freezesAt || hasFrozen) return;
+        hasFrozen = true;
+        gate.hold();
+      });
+      const program = hasState ? records.group().count({ name: "counts" }).to(counts) : records.to(copies);
+      const bootstrap = protocol === "grpc" ? "node-1:9093" : "node-1:9092";
+      const machine = { bootstrap, host: freezable(nodes.machine(name), gate), logger: silentLogger, stateDirectory: "/state" };
+      const app = await clock.run(run(program, { ...machine, id: "p", instanceId: "pod-1", guarantee }));
+      app.finished.catch((error: unknown) => errors.push(error));
+      return app;
+    };
+    const send = async (value: string, thenMs = 2_000): Promise<void> => {
+      await clock.run(ottla.producer().send(input, { key: "k", value }));
+      await clock.advance(thenMs);
+    };
+
+    const gate = new Gate();
+    const first = await start("first", gate, when === "busy" ? "2" : undefined);
+    await send("1");
+    if (when === "idle") gate.hold();
+    await send("2", BEYOND_SESSION_MS);
+    expect(gate.isOpen).toBe(false);
+    const successor = await start("successor", new Gate());
+    await send("3");
+    gate.open();
+    await send("4");
+    await clock.runUntil(() => errors.length > 0);
+    await send("5", BEYOND_SESSION_MS);
+    const states = [first, successor].map(({ status }) => status.state);
+    await clock.run(Promise.all([first.close(), successor.close()]));
+    const values: number[] = [];
+    const reader = ottla.consumer({ assign: [(hasState ? counts : copies).name], offsetReset: "earliest", until: "end" });
+    await clock.run(reader.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
+
+    expect(states.sort()).toEqual(["failed", "running"]);
+    expect(errors).toMatchObject([{ error: expect.stringMatching(/^(PRODUCER_FENCED|(FENCED|UNRELEASED)_INSTANCE_ID)$/) }]);
+    expect(values.at(-1)).toBe(5);
+    expect(guarantee === "exactly-once" ? values : [...new Set(values)]).toEqual([1, 2, 3, 4, 5]);
+  },
+);
