@@ -45,6 +45,14 @@ test("a static member that was replaced while it was busy fails at its next reco
   expect(rig.second.events).toEqual(["got 4"]);
 });
 
+test("a replaced member that seeks back after a failed transaction does not fence its successor", async () => {
+  await using rig = await twoMembers();
+  await expect(rig.clock.run(rig.transact())).rejects.toMatchObject(fenced);
+  await expect(rig.clock.run(rig.first.seekAll("beginning"))).rejects.toMatchObject(fenced);
+  await rig.clock.advance(5_000);
+  expect(rig.second.events).toEqual(["got 4"]);
+});
+
 test.each([0, 45_000])("no call of a replaced member fences its successor, after %i ms without a reader", async (idleMs) => {
   await using rig = await twoMembers({ idleMs });
   await rig.endLoop();

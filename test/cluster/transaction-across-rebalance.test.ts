@@ -1,11 +1,14 @@
-import { Ottla, type Transaction } from "@ottla/client";
+import { type GroupConsumerOptions, Ottla, type Transaction } from "@ottla/client";
 import { delay, silentLogger } from "@ottla/host";
 import { describe, expect, test } from "vitest";
 import { groupRig, PARTITIONS } from "./kafka-groups.test.kit.ts";
 
+/** A partition that stays with the first member when a second one joins. */
+const KEPT = 3;
+
 describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", (protocol) => {
   /** A consumer with one record in each of its partitions, and a transactional producer. */
-  async function copier() {
+  async function copier(options: Pick<GroupConsumerOptions, "onRevoked"> = {}) {
     const rig = await groupRig();
     const { clock } = rig;
     await clock.run(rig.admin.createTopic({ name: "out", partitions: 1 }));
@@ -18,11 +21,12 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
       host: rig.machine("copier"),
       logger,
     });
-    const consumer = ottla.consumer({ group: "g", topics: ["t"], autoCommit: false, rebalanceTimeoutMs: 40_000 });
+    const consumer = ottla.consumer({ group: "g", topics: ["t"], autoCommit: false, rebalanceTimeoutMs: 40_000, ...options });
     const producer = ottla.producer({ transactionalId: "copier" });
     return {
       ...rig,
       consumer,
+      producer,
       warnings,
       transact: (work: (tx: Transaction) => Promise<unknown>) =>
         clock.run(producer.transaction((tx) => work(tx).then(() => tx.commitOffsets(consumer)))),
@@ -61,6 +65,64 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     await rig.clock.run(rig.consumer.seekAll("beginning"));
     await rig.transact((tx) => rig.read(PARTITIONS / 2, tx));
     expect(await rig.copies()).toEqual(rig.sent());
+    expect(rig.warnings).toEqual([]);
+  });
+
+  test("aborts a transaction that read all its records before it sent a result", async () => {
+    await using rig = await copier();
+    const spanning = rig.transact(async (tx) => {
+      await rig.read(PARTITIONS);
+      await tx.send("out", { value: "sum" });
+      await rig.rebalance();
+    });
+    await expect(spanning).rejects.toThrow("during this transaction");
+    expect(await rig.copies()).not.toContain("sum");
+  });
+
+  test("aborts a transaction with explicit offsets that got records twice, because their partition left and came back", async () => {
+    await using rig = await copier();
+    const spanning = rig.producer.transaction(async (tx) => {
+      await rig.read(PARTITIONS, tx);
+      const visitor = rig.start({ autoCommit: false });
+      await delay(rig.clock, 15_000);
+      await visitor.close();
+      await rig.read(PARTITIONS / 2, tx);
+      const offsets = (await rig.consumer.assignment()).map((each) => ({ ...each, offset: 1 }));
+      await tx.commitOffsets(rig.consumer, offsets);
+    });
+    await expect(rig.clock.run(spanning)).rejects.toThrow("during this transaction");
+  });
+
+  test("commits in onRevoked when the consumer leaves for lack of a reader", async () => {
+    const onRevoked = (): Promise<void> => rig.producer.transaction((tx) => tx.commitOffsets(rig.consumer));
+    await using rig = await copier({ onRevoked });
+    await rig.clock.run(rig.read(PARTITIONS));
+    await rig.clock.advance(130_000);
+    expect(await rig.committed()).toEqual([1, 1, 1, 1]);
+  });
+
+  test.each(["a transaction", "a plain commit"])("%s in onRevoked leaves out a record that is still in progress", async (way) => {
+    const onRevoked = (): Promise<void> =>
+      way === "a plain commit" ? rig.consumer.commit() : rig.producer.transaction((tx) => tx.commitOffsets(rig.consumer));
+    await using rig = await copier({ onRevoked });
+    const partitions = await rig.clock.run(rig.consumer.assignment());
+    rig.consumer.pause(partitions.filter(({ partition }) => partition !== KEPT));
+    const records = rig.consumer[Symbol.asyncIterator]();
+    await rig.clock.run(records.next());
+    await rig.clock.run(rig.rebalance());
+    const committed = await rig.clock.run(rig.admin.fetchGroupOffsets("g"));
+    await rig.clock.run(Promise.resolve(records.return?.()));
+    expect(committed.find(({ partition }) => partition === KEPT)?.offset).toBe(0);
+    expect(rig.warnings).toEqual(way === "a transaction" ? [expect.stringContaining("Pass the offsets")] : []);
+  });
+
+  test("logs an error if only an aborted transaction had the offsets of records that moved", async () => {
+    await using rig = await copier();
+    await rig.clock.run(rig.read(PARTITIONS));
+    const aborted = rig.transact((tx) => tx.commitOffsets(rig.consumer).then(() => Promise.reject(new Error("abort"))));
+    await expect(aborted).rejects.toThrow("abort");
+    await rig.transact(rig.rebalance);
+    expect(rig.warnings).toEqual([expect.stringContaining("leaves out")]);
   });
 
   test("commits if the transaction had the offsets before the partition moved", async () => {

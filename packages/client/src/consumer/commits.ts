@@ -104,7 +104,7 @@ export class Commits {
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     await this.#store(withEpochs, {}, transaction);
-    for (const { partition, offset } of offsets) partition.offsetInTransaction = offset;
+    for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
       for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);

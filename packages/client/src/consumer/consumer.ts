@@ -190,6 +190,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     return { partitions: this.#source.partitions, commits: this.#requireCommits("commit") };
   }
 
+  /** Set once a broker has said that another process has taken the `instanceId`.
+   * @internal */
+  get fencedError(): GroupError | null {
+    return this.#groupPartitions?.fencedError ?? null;
+  }
+
   /** The member id of this consumer in its group; empty for a consumer with `assign`.
    * @internal */
   get memberId(): string {
@@ -353,25 +359,20 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     this.#groupPartitions?.requirePositions();
     const offsetsToStore = await this.#offsetsToStore(offsets);
-    if (offsets === undefined) this.#checkDroppedRecords(transaction);
-    this.#source.partitions.droppedRecords.areRecent = false;
+    if (offsets === undefined && offsetsToStore.some(({ partition }) => this.#groupPartitions?.isBusyBesideOnRevoked(partition)))
+      this.#cluster.warnOnce(
+        { group: this.#settings.group },
+        "in onRevoked, tx.commitOffsets(consumer) leaves out a record that is still being processed. Pass the offsets if the transaction has its results, or they are written again after a crash",
+      );
+    // A program that chooses its offsets and listens to rebalances keeps track of moved partitions itself.
+    const named = this.#settings.membership?.callbacks.onRevoked ? [] : offsetsToStore.map(({ partition }) => partition);
+    this.#source.partitions.droppedRecords.check(transaction, offsets === undefined ? undefined : named);
     return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
   }
 
-  #checkDroppedRecords(transaction: OffsetTransaction): void {
-    const { droppedRecords } = this.#source.partitions;
-    const moved = droppedRecords.processedDuring(transaction);
-    if (moved !== undefined) throw partitionMovedError(this.#settings.group ?? "", moved.label);
-    // Only the program knows whether it has kept results of earlier records for this transaction: it may have skipped them.
-    if (droppedRecords.exist)
-      this.#cluster.warnOnce(
-        { group: this.#settings.group },
-        "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken, so their results may be written twice. Use runExactlyOnce, or discard those results in onRevoked and onLost",
-      );
-  }
-
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
-    const partitions = await this.#startedPartitions();
+    // Joining again waits for `onRevoked`, which may be waiting for this commit.
+    const partitions = this.#groupPartitions?.isReleasing === true ? this.#source.partitions : await this.#startedPartitions();
     const chosen = offsets?.map(({ topic, partition, offset, metadata }): OffsetToStore => {
       const found = partitions.find({ topic, partition });
       if (Number.isSafeInteger(offset) && offset >= 0 && offset <= found.position) return { partition: found, offset, metadata };
@@ -382,10 +383,9 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     });
     const { lostPartition } = this.#reader;
     if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
-    return (
-      chosen ??
-      partitions.all.map((partition) => ({ partition, offset: this.#reader.offsetToCommit(partition) })).filter(({ offset }) => offset >= 0)
-    );
+    const offsetOf = (partition: Partition): number =>
+      this.#groupPartitions?.isBusyBesideOnRevoked(partition) === true ? partition.processed : this.#reader.offsetToCommit(partition);
+    return chosen ?? partitions.all.map((partition) => ({ partition, offset: offsetOf(partition) })).filter(({ offset }) => offset >= 0);
   }
 
   /** Stops delivering records of these partitions (all by default) until {@link resume}, also if a partition goes to another consumer
@@ -544,12 +544,6 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     }
   }
-}
-
-function partitionMovedError(group: string, partition: string): GroupError {
-  const why = "the group took the partition during this transaction, and its records are delivered again";
-  const fix = "Seek the other partitions back and repeat the transaction, or use runExactlyOnce";
-  return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit ${partition} for group "${group}": ${why}. ${fix}`);
 }
 
 function partitionLostError(group: string, partition: string): GroupError {

@@ -1,6 +1,6 @@
 import { abortable } from "@ottla/runtime";
 import { RecordDecodeError } from "../errors.ts";
-import { transactionOrder } from "../producer/transactions/transaction-order.ts";
+import { transactionClock } from "../producer/transactions/transaction-clock.ts";
 import type { ConsumerBatch, ReceivedRecord } from "../records.ts";
 import type { BadRecords } from "./bad-records.ts";
 import { decodeRecord, decodeRecords } from "./decode.ts";
@@ -250,7 +250,7 @@ export class DeliveryTracker {
     const partition = this.#processing;
     this.#processing = null;
     if (partition === null) return;
-    partition.lastTransaction = transactionOrder.latest;
+    partition.lastFinishedAt = transactionClock.now;
     partition.openBatch.end();
     partition.processing.ended();
   }

@@ -1,32 +1,69 @@
+import type { Logger } from "@ottla/runtime";
+import { GroupError } from "../errors.ts";
 import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
+import { transactionClock } from "../producer/transactions/transaction-clock.ts";
 import type { Partition } from "./partition.ts";
 
+/** Beyond this many, the partitions of earlier rebalances are forgotten. A consumer without transactions never checks them. */
+const MAX_EARLIER_DROPS = 1_000;
+
 /**
- * Remembers that partitions were taken from a consumer with records that were delivered and not committed. The next owner gets those
+ * Remembers the partitions that were taken from a consumer with records that were delivered and not committed. The next owner gets those
  * records again, so a transaction must not commit their results.
  */
 export class DroppedRecords {
-  /** Only the one that was processed last matters, and those that are still being processed. */
-  #partitions: Partition[] = [];
-  /** Whether records were dropped since the program last began to read, sought, or added offsets to a transaction. */
-  areRecent = false;
+  readonly #group: string;
+  readonly #logger: Logger;
+  /** By label. `droppedAt` is a time of {@link transactionClock}. */
+  readonly #drops = new Map<string, { readonly partition: Partition; readonly droppedAt: number }>();
+
+  constructor(group: string, logger: Logger) {
+    this.#group = group;
+    this.#logger = logger;
+  }
+
+  get isEmpty(): boolean {
+    return this.#drops.size === 0;
+  }
 
   add(removed: readonly Partition[]): void {
-    const uncommitted = removed.filter(({ lastDelivered, committed }) => lastDelivered >= Math.max(0, committed));
-    this.areRecent ||= uncommitted.length > 0;
+    const dropped = removed.filter(hasUncommitted);
+    if (dropped.length > 0 && this.#drops.size > MAX_EARLIER_DROPS) this.#drops.clear();
+    for (const partition of dropped) this.#drops.set(partition.label, { partition, droppedAt: transactionClock.now });
+  }
+
+  /**
+   * Called before offsets are added to a transaction. Reports each drop once.
+   * @param named the partitions to check; by default all
+   * @throws GroupError if dropped records were processed during the transaction, which had sent something by the time they were gone
+   */
+  check({ beganAt, firstSentAt }: OffsetTransaction, named?: readonly Partition[]): void {
+    if (this.isEmpty) return;
+    const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
+    this.#drops.clear();
     // The next owner waits for the outcome of a transaction that has the offset already.
-    const dropped = uncommitted.filter(({ lastDelivered, offsetInTransaction }) => lastDelivered >= offsetInTransaction);
-    this.#partitions = [...this.#partitions, ...dropped]
-      .sort((a, b) => b.lastTransaction - a.lastTransaction)
-      .filter(({ processing }, index) => index === 0 || processing.isActive);
+    const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
+      inTransaction?.beganAt === beganAt && inTransaction.offset > lastDelivered;
+    const drops = all.filter(({ partition }) => hasUncommitted(partition) && !isCovered(partition));
+    for (const { partition, droppedAt } of drops) {
+      const hadSent = firstSentAt !== null && firstSentAt <= Math.max(droppedAt, partition.lastFinishedAt);
+      if (hadSent && partition.lastFinishedAt >= beganAt) throw partitionMovedError(this.#group, partition);
+    }
+    // Only the program knows whether it has kept results of the others for this transaction: it may have skipped them.
+    if (drops.length > 0)
+      this.#logger.error(
+        { group: this.#group, partitions: drops.length },
+        "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken. If the transaction has their results, those are written twice: use runExactlyOnce, or discard them in onRevoked and onLost",
+      );
   }
+}
 
-  get exist(): boolean {
-    return this.#partitions.length > 0;
-  }
+function hasUncommitted({ lastDelivered, committed }: Partition): boolean {
+  return lastDelivered >= Math.max(0, committed);
+}
 
-  /** A partition with a dropped record whose processing ended after the first send of the transaction. */
-  processedDuring({ number }: OffsetTransaction): Partition | undefined {
-    return this.#partitions.find(({ lastTransaction }) => number !== null && lastTransaction >= number);
-  }
+function partitionMovedError(group: string, { label }: Partition): GroupError {
+  const why = "the group took the partition during this transaction, and its records are delivered again";
+  const fix = "Seek back and repeat the transaction, or use runExactlyOnce";
+  return new GroupError("UNKNOWN_MEMBER_ID", group, `Cannot commit ${label} for group "${group}": ${why}. ${fix}`);
 }

@@ -94,10 +94,10 @@ export class Partition {
   codecWait: CodecWait | null = null;
   /** The offset of the last record that a sequential reader got; -1 if none since the last seek. */
   lastDelivered = -1;
-  /** `transactionOrder.latest` when a sequential reader last finished a record. */
-  lastTransaction = 0;
-  /** The offset that was last added to a transaction; -1 if none since the last seek. */
-  offsetInTransaction = -1;
+  /** The time of `transactionClock` when a sequential reader last finished a record. */
+  lastFinishedAt = 0;
+  /** The offset that was last added to a transaction, and that transaction's `beganAt`; null if none since the last seek. */
+  inTransaction: { readonly offset: number; readonly beganAt: number } | null = null;
   #position = -1;
   #processed = -1;
   #committed = { offset: -1, leaderEpoch: -1 };
@@ -237,7 +237,7 @@ export class Partition {
     this.position = offset;
     this.processed = offset;
     this.lastDelivered = -1;
-    this.offsetInTransaction = -1;
+    this.inTransaction = null;
     return freed;
   }
 

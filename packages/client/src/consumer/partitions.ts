@@ -43,7 +43,7 @@ export class Partitions {
   readonly #pausedByLabel = new Map<string, boolean>();
   /** The labels of the partitions that were removed last. A callback may pause its partition without knowing that it has been lost. */
   readonly #removedLabels = new Set<string>();
-  readonly droppedRecords = new DroppedRecords();
+  readonly droppedRecords: DroppedRecords;
   #failure: Error | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
@@ -53,6 +53,7 @@ export class Partitions {
   constructor(options: PartitionsOptions) {
     this.#options = options;
     const { cluster, settings, signal } = options;
+    this.droppedRecords = new DroppedRecords(settings.group ?? "", cluster.logger);
     this.#fetcher = new Fetcher({
       cluster,
       settings,
@@ -89,6 +90,10 @@ export class Partitions {
     this.#ready.decodesLazily = true;
   }
 
+  get decodesLazily(): boolean {
+    return this.#ready.decodesLazily;
+  }
+
   /** Whether every partition has been delivered up to its end offset (`until: "end"`). */
   get finished(): boolean {
     return this.#all.every((each) => each.finished);
@@ -122,7 +127,8 @@ export class Partitions {
     const removed = new Set(partitions);
     this.#all = this.#all.filter((partition) => !removed.has(partition));
     this.#fetcher.remove(removed);
-    this.droppedRecords.add(partitions);
+    // With automatic commits, no transaction takes the offsets of delivered records.
+    if (!this.#options.settings.autoCommit) this.droppedRecords.add(partitions);
     if (this.#removedLabels.size >= MAX_REMOVED_LABELS) this.#removedLabels.clear();
     for (const partition of partitions) {
       this.#removedLabels.add(partition.label);

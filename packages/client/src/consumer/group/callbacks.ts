@@ -1,3 +1,5 @@
+// oxlint-disable-next-line no-restricted-imports -- it only follows calls, and does the same in every run
+import { AsyncLocalStorage } from "node:async_hooks";
 import { abortable, deadline, messageOf } from "@ottla/runtime";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
@@ -11,6 +13,7 @@ export class GroupCallbacks {
   readonly #settings: GroupSettings;
   readonly #consumer: Consumer<unknown>;
   readonly #scope: CallbackScope;
+  readonly #followed = new AsyncLocalStorage<{ isRunning: boolean }>();
   #last: Promise<void> = Promise.resolve();
 
   constructor(cluster: Cluster, settings: GroupSettings, consumer: Consumer<unknown>, scope: CallbackScope) {
@@ -23,6 +26,22 @@ export class GroupCallbacks {
   /** Resolves when the callbacks that were requested so far have ended. */
   get ended(): Promise<void> {
     return this.#last;
+  }
+
+  /** Whether the calling code belongs to a callback that {@link follow} runs. */
+  get isCaller(): boolean {
+    return this.#followed.getStore()?.isRunning === true;
+  }
+
+  /** Makes {@link isCaller} work during `run`. Before Node 24, that slows down every promise of the process meanwhile. */
+  async follow(run: () => Promise<void>): Promise<void> {
+    const call = { isRunning: true };
+    try {
+      await this.#followed.run(call, run);
+    } finally {
+      call.isRunning = false;
+      this.#followed.disable();
+    }
   }
 
   /** Resolves when the callback has ended. Its errors are logged.

@@ -5,7 +5,7 @@ import type { TopicPartition } from "../../records.ts";
 import type { ClassicAssignor } from "./classic/assignor.ts";
 import { chooseGroupProtocol, offeredAssignors } from "./classic/choose-protocol.ts";
 import { ClassicMember } from "./classic/classic-member.ts";
-import type { Cursor } from "../partition.ts";
+import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import { Partitions } from "../partitions.ts";
 import { GroupEndDetector } from "./group-end.ts";
@@ -135,21 +135,35 @@ export class GroupPartitions implements PartitionSource {
 
   /** Called when a `for await` loop or `consumer.run` begins and ends. */
   setReaderActive(isActive: boolean): void {
-    this.#progressWatch.isReaderActive = isActive;
     if (isActive) this.allowRejoin();
+    this.#progressWatch.isReaderActive = isActive;
   }
 
   /** Called when the program begins anew, with a reader or a seek. */
   allowRejoin(): void {
-    if (this.#fenced?.isReported === true) this.#fenced = null;
+    // A seek by the reader itself only prepares to repeat a transaction.
+    if (this.#fenced?.isReported === true && !this.#progressWatch.isReaderActive) this.#fenced = null;
     this.#hasLeftIdle = false;
-    this.partitions.droppedRecords.areRecent = false;
   }
 
   /** @throws GroupError if the consumer has left for lack of a reader, and so has forgotten which records it had delivered */
   requirePositions(): void {
-    if (this.#hasLeftIdle && this.partitions.droppedRecords.areRecent)
+    if (this.#hasLeftIdle && !this.isReleasing && !this.partitions.droppedRecords.isEmpty)
       throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
+  }
+
+  /** Whether the consumer is leaving its group, and can still commit for its partitions. */
+  get isReleasing(): boolean {
+    return this.#isLeaving && this.partitions.all.length > 0;
+  }
+
+  /** Whether `onRevoked` is calling while the reader, which a rebalance does not stop, is busy with a record of the partition. */
+  isBusyBesideOnRevoked({ processing }: Partition): boolean {
+    return processing.isActive && this.#handover.isCalledByOnRevoked;
+  }
+
+  get fencedError(): GroupError | null {
+    return this.#fenced?.error ?? null;
   }
 
   /** Resolves when `onAssigned`, `onRevoked` and `onLost` have ended. */

@@ -59,6 +59,10 @@ export class Handover {
     return this.#callbacks.ended;
   }
 
+  get isCalledByOnRevoked(): boolean {
+    return this.#callbacks.isCaller;
+  }
+
   /** Called before the consumer joins its group. With `offsetReset: "latest"` it notes which partitions exist.
    * A partition that is added later holds only new records, so it is read from its beginning. */
   async prepare(signal: AbortSignal): Promise<void> {
@@ -228,10 +232,18 @@ export class Handover {
     const { partitions, settings } = this.#options;
     const leaving = partitionsOf(held);
     if (settings.autoCommit) await this.#commit(leaving, signal, commitWithinMs);
-    await this.#callbacks.run("onRevoked", leaving, signal);
+    await this.#callOnRevoked(leaving, signal);
     partitions.remove(leaving);
     this.#forget(held);
     this.#reportHeld();
+  }
+
+  #callOnRevoked(leaving: readonly Partition[], signal: AbortSignal): Promise<void> {
+    const { partitions, group } = this.#options;
+    const run = (): Promise<void> => this.#callbacks.run("onRevoked", leaving, signal);
+    // Stream programs and the drop-in for kafkajs always pass the offsets that they commit.
+    const mayCommitAll = group.callbacks.onRevoked !== undefined && !group.hooks && !partitions.decodesLazily;
+    return mayCommitAll ? this.#callbacks.follow(run) : run();
   }
 
   async #commit(leaving: readonly Partition[], signal: AbortSignal, withinMs?: number): Promise<void> {

@@ -28,8 +28,10 @@ export interface StoredOffsets {
 
 /** An open transaction, as a consumer that commits offsets in it sees it. */
 export interface OffsetTransaction {
-  /** Its number in `transactionOrder`; null until it sends a record. */
-  number: number | null;
+  /** The time of `transactionClock` when it began. */
+  readonly beganAt: number;
+  /** The same for its first send; null before that. */
+  firstSentAt: number | null;
   /** The offsets to check after the commit. */
   readonly stored: Set<StoredOffsets>;
   /** @param cluster the consumer's, which knows the topics of the offsets */

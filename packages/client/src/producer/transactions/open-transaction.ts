@@ -3,7 +3,7 @@ import type { RecordMetadata, TopicPartitionOffset } from "../../records.ts";
 import type { Topic } from "../../topic/topic.ts";
 import type { OffsetSource, OutgoingRecord, SendOptions, Transaction } from "../api.ts";
 import type { OffsetTransaction } from "./coordinator.ts";
-import { transactionOrder } from "./transaction-order.ts";
+import { transactionClock } from "./transaction-clock.ts";
 
 type AnyTopic = string | Topic<unknown, unknown>;
 type AnyRecord = OutgoingRecord<unknown, unknown>;
@@ -100,7 +100,7 @@ export class OpenTransaction implements Transaction {
 
   #countSend(): void {
     this.#operations++;
-    this.#options.offsets.number ??= ++transactionOrder.latest;
+    this.#options.offsets.firstSentAt ??= ++transactionClock.now;
   }
 
   #runOperation<T>(action: string, run: () => Promise<T>): Promise<T> {

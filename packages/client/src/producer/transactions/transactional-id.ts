@@ -9,6 +9,7 @@ import { isFencing } from "../produce-response.ts";
 import { AcknowledgedParts } from "./acknowledged-parts.ts";
 import { chooseCoordinator } from "./coordinators/choose-coordinator.ts";
 import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
+import { transactionClock } from "./transaction-clock.ts";
 
 /**
  * After this time without a transaction, the producer checks that the cluster still knows the id, because ids that are unused for days
@@ -60,7 +61,8 @@ export class TransactionalId {
     const producer = this.#producer;
     const parts = this.#parts;
     return {
-      number: null,
+      beganAt: ++transactionClock.now,
+      firstSentAt: null,
       stored: new Set(),
       commitOffsets: async (cluster, offsets, limits) => {
         const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, limits);
