@@ -29,7 +29,7 @@ const cases = PROTOCOLS.flatMap((protocol) =>
 );
 
 test.each(cases)(
-  "of a frozen process and its successor with the same instanceId, one ends: $protocol, $guarantee, $when, state: $hasState",
+  "a frozen process ends, and its successor with the same instanceId goes on: $protocol, $guarantee, $when, state: $hasState",
   async ({ protocol, when, guarantee, hasState }) => {
     await using nodes = new SimulatedNodes();
     const { clock } = nodes;
@@ -74,7 +74,7 @@ test.each(cases)(
     const reader = ottla.consumer({ assign: [(hasState ? counts : copies).name], offsetReset: "earliest", until: "end" });
     await clock.run(reader.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
 
-    expect(states.sort()).toEqual(["failed", "running"]);
+    expect(states).toEqual(["failed", "running"]);
     expect(errors).toMatchObject([{ error: expect.stringMatching(/^(PRODUCER_FENCED|(FENCED|UNRELEASED)_INSTANCE_ID)$/) }]);
     expect(values.at(-1)).toBe(5);
     expect(guarantee === "exactly-once" ? values : [...new Set(values)]).toEqual([1, 2, 3, 4, 5]);

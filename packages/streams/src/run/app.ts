@@ -253,6 +253,7 @@ export class App implements AsyncDisposable {
           () => {},
         );
         if (error instanceof ChangedTopicError) await this.#updateLayout();
+        await this.#session.requireNoSuccessor(this.#closing.signal);
         if (!this.#closing.signal.aborted) this.#session = this.#newSession();
       }
     }

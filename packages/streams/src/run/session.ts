@@ -8,6 +8,7 @@ import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
 import { classicTaskAssignor } from "./classic-assignor.ts";
+import { requireNoSuccessor } from "./successor.ts";
 import { Committer } from "./committer.ts";
 import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
 import { ChangedTopicError } from "../errors.ts";
@@ -79,6 +80,7 @@ export class Session implements AsyncDisposable {
   /** Deletes processed records from the repartition topics. */
   readonly #purge: RepartitionPurger;
   readonly #ending = new AbortController();
+  #hasJoined = false;
   #isClosing = false;
   /** Resolves when the transaction in progress has ended. */
   #transaction: Promise<readonly TopicPartitionOffset[]> = Promise.resolve([]);
@@ -247,6 +249,7 @@ export class Session implements AsyncDisposable {
     //   one has ended.
     if (transactionalId !== "" || this.#options.settings.instanceId === null) this.#consumer.takeOver(transactionalId);
     const partitions = await this.#consumer.assignment();
+    this.#hasJoined = true;
     // A classic group gives a static member the assignment of its former process, whose version may have had other stages.
     if (hasPartialTask(partitions, this.#options.layout)) this.#consumer.rejoin();
     this.#standbys.start();
@@ -285,6 +288,18 @@ export class Session implements AsyncDisposable {
     await this.#transaction.catch(() => {}); // `run` throws the error
     await this.#delivery[Symbol.asyncDispose]();
     await this.#time[Symbol.asyncDispose]();
+  }
+
+  /** Called after {@link close}, before a new session begins.
+   * @throws GroupError if another process has taken over the option `instanceId` */
+  async requireNoSuccessor(signal: AbortSignal): Promise<void> {
+    const { ottla, clock, settings, layout } = this.#options;
+    const { id: group, instanceId } = settings;
+    // Before the join, a member with this name may be a predecessor.
+    if (instanceId === null || !this.#hasJoined || !layout.traits.hasClassicGroups) return;
+    const { memberId, fencedError } = this.#consumer;
+    if (fencedError !== null) throw fencedError;
+    if (memberId !== "") await requireNoSuccessor(ottla, clock, { group, instanceId, memberId }, signal);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
