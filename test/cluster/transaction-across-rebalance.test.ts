@@ -116,6 +116,37 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(rig.warnings).toEqual(way === "a transaction" ? [expect.stringContaining("Pass the offsets")] : []);
   });
 
+  test("a commit in onRevoked keeps the offset that a record in progress has committed in a transaction", async () => {
+    await using rig = await copier({ onRevoked: (_, consumer) => consumer.commit() });
+    const partitions = await rig.clock.run(rig.consumer.assignment());
+    rig.consumer.pause(partitions.filter(({ partition }) => partition !== KEPT));
+    const records = rig.consumer[Symbol.asyncIterator]();
+    await rig.transact(() => records.next());
+    await rig.clock.run(rig.rebalance());
+    const committed = await rig.clock.run(rig.admin.fetchGroupOffsets("g"));
+    await rig.clock.run(Promise.resolve(records.return?.()));
+    expect(committed.find(({ partition }) => partition === KEPT)?.offset).toBe(1);
+  });
+
+  test("aborts also if the transaction has first named the offset of a partition that stayed", async () => {
+    await using rig = await copier();
+    const spanning = rig.transact(async (tx) => {
+      await rig.read(PARTITIONS, tx).then(rig.rebalance);
+      await tx.commitOffsets(rig.consumer, [{ topic: "t", partition: KEPT, offset: 1 }]);
+    });
+    await expect(spanning).rejects.toThrow("during this transaction");
+  });
+
+  test("commits after an idle time if the records that moved belong to an earlier loop", async () => {
+    await using rig = await copier();
+    await rig.clock.run(rig.read(PARTITIONS).then(rig.rebalance));
+    await rig.send();
+    await rig.clock.run(rig.read(1).then(() => rig.consumer.commit()));
+    await rig.clock.advance(90_000);
+    await rig.transact((tx) => tx.send("out", { value: "late" }));
+    expect(await rig.copies()).toContain("late");
+  });
+
   test("logs an error if only an aborted transaction had the offsets of records that moved", async () => {
     await using rig = await copier();
     await rig.clock.run(rig.read(PARTITIONS));

@@ -359,7 +359,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     this.#groupPartitions?.requirePositions();
     const offsetsToStore = await this.#offsetsToStore(offsets);
-    if (offsets === undefined && offsetsToStore.some(({ partition }) => this.#groupPartitions?.isBusyBesideOnRevoked(partition)))
+    if (offsets === undefined && this.#source.partitions.all.some((partition) => this.#groupPartitions?.isBusyBesideOnRevoked(partition)))
       this.#cluster.warnOnce(
         { group: this.#settings.group },
         "in onRevoked, tx.commitOffsets(consumer) leaves out a record that is still being processed. Pass the offsets if the transaction has its results, or they are written again after a crash",
@@ -383,8 +383,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     });
     const { lostPartition } = this.#reader;
     if (offsets === undefined && lostPartition !== null) throw partitionLostError(this.#settings.group ?? "", lostPartition.label);
-    const offsetOf = (partition: Partition): number =>
-      this.#groupPartitions?.isBusyBesideOnRevoked(partition) === true ? partition.processed : this.#reader.offsetToCommit(partition);
+    const offsetOf = (partition: Partition): number => {
+      if (this.#groupPartitions?.isBusyBesideOnRevoked(partition) !== true) return this.#reader.offsetToCommit(partition);
+      // The reader may commit its record in a transaction, which an older offset must not undo.
+      const { processed, committed, inTransaction } = partition;
+      return processed <= committed || processed < (inTransaction?.offset ?? -1) ? -1 : processed;
+    };
     return chosen ?? partitions.all.map((partition) => ({ partition, offset: offsetOf(partition) })).filter(({ offset }) => offset >= 0);
   }
 

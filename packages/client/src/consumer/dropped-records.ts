@@ -16,19 +16,27 @@ export class DroppedRecords {
   readonly #logger: Logger;
   /** By label. `droppedAt` is a time of {@link transactionClock}. */
   readonly #drops = new Map<string, { readonly partition: Partition; readonly droppedAt: number }>();
+  #areRecent = false;
 
   constructor(group: string, logger: Logger) {
     this.#group = group;
     this.#logger = logger;
   }
 
-  get isEmpty(): boolean {
-    return this.#drops.size === 0;
+  /** Whether records were dropped since the last {@link check} or {@link onNewStart}. */
+  get areRecent(): boolean {
+    return this.#areRecent;
+  }
+
+  onNewStart(): void {
+    this.#areRecent = false;
   }
 
   add(removed: readonly Partition[]): void {
     const dropped = removed.filter(hasUncommitted);
-    if (dropped.length > 0 && this.#drops.size > MAX_EARLIER_DROPS) this.#drops.clear();
+    if (dropped.length === 0) return;
+    this.#areRecent = true;
+    if (this.#drops.size > MAX_EARLIER_DROPS) this.#drops.clear();
     for (const partition of dropped) this.#drops.set(partition.label, { partition, droppedAt: transactionClock.now });
   }
 
@@ -38,9 +46,10 @@ export class DroppedRecords {
    * @throws GroupError if dropped records were processed during the transaction, which had sent something by the time they were gone
    */
   check({ beganAt, firstSentAt }: OffsetTransaction, named?: readonly Partition[]): void {
-    if (this.isEmpty) return;
+    this.#areRecent = false;
+    if (this.#drops.size === 0) return;
     const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
-    this.#drops.clear();
+    for (const { partition } of all) this.#drops.delete(partition.label);
     // The next owner waits for the outcome of a transaction that has the offset already.
     const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
       inTransaction?.beganAt === beganAt && inTransaction.offset > lastDelivered;

@@ -144,11 +144,12 @@ export class GroupPartitions implements PartitionSource {
     // A seek by the reader itself only prepares to repeat a transaction.
     if (this.#fenced?.isReported === true && !this.#progressWatch.isReaderActive) this.#fenced = null;
     this.#hasLeftIdle = false;
+    this.partitions.droppedRecords.onNewStart();
   }
 
   /** @throws GroupError if the consumer has left for lack of a reader, and so has forgotten which records it had delivered */
   requirePositions(): void {
-    if (this.#hasLeftIdle && !this.isReleasing && !this.partitions.droppedRecords.isEmpty)
+    if (this.#hasLeftIdle && !this.isReleasing && this.partitions.droppedRecords.areRecent)
       throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
   }
 
