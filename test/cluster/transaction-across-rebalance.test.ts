@@ -68,6 +68,22 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(rig.warnings).toEqual([]);
   });
 
+  test("aborts such a transaction also if a run with retries has read the records", async () => {
+    await using rig = await copier();
+    const spanning = rig.transact(async (tx) => {
+      const done = new AbortController();
+      let left = PARTITIONS;
+      const eachRecord = async () => {
+        await tx.send("out", { value: "result" });
+        if (--left === 0) done.abort();
+      };
+      await rig.consumer.run({ retry: { attempts: 2 }, signal: done.signal, eachRecord });
+      await rig.rebalance();
+    });
+    await expect(spanning).rejects.toThrow("during this transaction");
+    expect(await rig.copies()).not.toContain("result");
+  });
+
   test("aborts a transaction that read all its records before it sent a result", async () => {
     await using rig = await copier();
     const spanning = rig.transact(async (tx) => {

@@ -92,9 +92,9 @@ export class Partition {
   undelivered: Cursor | null = null;
   /** The records between `undelivered` and `batches`. */
   codecWait: CodecWait | null = null;
-  /** The offset of the last record that a sequential reader got; -1 if none since the last seek. */
+  /** The offset of the last record that the reader got; -1 if none since the last seek. */
   lastDelivered = -1;
-  /** The time of `transactionClock` when a sequential reader last finished a record. */
+  /** The time of `transactionClock` when the reader last finished a record. */
   lastFinishedAt = 0;
   /** The offset that was last added to a transaction, and that transaction's `beganAt`; null if none since the last seek. */
   inTransaction: { readonly offset: number; readonly beganAt: number } | null = null;

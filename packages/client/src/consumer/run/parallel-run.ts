@@ -1,4 +1,5 @@
 import { Fifo, onAbort } from "@ottla/runtime";
+import { transactionClock } from "../../producer/transactions/transaction-clock.ts";
 import type { RecordBudget } from "../delivery-tracker.ts";
 import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
@@ -182,6 +183,7 @@ export class ParallelRun {
     this.#running++;
     this.#busy++;
     partition.processing.began();
+    partition.lastDelivered = Math.max(partition.lastDelivered, (task.records.at(-1) ?? task.records[0]).offset);
     partition.position = Math.max(partition.position, nextOffset);
     this.#noteOvertaken(partition);
     try {
@@ -192,6 +194,7 @@ export class ParallelRun {
     }
     this.#noteOvertaken(partition);
     this.#running--;
+    partition.lastFinishedAt = transactionClock.now;
     partition.openBatch.end();
     partition.processing.ended();
     lane.running = false;
