@@ -68,7 +68,8 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(rig.warnings).toEqual([]);
   });
 
-  test("aborts such a transaction also if a run with retries has read the records", async () => {
+  const runOptions = [{ retry: { attempts: 2 } }, { concurrency: 4 }, { concurrency: 4, order: "key" }] as const;
+  test.each(runOptions)("aborts such a transaction also if a run with %j has read the records", async (options) => {
     await using rig = await copier();
     const spanning = rig.transact(async (tx) => {
       const done = new AbortController();
@@ -77,7 +78,7 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
         await tx.send("out", { value: "result" });
         if (--left === 0) done.abort();
       };
-      await rig.consumer.run({ retry: { attempts: 2 }, signal: done.signal, eachRecord });
+      await rig.consumer.run({ ...options, signal: done.signal, eachRecord });
       await rig.rebalance();
     });
     await expect(spanning).rejects.toThrow("during this transaction");

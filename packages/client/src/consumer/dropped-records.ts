@@ -4,8 +4,14 @@ import type { OffsetTransaction } from "../producer/transactions/coordinator.ts"
 import { transactionClock } from "../producer/transactions/transaction-clock.ts";
 import type { Partition } from "./partition.ts";
 
-/** Beyond this many, the partitions of earlier rebalances are forgotten. A consumer without transactions never checks them. */
+/** Beyond this many, the drops of earlier rebalances are merged into one, because a consumer without transactions never checks them. */
 const MAX_EARLIER_DROPS = 1_000;
+
+interface Drop {
+  readonly partition: Partition;
+  /** A time of {@link transactionClock}. */
+  readonly droppedAt: number;
+}
 
 /**
  * Remembers the partitions that were taken from a consumer with records that were delivered and not committed. The next owner gets those
@@ -14,8 +20,10 @@ const MAX_EARLIER_DROPS = 1_000;
 export class DroppedRecords {
   readonly #group: string;
   readonly #logger: Logger;
-  /** By label. `droppedAt` is a time of {@link transactionClock}. */
-  readonly #drops = new Map<string, { readonly partition: Partition; readonly droppedAt: number }>();
+  /** By label. */
+  readonly #drops = new Map<string, Drop>();
+  /** Has the latest times of the merged drops, so it fails every transaction that one of them would fail. */
+  #merged: Drop | null = null;
   #areRecent = false;
 
   constructor(group: string, logger: Logger) {
@@ -36,8 +44,13 @@ export class DroppedRecords {
     const dropped = removed.filter(hasUncommitted);
     if (dropped.length === 0) return;
     this.#areRecent = true;
-    if (this.#drops.size > MAX_EARLIER_DROPS) this.#drops.clear();
+    if (this.#drops.size > MAX_EARLIER_DROPS) this.#mergeDrops();
     for (const partition of dropped) this.#drops.set(partition.label, { partition, droppedAt: transactionClock.now });
+  }
+
+  #mergeDrops(): void {
+    for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition)) this.#merged = merge(this.#merged ?? drop, drop);
+    this.#drops.clear();
   }
 
   /**
@@ -47,13 +60,15 @@ export class DroppedRecords {
    */
   check({ beganAt, firstSentAt }: OffsetTransaction, named?: readonly Partition[]): void {
     this.#areRecent = false;
-    if (this.#drops.size === 0) return;
+    if (named?.length === 0 || (this.#drops.size === 0 && this.#merged === null)) return;
     const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
     for (const { partition } of all) this.#drops.delete(partition.label);
     // The next owner waits for the outcome of a transaction that has the offset already.
     const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
       inTransaction?.beganAt === beganAt && inTransaction.offset > lastDelivered;
     const drops = all.filter(({ partition }) => hasUncommitted(partition) && !isCovered(partition));
+    if (this.#merged !== null) drops.push(this.#merged);
+    this.#merged = null;
     for (const { partition, droppedAt } of drops) {
       const hadSent = firstSentAt !== null && firstSentAt <= Math.max(droppedAt, partition.lastFinishedAt);
       if (hadSent && partition.lastFinishedAt >= beganAt) throw partitionMovedError(this.#group, partition);
@@ -65,6 +80,11 @@ export class DroppedRecords {
         "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken. If the transaction has their results, those are written twice: use runExactlyOnce, or discard them in onRevoked and onLost",
       );
   }
+}
+
+function merge(one: Drop, other: Drop): Drop {
+  const { partition } = one.partition.lastFinishedAt >= other.partition.lastFinishedAt ? one : other;
+  return { partition, droppedAt: Math.max(one.droppedAt, other.droppedAt) };
 }
 
 function hasUncommitted({ lastDelivered, committed }: Partition): boolean {
