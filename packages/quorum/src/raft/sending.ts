@@ -43,7 +43,9 @@ export function heartbeat(core: Core, progress: Progress): void {
 
 /** Tells a follower at once that entries it has are committed, instead of waiting for the next heartbeat. */
 export function sendCommitIndex(core: Core, progress: Progress): void {
-  if (progress.state === "replicate" && Math.min(core.commitIndex, progress.matchIndex) > progress.commitSent) heartbeat(core, progress);
+  if (progress.state !== "replicate" || Math.min(core.commitIndex, progress.matchIndex) <= progress.commitSent) return;
+  // A heartbeat that refers to index 0 commits nothing, so each reply to it would cause another one.
+  if (positionAt(core, progress.matchIndex) !== null) heartbeat(core, progress);
 }
 
 export function sendEntries(core: Core, progress: Progress, previous: LogPosition, newEntries: readonly Entry[]): void {

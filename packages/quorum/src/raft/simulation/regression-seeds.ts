@@ -32,4 +32,6 @@ export const REGRESSION_SEEDS = [
   { seed: 38625190, voters: 5, steps: 3000 },
   // The simulation never proposed to add a voter, because it distrusted a restored node for the rest of the term.
   { seed: 568376443, voters: 3, steps: 3000 },
+  // A leader answered every reply with a heartbeat, because it had trimmed the last entry that the follower had acknowledged.
+  { seed: 373359839, voters: 3, steps: 3000 },
 ];
