@@ -1,5 +1,5 @@
 import { assert } from "./assert.ts";
-import { leadershipOf, sendWithTerm, type Core } from "./core.ts";
+import { isVoter, leadershipOf, sendWithTerm, type Core } from "./core.ts";
 import { entryBytes } from "./entries.ts";
 import { startProbing, onAppendSent, type Progress } from "./progress.ts";
 import type { AppendRequest, Entry, LogPosition } from "./types.ts";
@@ -12,6 +12,8 @@ import type { AppendRequest, Entry, LogPosition } from "./types.ts";
 export function replicate(core: Core, progress: Progress): void {
   const { entries, limits } = core;
   if (progress.state === "snapshot") return;
+  // If only a learner were left with the first entry, no voter could campaign, and its log would keep them from founding the cluster again.
+  if (core.commitIndex === 0 && !isVoter(core, progress.peer)) return;
   // The next entry was trimmed. The follower may have it by now, so the leader probes; its answer decides whether it needs a snapshot.
   if (progress.nextIndex < entries.firstSendableIndex) startProbing(progress, entries.firstSendableIndex);
   while (progress.state === "replicate" ? progress.inFlightBytes < limits.maxInFlightBytes : !progress.probeSent) {

@@ -34,4 +34,6 @@ export const REGRESSION_SEEDS = [
   { seed: 568376443, voters: 3, steps: 3000 },
   // A leader answered every reply with a heartbeat, because it had trimmed the last entry that the follower had acknowledged.
   { seed: 373359839, voters: 3, steps: 3000 },
+  // The founder lost its disk when only a learner had the first entry, so no node could lead or found the cluster.
+  { seed: 610019912, voters: 5, steps: 3000 },
 ];
