@@ -36,4 +36,6 @@ export const REGRESSION_SEEDS = [
   { seed: 373359839, voters: 3, steps: 3000 },
   // The founder lost its disk when only a learner had the first entry, so no node could lead or found the cluster.
   { seed: 610019912, voters: 5, steps: 3000 },
+  // A check blamed a deposed leader for a change of voters that it had copied from its successor.
+  { seed: 830023243, voters: 3, steps: 3000 },
 ];

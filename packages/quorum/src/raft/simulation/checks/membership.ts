@@ -41,7 +41,7 @@ export class MembershipChecks {
 
   /** Called after each step of a node, in which it has handled one input. */
   afterStep(step: Step): void {
-    const { voter, before, input, effects } = step;
+    const { voter, input, effects } = step;
     const sets = this.#sets.get(voter.self.nodeId) ?? [];
     // `sets` gets the same truncation and entries as the node's disk.
     const { persist } = effects;
@@ -50,9 +50,9 @@ export class MembershipChecks {
       while (truncateFrom !== null && (sets.at(-1)?.index ?? 0) >= truncateFrom) sets.pop();
       for (const { index, voters } of persist.entries) {
         if (voters === null) continue;
-        // Only a leader decides on a change; a follower merely copies it. The node may have gained or lost the leadership in this very
-        // step.
-        if (voter.raft.role === "leader" || before.role === "leader") this.#checkVoterChange(step, sets.at(-1) ?? null, voters);
+        // The role does not tell who decided on the change: the append that ends a leadership may carry one.
+        const isCopied = input.kind === "message" && input.message.kind === "append-request";
+        if (!isCopied) this.#checkVoterChange(step, sets.at(-1) ?? null, voters);
         sets.push({ index, voters });
       }
       this.#checkVotersMatchLog(voter.self, voter.raft.voters);
