@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import type { Ottla } from "@ottla/client";
 import { untilAnswered } from "../compat/rig/until.ts";
 import type { JavaCommand } from "./java.ts";
 import { createTopics, type Judge, PARTITIONS, type Setup, type Trial } from "./judge.ts";
@@ -8,6 +9,8 @@ import { createTopics, type Judge, PARTITIONS, type Setup, type Trial } from "./
 const VERDICT_WITHIN_MS = 780_000;
 const WORKLOAD_WITHIN_MS = 1_800_000;
 const START_WITHIN_MS = 600_000;
+/** Five commit intervals. */
+const IDLE_MS = 5_000;
 const DAY_MS = 86_400_000;
 const MIDNIGHT_MARGIN_MS = 300_000;
 const SMOKE_TOPICS = "data fk echo max min min-suppressed min-raw dif sum sws-raw sws-suppressed cnt avg tagg".split(" ");
@@ -20,6 +23,8 @@ interface SmokeTest {
   readonly output: string;
   /** Lines of the driver. It ends with status 0 whatever its verdict is. */
   readonly lines: Readonly<Record<"produced" | "summary" | "passed" | "failed", RegExp>>;
+  /** If set, the driver is suspended from its last record until this resolves, which is after the last fault. */
+  readonly beforeVerifying?: () => Promise<void>;
 }
 
 /** StreamsSmokeTest with exactly once: aggregations, windows, suppression and joins. Its driver produces for 90 s. */
@@ -42,6 +47,8 @@ export const streamsSmoke: Judge = async (setup) => {
     applicationArgs: [config, "process"],
     driverArgs: [config, "run"],
     output: "echo",
+    // The driver reads a partition's end and then its last stable offset, and fails if a commit between the two has made the second larger.
+    beforeVerifying: () => untilIdle(setup),
     lines: {
       produced: /client\.id = verifier/,
       summary: /^record(Generated|Processed)=.*|^ALL-RECORDS-DELIVERED/,
@@ -50,6 +57,18 @@ export const streamsSmoke: Judge = async (setup) => {
     },
   });
 };
+
+/** Waits until the application of StreamsSmokeTest has committed its input, has no open transaction, and writes nothing more. */
+async function untilIdle({ java, ottla }: Setup): Promise<void> {
+  const isIdle = async (): Promise<boolean> => {
+    const committed = await untilAnswered(() => ottla.admin().fetchGroupOffsets("SmokeTest"));
+    if (sumOfOffsets(committed.filter(({ topic }) => topic === "data")) < (await sumOfEnds(ottla, ["data"]))) return false;
+    const stable = await sumOfEnds(ottla, SMOKE_TOPICS, "read_committed");
+    await delay(IDLE_MS);
+    return stable === (await sumOfEnds(ottla, SMOKE_TOPICS));
+  };
+  await java.until("the application to finish its input and its transactions", isIdle, VERDICT_WITHIN_MS);
+}
 
 /** RelationalSmokeTest with exactly once: a foreign-key join and a count. Its driver sends 11,000 records one by one, which takes minutes. */
 export const relationalSmoke: Judge = async (setup) => {
@@ -69,7 +88,8 @@ export const relationalSmoke: Judge = async (setup) => {
   });
 };
 
-async function startSmokeTest({ java, ottla }: Setup, { main, applicationArgs, driverArgs, output, lines }: SmokeTest): Promise<Trial> {
+async function startSmokeTest({ java, ottla }: Setup, test: SmokeTest): Promise<Trial> {
+  const { main, applicationArgs, driverArgs, output, lines, beforeVerifying } = test;
   let isRunning = false;
   let hasProduced = false;
   let hasPassed = false;
@@ -88,7 +108,10 @@ async function startSmokeTest({ java, ottla }: Setup, { main, applicationArgs, d
     args: driverArgs,
     onExit: "done",
     onLine(line) {
-      hasProduced ||= lines.produced.test(line);
+      if (!hasProduced && lines.produced.test(line)) {
+        hasProduced = true;
+        if (beforeVerifying) process.kill(driver.pid, "SIGSTOP");
+      }
       hasPassed ||= lines.passed.test(line);
       const found = lines.summary.exec(line) ?? lines.passed.exec(line) ?? lines.failed.exec(line);
       if (found) summary.push(found[0]);
@@ -96,18 +119,31 @@ async function startSmokeTest({ java, ottla }: Setup, { main, applicationArgs, d
   });
   return {
     async progress() {
-      if (hasProduced) return null;
-      const ends = await untilAnswered(() =>
-        ottla.admin().listOffsets(PARTITIONS.map((partition) => ({ topic: output, partition, at: "latest" }))),
-      );
-      return ends.reduce((sum, { offset }) => sum + offset, 0);
+      return hasProduced ? null : await sumOfEnds(ottla, [output]);
     },
     async verdict() {
       await java.until("the driver to send its records", () => hasProduced, WORKLOAD_WITHIN_MS);
+      if (beforeVerifying) {
+        await beforeVerifying();
+        process.kill(driver.pid, "SIGCONT");
+      }
       await java.until("the driver's verdict", () => driver.isDone, VERDICT_WITHIN_MS);
       if (!hasPassed || summary.some((line) => lines.failed.test(line)))
         throw new Error(`The driver printed: ${summary.join(", ") || "no verdict"}`);
       return summary.join(", ");
     },
   };
+}
+
+async function sumOfEnds(
+  ottla: Ottla,
+  topics: readonly string[],
+  isolation: "read_committed" | "read_uncommitted" = "read_uncommitted",
+): Promise<number> {
+  const queries = topics.flatMap((topic) => PARTITIONS.map((partition) => ({ topic, partition, at: "latest" as const })));
+  return sumOfOffsets(await untilAnswered(() => ottla.admin().listOffsets(queries, { isolation })));
+}
+
+function sumOfOffsets(offsets: readonly { readonly offset: number }[]): number {
+  return offsets.reduce((sum, { offset }) => sum + offset, 0);
 }
