@@ -32,6 +32,15 @@ describe.each([1_000, 1_001, 3_000])("a partition moves, and %i others after it"
     expect(() => dropped.check(transaction, [read("t-0")])).toThrow("Cannot commit t-0");
   });
 
+  test("that transaction fails also after others have named a partition that stayed", () => {
+    const { dropped, transaction, error } = moves();
+    dropped.check(beginAndSend(), [read("kept-0")]);
+    error.mockClear();
+    dropped.check(beginAndSend(), [read("kept-0")]);
+    expect(error).not.toHaveBeenCalled();
+    expect(() => dropped.check(transaction, [read("t-0")])).toThrow("Cannot commit t-0");
+  });
+
   test("a transaction that begins later commits, with an error in the log", () => {
     const { dropped, error } = moves();
     dropped.check(beginAndSend());

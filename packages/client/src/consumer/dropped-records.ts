@@ -22,8 +22,9 @@ export class DroppedRecords {
   readonly #logger: Logger;
   /** By label. */
   readonly #drops = new Map<string, Drop>();
-  /** Has the latest times of the merged drops, so it fails every transaction that one of them would fail. */
+  /** Has the latest times of the merged drops, so it fails every transaction that one of them would fail, and may fail another one. */
   #merged: Drop | null = null;
+  #isMergedReported = false;
   #areRecent = false;
 
   constructor(group: string, logger: Logger) {
@@ -51,6 +52,7 @@ export class DroppedRecords {
   #mergeDrops(): void {
     for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition)) this.#merged = merge(this.#merged ?? drop, drop);
     this.#drops.clear();
+    this.#isMergedReported = false;
   }
 
   /**
@@ -58,21 +60,19 @@ export class DroppedRecords {
    * @param named the partitions to check; by default all
    * @throws GroupError if dropped records were processed during the transaction, which had sent something by the time they were gone
    */
-  check({ beganAt, firstSentAt }: OffsetTransaction, named?: readonly Partition[]): void {
+  check(transaction: OffsetTransaction, named?: readonly Partition[]): void {
     this.#areRecent = false;
     if (named?.length === 0 || (this.#drops.size === 0 && this.#merged === null)) return;
     const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
     for (const { partition } of all) this.#drops.delete(partition.label);
     // The next owner waits for the outcome of a transaction that has the offset already.
     const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
-      inTransaction?.beganAt === beganAt && inTransaction.offset > lastDelivered;
+      inTransaction?.beganAt === transaction.beganAt && inTransaction.offset > lastDelivered;
     const drops = all.filter(({ partition }) => hasUncommitted(partition) && !isCovered(partition));
-    if (this.#merged !== null) drops.push(this.#merged);
-    this.#merged = null;
-    for (const { partition, droppedAt } of drops) {
-      const hadSent = firstSentAt !== null && firstSentAt <= Math.max(droppedAt, partition.lastFinishedAt);
-      if (hadSent && partition.lastFinishedAt >= beganAt) throw partitionMovedError(this.#group, partition);
-    }
+    // The merged drop stays, because it may concern several open transactions. It fails none that begins later.
+    if (this.#merged !== null && (!this.#isMergedReported || mayHaveResults(transaction, this.#merged))) drops.push(this.#merged);
+    this.#isMergedReported = true;
+    for (const drop of drops) if (mayHaveResults(transaction, drop)) throw partitionMovedError(this.#group, drop.partition);
     // Only the program knows whether it has kept results of the others for this transaction: it may have skipped them.
     if (drops.length > 0)
       this.#logger.error(
@@ -80,6 +80,11 @@ export class DroppedRecords {
         "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken. If the transaction has their results, those are written twice: use runExactlyOnce, or discard them in onRevoked and onLost",
       );
   }
+}
+
+function mayHaveResults({ beganAt, firstSentAt }: OffsetTransaction, { partition, droppedAt }: Drop): boolean {
+  const hadSent = firstSentAt !== null && firstSentAt <= Math.max(droppedAt, partition.lastFinishedAt);
+  return hadSent && partition.lastFinishedAt >= beganAt;
 }
 
 function merge(one: Drop, other: Drop): Drop {
