@@ -85,6 +85,29 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(await rig.copies()).not.toContain("result");
   });
 
+  test("commits the transaction of one record although a record that waits for its retry has moved", async () => {
+    await using rig = await copier();
+    const partitions = await rig.clock.run(rig.consumer.assignment());
+    rig.consumer.pause(partitions.filter(({ partition }) => partition !== 0));
+    const done = new AbortController();
+    const run = rig.consumer.run({
+      retry: { attempts: 2, backoffMs: 60_000 },
+      signal: done.signal,
+      async eachRecord({ partition }) {
+        rig.consumer.resume([{ topic: "t", partition: KEPT }]);
+        if (partition === 0) throw new Error("down");
+        await rig.producer.transaction(async (tx) => {
+          await tx.send("out", { value: "result" });
+          await rig.rebalance();
+          done.abort();
+          await tx.commitOffsets(rig.consumer);
+        });
+      },
+    });
+    await rig.clock.run(run);
+    expect(await rig.copies()).toContain("result");
+  });
+
   test("aborts a transaction that read all its records before it sent a result", async () => {
     await using rig = await copier();
     const spanning = rig.transact(async (tx) => {

@@ -1,6 +1,7 @@
 import { delay, messageOf, onAbort, withJitter } from "@ottla/runtime";
 import type { ClientContext } from "../../client-context.ts";
 import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";
+import { transactionClock } from "../../producer/transactions/transaction-clock.ts";
 import type { Delivered } from "../../telemetry/telemetry.ts";
 import type { BadRecords } from "../bad-records.ts";
 import type { CallingTask } from "./calling-task.ts";
@@ -26,6 +27,11 @@ function untracedAttemptFunction({ cluster: { host }, callbacks }: ClientContext
   // A function such as `console.log`, or one with a default for its second parameter, must get only the record.
   if (callback.length < 2) return (next) => callback(next);
   return (next, attempt) => callback(next, new AttemptWithoutTimeout(attempt));
+}
+
+/** The end of the task would be too late: while it waits for a retry, it adds nothing to the transactions of other records. */
+function noteCallbackEnded({ partition }: Task): void {
+  partition.lastFinishedAt = transactionClock.now;
 }
 
 class AttemptWithoutTimeout {
@@ -86,6 +92,7 @@ export class TaskRetrier {
       if (!(error instanceof RecordDecodeError)) throw error;
       if (this.#badRecords === null) return await this.#failed(task, error, 0); // 0 attempts: the callback was never called
       await this.#badRecords.handle(task.records[0], error);
+      noteCallbackEnded(task);
       return true;
     }
     const { retry } = this.#settings;
@@ -99,8 +106,10 @@ export class TaskRetrier {
       if (this.#settings.each === "batch") openBatchOf(task);
       try {
         await (this.#caller === null ? this.#attempt(decoded, attempt) : this.#caller.run(task, () => this.#attempt(decoded, attempt)));
+        noteCallbackEnded(task);
         return true;
       } catch (error) {
+        noteCallbackEnded(task);
         const { topic, partition, offset } = task.records[0];
         if (signal.aborted && isCausedByClose(error)) return false;
         if (!isUnrecoverable(error) && stalledSends.anySince(mark)) {

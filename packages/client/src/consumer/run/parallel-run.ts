@@ -1,5 +1,4 @@
 import { Fifo, onAbort } from "@ottla/runtime";
-import { transactionClock } from "../../producer/transactions/transaction-clock.ts";
 import type { RecordBudget } from "../delivery-tracker.ts";
 import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
@@ -194,7 +193,6 @@ export class ParallelRun {
     }
     this.#noteOvertaken(partition);
     this.#running--;
-    partition.lastFinishedAt = transactionClock.now;
     partition.openBatch.end();
     partition.processing.ended();
     lane.running = false;
