@@ -42,6 +42,8 @@ export const KINDS: readonly Kind[] = [
   timedSuite("judges-3.9", "judges -- --tools 3.9.1 --faults 12 --seed", { "faults under Kafka's judges": 12 }),
   timedSuite("relational", "judges -- --only relational --faults 10 --seed", { "faults under Kafka's judges": 10 }),
   timedSuite("powerloss-ext4", "powerloss-ext4 -- --cuts 20 --seed", { "power cuts of ext4": 20 }),
+  foreignClients("members"),
+  foreignClients("share-groups"),
 ];
 
 /** The simulator prints its totals also when a seed has failed or it is stopped. */
@@ -72,4 +74,9 @@ function suite(name: string, options: string, counts: Counts): Kind {
 
 function timedSuite(name: string, options: string, counts: Counts): Kind {
   return { ...suite(name, options, counts), isTimed: true };
+}
+
+/** These have no seed: only the timing of their kills varies. */
+function foreignClients(mode: string): Kind {
+  return { ...timedSuite(`compat-${mode}`, "", { "runs of other clients": 1 }), command: () => `npm run suite compat -- --${mode}` };
 }
