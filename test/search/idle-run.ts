@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { setSessionPriority } from "../support/session-priority.ts";
 
-const NICENESS = "19";
+const NICENESS = 19;
 const ENTRIES: Readonly<Record<string, string>> = { simulate: "test/simulation/simulate.ts", suite: "test/main.ts" };
 
 export interface RunOptions {
@@ -25,7 +26,7 @@ export async function runIdle(command: string, { folder, logPath, timeoutMs, sig
   const [script = "", ...options] = command.replace("npm run ", "").replace(" -- ", " ").split(" ");
   const node = [process.execPath, "--import", "tsx", "--conditions=ottla-source", ENTRIES[script] ?? script];
   const log = openSync(logPath, "w");
-  const child = spawn("nice", ["-n", NICENESS, ...node, ...options], {
+  const child = spawn("nice", ["-n", String(NICENESS), ...node, ...options], {
     cwd: folder,
     detached: true,
     stdio: ["ignore", log, log],
@@ -34,7 +35,7 @@ export async function runIdle(command: string, { folder, logPath, timeoutMs, sig
   closeSync(log);
   await once(child, "spawn");
   const group = Number(child.pid);
-  lowerSessionPriority(group);
+  setSessionPriority(group, NICENESS);
   const stop = (): void => signalGroup(group, "SIGTERM");
   const timeout = setTimeout(() => signalGroup(group, "SIGKILL"), timeoutMs);
   signal?.addEventListener("abort", stop);
@@ -55,15 +56,6 @@ export async function isMachineQuiet(): Promise<boolean> {
   const before = busyMs();
   await sleep(sampleMs);
   return busyMs() - before < (sampleMs * cpus().length) / 4;
-}
-
-/** Linux can share the processor equally between sessions, and `nice` then counts only within one. */
-function lowerSessionPriority(pid: number): void {
-  try {
-    writeFileSync(`/proc/${pid}/autogroup`, NICENESS);
-  } catch {
-    // This system does not.
-  }
 }
 
 function signalGroup(group: number, signal: NodeJS.Signals): void {

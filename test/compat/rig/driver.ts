@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { setSessionPriority } from "../../support/session-priority.ts";
 
 const withinMs = 60_000;
 
@@ -16,6 +17,7 @@ export class Driver implements AsyncDisposable {
   constructor(command: readonly string[], cwd?: string) {
     const [program = "", ...args] = command;
     const child = spawn(program, args, { detached: true, stdio: ["pipe", "pipe", "pipe"], ...(cwd ? { cwd } : {}) });
+    setSessionPriority(child.pid);
     this.#child = child;
     child.stderr.on("data", (chunk: Buffer) => (this.#errors = (this.#errors + chunk.toString()).slice(-20_000)));
     child.stdin.on("error", () => {});

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { setSessionPriority } from "../../support/session-priority.ts";
 
 const leavesWithinMs = 15_000;
 
@@ -12,6 +13,7 @@ export class Program implements AsyncDisposable {
   /** @param onLine gets each line of its standard output */
   constructor([program = "", ...args]: readonly string[], { cwd, onLine }: { cwd?: string | undefined; onLine(line: string): void }) {
     const child = spawn(program, args, { detached: true, stdio: ["ignore", "pipe", "pipe"], ...(cwd ? { cwd } : {}) });
+    setSessionPriority(child.pid);
     this.#child = child;
     child.stderr.on("data", (chunk: Buffer) => (this.#errors = (this.#errors + chunk.toString()).slice(-2_000)));
     createInterface({ input: child.stdout }).on("line", onLine);
