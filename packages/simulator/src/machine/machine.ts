@@ -192,7 +192,8 @@ export class Machine {
   }
 
   thaw(): void {
-    if (!this.frozen || this.gone) return;
+    if (!this.frozen) return;
+    if (this.gone) return this.freezePermanently();
     this.frozen = false;
     this.#process?.clock.thaw();
   }
