@@ -78,12 +78,16 @@ public class Clients {
   }
 
   private static void produce(Properties settings, String run) throws InterruptedException {
+    // Records are printed in the order of sending, because a batch that is retried can be acknowledged after later ones.
+    CompletableFuture<Void> printed = CompletableFuture.completedFuture(null);
     try (var producer = producer(settings)) {
       for (int next = 0; !isStopping; Thread.sleep(PACE_MS))
         for (int at = 0; at < 2 * PARTITIONS; at++) {
           var record = record("events", at % PARTITIONS, run + "-" + next++, "event");
+          CompletableFuture<Void> acknowledged = new CompletableFuture<>();
+          printed = printed.runAfterBoth(acknowledged, () -> print(record));
           producer.send(record, (stored, error) -> {
-            if (error == null) print(record);
+            if (error == null) acknowledged.complete(null);
             else fail(error);
           });
         }
