@@ -66,6 +66,8 @@ A dash means that the client does not have the feature. SCRAM is part of Kafka's
 
 ${kinds.map(({ name }) => `- ${name}`).join("\n")}
 
+If a kafka-python consumer starts within seconds of a broker's death, \`poll()\` can raise \`KafkaConnectionError\`, as it does on Apache Kafka. Catch it and poll again.
+
 A group can move from the classic protocol to \`group.protocol=consumer\` and back, one member at a time, while it keeps consuming.
 
 Consumers with \`client.rack\` (\`rackId\` in kafkajs) can [read from a replica in their rack](../operations/deploy.md#racks-and-zones) (KIP-392). If that broker dies, librdkafka 2.16 returns to the leader immediately. librdkafka 2.0 and kafkajs (\`metadataMaxAge\`) take up to five minutes.

@@ -41,11 +41,18 @@ def librdkafka():
 
 def kafka_python():
     from kafka import KafkaConsumer
+    from kafka.errors import KafkaConnectionError
 
     base = {"bootstrap_servers": bootstrap.split(","), "group_id": group, "auto_offset_reset": "earliest"}
     consumer = KafkaConsumer(topic, **{**base, **settings})
     while not leaving:
-        for records in consumer.poll(200).values():
+        try:
+            polled = consumer.poll(200)
+        except KafkaConnectionError as error:
+            # kafka-python raises this if it picks a dead broker twice in a row while it looks for the coordinator.
+            print(error, file=sys.stderr)
+            continue
+        for records in polled.values():
             for record in records:
                 say(record.partition, record.offset)
     consumer.close()
