@@ -1,6 +1,8 @@
+import { execFile } from "node:child_process";
 import { cp, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 import type { Disks } from "../../rigs/faulty/disks.ts";
 import type { Fault, Scene } from "./fault.ts";
 
@@ -151,6 +153,8 @@ export const fileFaults: readonly Fault[] = [
       return whileDown(scene, async () => {
         await rm(dataDir, { recursive: true, force: true });
         await rename(copy, dataDir);
+        // As the manual says. Otherwise a power cut in a later round empties the copied files.
+        await promisify(execFile)("sync", ["-f", dataDir]);
         return `node ${victim} came back with an old copy of its disk`;
       });
     },
