@@ -172,15 +172,15 @@ export function timed<T>(latency: LatencyTracker, bytes: number, run: () => T): 
   try {
     return run();
   } finally {
-    latency.record(performance.now() - startedMs, bytes);
+    latency.recordBlocking(startedMs, performance.now(), bytes);
   }
 }
 
 function startPoolTiming(latency: LatencyTracker, bytes: number): () => void {
   const [startedMs, idleBeforeMs] = [performance.now(), idleMs()];
   return () => {
-    const ms = performance.now() - startedMs;
-    latency.record(ms, bytes, ms - (idleMs() - idleBeforeMs));
+    const endedMs = performance.now();
+    latency.recordInPool(startedMs, endedMs, bytes, endedMs - startedMs - (idleMs() - idleBeforeMs));
   };
 }
 
