@@ -121,7 +121,8 @@ export class JournalFile {
       this.logs.size === 0 && !this.#isWriting,
       () => `S4: ${this.#name} is emptied at ${this.#end} bytes, but ${this.logs.size} logs need it (a write runs: ${this.#isWriting})`,
     );
-    if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks, this.#size);
+    // After a failed write the file may be shorter than `#size`, and truncating from there would extend it.
+    if (this.#size > 0) await emptyJournalFile(this.#name, this.#file, this.#marks, this.#end);
     this.#end = this.#size = 0;
     this.isSealed = false;
   }
