@@ -29,8 +29,8 @@ function watchHeap() {
   if (isLarge) for (const flag of ["--incremental-marking", "--heap-growing-percent=50"]) setFlagsFromString(flag);
   else setTimeout(watchHeap, 2000).unref();
 }
-// Bun and Deno only imitate these calls.
-if (process.argv[2] === "start" && !process.versions.bun && !process.versions.deno) watchHeap();
+// `ottla kafka` starts the nodes of Kafka's Compose files. Bun and Deno only imitate these calls.
+if (["start", "kafka"].includes(process.argv[2]) && !process.versions.bun && !process.versions.deno) watchHeap();
 
 // Most of what a node allocates while it starts stays alive. V8 would take that as a reason to enlarge its young generation, which an idle
 // node does not need. Neither does a running mirror, whose records are outside the heap.
