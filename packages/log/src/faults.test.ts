@@ -159,3 +159,20 @@ test("when no file can be opened for a sync, the log refuses appends until it is
   await rig.run(log.whenDurable(log.endOffset));
   expect((await contentOf(rig, log)).at(-1)?.[1]).toContain("b");
 });
+
+test.each(["states.journal", "states.journal.tmp"])("unused files are closed when no descriptor is left for %s", async (name) => {
+  const rig = new Rig();
+  const log = await rig.openLog(await rig.open(), "t-0", { segmentBytes: 100 });
+  let hasFailed = false;
+  rig.disk.fault = (operation, path) => {
+    if (hasFailed || operation !== "open" || !path.endsWith(name) || log.endOffset < 10) return undefined;
+    hasFailed = true;
+    return new DiskError(operation, path, "EMFILE");
+  };
+  // Each new segment saves the log's state, until the file of the states is compacted and opened again.
+  for (let count = 1; count <= 400; count++) {
+    log.append(batchOf("a"), 0);
+    await rig.run(log.whenDurable(count));
+  }
+  expect([hasFailed, log.failure, rig.fatal]).toEqual([true, null, []]);
+});

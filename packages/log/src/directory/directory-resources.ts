@@ -66,16 +66,16 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
   let marks: MarkFile | null = null;
   try {
     marks = await MarkFile.open(disk, `${directory}/marks.slots`, turn, logger);
-    const states = await StateJournal.open({ disk, directory, name: "states.journal", turn, logger, marks, space });
+    const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
+      fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
+    );
+    const states = await StateJournal.open({ disk, directory, name: "states.journal", turn, logger, marks, space, files });
     const entries = await disk.list(directory);
     const found = new Set(entries.filter((entry) => logNamePattern.test(entry)));
     const removed = entries.flatMap((entry) => nameOfRemoved(entry) ?? []);
     await finishRemovals(removed, found, { states, marks });
     // A log with a saved state exists even if it has no directory.
     for (const name of states.names()) found.add(name);
-    const files = new OpenFiles(disk, maxOpenSegmentFiles(options), (cause) =>
-      fatal(new Error(`Cannot sync a file of ${directory} before closing it`, { cause })),
-    );
     const directorySync = new CoalescedJob(() => files.retryIfOutOfFiles(() => disk.syncDirectory(directory)));
     const common: Omit<DirectoryResources, "journal"> = {
       disk,
@@ -112,7 +112,9 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
  * The number of segment files that may be open: at most half of the process's limit on file descriptors. The other half is for sockets,
  * stores and other files. If the process ran out of descriptors, appends would fail.
  */
-function maxOpenSegmentFiles({ directory, maxOpenFiles, processFilesLimit = Infinity, logger }: LogDirectoryOptions): number {
+function maxOpenSegmentFiles(options: LogDirectoryOptions): number {
+  const { directory, processFilesLimit = Infinity, logger } = options;
+  const maxOpenFiles = options.maxOpenFiles === -1 ? automaticOpenFiles(options.processFilesLimit) : options.maxOpenFiles;
   const limit = Math.max(Math.min(maxOpenFiles, Math.floor(processFilesLimit / 2)), 1);
   if (limit < maxOpenFiles)
     logger.info(
@@ -120,6 +122,11 @@ function maxOpenSegmentFiles({ directory, maxOpenFiles, processFilesLimit = Infi
       `This process may open ${processFilesLimit} files, so ${limit} segment files stay open at once, not ${maxOpenFiles}; raise the limit (ulimit -n) for more`,
     );
   return limit;
+}
+
+/** More open files save time with many partitions, but under a low or unknown limit connections may need the descriptors. */
+function automaticOpenFiles(processFilesLimit = 0): number {
+  return Math.min(Math.max(Math.floor(processFilesLimit / 4), 1000), 4000);
 }
 
 const REMOVED_SUFFIX = ".deleted";

@@ -7,6 +7,7 @@ import { encodeRemoved, encodeState, type LogState } from "./log-state.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { journalMark } from "./mark.ts";
 import type { MarkFile } from "./mark-file.ts";
+import type { OpenFiles } from "./open-files.ts";
 import type { TurnScheduler } from "./turn-scheduler.ts";
 
 /** The journal is compacted when it is larger than twice the live records plus this. */
@@ -26,6 +27,7 @@ export interface StateJournalOptions {
   readonly marks: MarkFile;
   /** Keeps some disk space in reserve. `withReserve` releases it for a write that fails because the disk is full. */
   readonly space: FreeSpace;
+  readonly files: OpenFiles;
 }
 
 /**
@@ -150,7 +152,8 @@ export class StateJournal {
   }
 
   async #write(records: readonly Uint8Array[]): Promise<void> {
-    this.#file ??= await this.#options.disk.open(this.#path, "write");
+    const { disk, files } = this.#options;
+    this.#file ??= await files.retryIfOutOfFiles(() => disk.open(this.#path, "write"));
     const file = this.#file;
     await this.#options.space.withReserve(() => this.#writeTo(file, records));
     await file.sync().catch((error: unknown) => this.#fail("sync", error));
@@ -178,12 +181,12 @@ export class StateJournal {
     const bytes = content.toBytes();
     await this.#file?.close();
     this.#file = null;
-    const { disk, directory, name, marks, space } = this.#options;
+    const { disk, directory, name, marks, space, files } = this.#options;
     // Reset the synced length first. Otherwise, after a crash, a new file that is shorter than the old synced length would count as
     // damaged.
     await marks.lower(name, journalMark(0));
     await space
-      .withReserve(() => replaceFile(disk, directory, name, bytes))
+      .withReserve(() => files.retryIfOutOfFiles(() => replaceFile(disk, directory, name, bytes)))
       .catch(async (error: unknown) => {
         // A full disk is not fatal if the temporary file of `replaceFile` still exists: it was not renamed, so the old journal is intact.
         // After any other error it is unknown which of the two files is the journal.

@@ -176,9 +176,11 @@ export const logSettings = {
     doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and its replay after a crash takes longer and needs up to three times its size in memory.",
   }),
   logOpenFilesMax: int({
-    default: 4000,
-    min: 16,
+    default: -1,
+    min: -1,
+    minMeans: "automatic: a quarter of the open file limit, at least 1,000 and at most 4,000",
+    except: 0,
     max: 1_000_000,
-    doc: "The maximum number of segment files that are kept open. It is capped at half of the process's open file limit (ulimit -n). Other files are opened when they are needed.",
+    doc: "The maximum number of segment files that are kept open. On Linux it is capped at half of the process's open file limit (ulimit -n). Other files are opened when they are needed.",
   }),
 } as const;
