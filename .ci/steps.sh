@@ -23,17 +23,20 @@ step() {
 run_steps() {
   local name
   case "${1:-}" in
+    --help) echo 'Usage: .ci/run [STEP… | --failed | --list]' && return ;;
     --list) printf '%s\n' "${names[@]}" && return ;;
     --failed) for name in "${names[@]}"; do [ ! -d "$logs/$name" ] || has_passed "$name" || chosen+=("$name"); done ;;
     "") chosen=("${names[@]}") ;;
     *) chosen=("$@") ;;
   esac
+  [ ${#chosen[@]} -gt 0 ] || [ -d "$logs" ] || { echo "No step has run yet." >&2 && return 2; }
   [ ${#chosen[@]} -gt 0 ] || { echo "No step has failed." && return; }
   for name in "${chosen[@]}"; do
     [ -n "${command_of[$name]:-}" ] || { echo "There is no step \"$name\"; there are: ${names[*]}" >&2 && return 2; }
   done
   is_chosen build || chosen=(build "${chosen[@]}")
-  for name in "${chosen[@]}"; do rm -rf "${logs:?}/$name" && mkdir -p "$logs/$name/counts"; done
+  lock_checkout
+  for name in "${chosen[@]}"; do reset_logs "$name"; done
   trap stop_steps INT TERM
   if run_lanes first; then
     run_lane idle &
@@ -42,6 +45,20 @@ run_steps() {
     wait
   fi
   report
+}
+
+# A second run would mix its logs with these, and build while these steps run. macOS has no flock.
+lock_checkout() {
+  mkdir -p "$logs"
+  exec 9>"$logs/lock"
+  ! command -v flock >/dev/null || flock -n 9 || { echo "Another .ci/run uses this checkout: wait for it, or use a clone." >&2 && exit 2; }
+}
+
+# A failure may not repeat, so its output outlasts the next run.
+reset_logs() {
+  has_passed "$1" || [ ! -f "$logs/$1/output" ] || mv "$logs/$1/output" "$logs/$1.failed"
+  rm -rf "${logs:?}/$1"
+  mkdir -p "$logs/$1/counts"
 }
 
 is_chosen() {
@@ -77,7 +94,7 @@ run_step() {
   local folder=$logs/$1 started=$SECONDS result=passed rejected limit=30m niceness=0
   if [ "${lane_of[$1]}" = idle ]; then limit=80m niceness=19; fi
   echo "==> $1"
-  CI_REPORTS=$folder/counts timeout --kill-after=30s "$limit" nice -n "$niceness" bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 &
+  CI_REPORTS=$folder/counts timeout --kill-after=30s "$limit" nice -n "$niceness" bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 9>&- &
   wait $! || result="FAILED (exit $?)"
   grep '^SKIPPED: ' "$folder/output" || true
   rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true
