@@ -38,11 +38,14 @@ export class Ledger {
     const kinds = [...new Set(runs.map(({ kind }) => kind))].sort();
     const failed = runs.filter(({ failures }) => failures.length > 0);
     const lastFailureMs = Math.max(0, ...failed.map(({ endedMs }) => endedMs));
+    const newest = runs.at(-1)?.commit;
+    const onNewest = runs.filter(({ commit }) => commit === newest);
     return [
       ...kinds.map((name) => `${name.padEnd(16)} ${formatCounts(runs.filter(({ kind }) => kind === name))}`),
       `${"all".padEnd(16)} ${formatCounts(runs)}`,
       ...failed.flatMap(({ commit, failures }) => failures.map((command) => `failed on ${commit}: ${command}`)),
       `${hoursSince(runs, 0)} hours of search, the last ${hoursSince(runs, lastFailureMs)} without a failure`,
+      ...(newest === undefined ? [] : [`${hoursSince(onNewest, lastFailureMs)} of those on ${newest}`]),
     ];
   }
 }

@@ -21,8 +21,8 @@ Runs random tests of the last commit with fresh seeds, at idle priority. Ctrl-C 
   --workers N     runs at a time (one for each core)
   --totals        prints the totals, and runs nothing`;
 
-/** A run that takes longer hangs. One without deadlines of its own may wait for the processor for hours. */
-const TIMEOUT_MS = { timed: 30 * 60_000, other: 6 * 3_600_000 };
+/** A run that takes longer hangs. */
+const TIMEOUT_MS = 40 * 60_000;
 /** Further failures of a kind would mostly repeat the same bug. */
 const MAX_FAILED_RUNS_PER_KIND = 3;
 
@@ -92,8 +92,7 @@ async function runOnce(kind: Kind, commit: string, signal: AbortSignal): Promise
   const logPath = join(home, "logs", `${kind.name}-${seed}.log`);
   const startedMs = Date.now();
   // A timed run is not interrupted, because it has mounts and network namespaces to remove.
-  const limits = kind.isTimed ? { timeoutMs: TIMEOUT_MS.timed, signal: undefined } : { timeoutMs: TIMEOUT_MS.other, signal };
-  const outcome = await runIdle(command, { folder, logPath, ...limits });
+  const outcome = await runIdle(command, { folder, logPath, timeoutMs: TIMEOUT_MS, signal: kind.isTimed ? undefined : signal });
   const counts = kind.count(outcome.output, outcome.end === "passed");
   const run = { kind: kind.name, commit, startedMs, endedMs: Date.now(), counts, failures: replayCommands(command, outcome) };
   ledger.add(run);
@@ -102,6 +101,7 @@ async function runOnce(kind: Kind, commit: string, signal: AbortSignal): Promise
   const isSkipped = outcome.end === "passed" && Object.keys(counts).length === 0;
   if (isSkipped) kinds.delete(kind);
   console.log(`${kind.name}: ${isSkipped ? outcome.output.trim() : formatCounts([run])}`);
+  if (outcome.end === "stopped") console.log(`  stopped after ${Math.round((run.endedMs - startedMs) / 60_000)} min: ${command}`);
 }
 
 function onFailed(kind: Kind, commands: readonly string[], logPath: string): void {

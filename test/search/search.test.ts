@@ -32,11 +32,12 @@ test("a later search adds to the totals, also after a crash in the middle of a l
   new Ledger(path).add(kills(1, 2, "npm run suite kills"));
   appendFileSync(path, '\n{"kind":"ki');
   new Ledger(path).add(kills(1, 3));
-  new Ledger(path).add(kills(10, 11));
+  new Ledger(path).add({ ...kills(10, 11), commit: "def" });
   expect(new Ledger(path).totals().slice(1)).toEqual([
     "all              1,500 kills",
     "failed on abc: npm run suite kills",
     "3.0 hours of search, the last 2.0 without a failure",
+    "1.0 of those on def",
   ]);
 });
 

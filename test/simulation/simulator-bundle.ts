@@ -8,6 +8,11 @@ import { sabotages, type SabotageName } from "./sabotages.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
+const bundles = new Set<string>();
+process.once("exit", () => {
+  for (const bundle of bundles) rmSync(bundle, { force: true });
+});
+
 /** Bundles the simulator and everything that it runs into one file. Workers then start faster, and a safety check can be removed from the
  * bundle.
  * Each process bundles its own file and removes it at its end, so that all of its workers run the same code even if sources change
@@ -15,7 +20,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
  * @returns the path of the file */
 export async function bundleSimulator(sabotage: SabotageName | null): Promise<string> {
   const outfile = join(root, "node_modules/.cache/ottla-simulator", `${sabotage ?? "intact"}-${process.pid}.cjs`);
-  process.once("exit", () => rmSync(outfile, { force: true }));
+  bundles.add(outfile);
   await build({
     ...bundled,
     entryPoints: [join(root, "test/simulation/simulator-worker.ts")],
