@@ -76,9 +76,9 @@ export const sabotages = {
   /** A sync that failed counts as one that succeeded. */
   S1: [
     {
-      file: "packages/log/src/log/syncer.ts",
-      intact: "if (failures.length > 0) return",
-      broken: "if (failures.length > 1_000_000) return",
+      file: "packages/log/src/directory/open-files.ts",
+      intact: "this.#failedSyncs.set(open.path, error)",
+      broken: "error",
     },
   ],
   /** A write counts as durable once it is written to the journal. */
