@@ -1,6 +1,6 @@
 // Transactions of 100 records in three partitions, three nodes: transactions a second from 32 and from 1 000 producers, the 99th percentile
 // of a commit at 20 transactions a second, and the brokers' CPU for each record of a transactional and of an idempotent producer. With
-// --kafka-libs the same against Kafka.
+// --kafka-libs the same against Kafka, synced and unsynced.
 // --rounds N  --kafka-libs DIR; in the environment: ONLY=throughput for the first figure alone, ONLY=latency for it and the percentile,
 // SYNC_MS=N for a disk whose syncs take at least that long
 import { CloudVolume } from "./support/cloud-volume.ts";
@@ -12,6 +12,7 @@ import { TransactionalProducer } from "./support/transactional-load.ts";
 
 const topic = "payments";
 const partitions = 12;
+const warmUpSeconds = 60;
 const secondsEach = 10;
 /** Long enough for a meaningful percentile of the commits. */
 const pacedSeconds = 40;
@@ -31,7 +32,7 @@ async function measure(who: string, startSubject: () => Promise<Subject>): Promi
 
   const some = await start(bootstrap, 32);
   // A shorter warm-up would measure the compilers of V8 and of the JVM.
-  await load(some, 0, secondsEach);
+  await load(some, 0, warmUpSeconds);
   note(`${who}: transactions`, (await load(some, 0, secondsEach)).length / secondsEach);
   if (process.env["ONLY"] === "throughput") return await close(some);
   const commits = (await load(some, (1_000 * some.length) / pacedPerSecond, pacedSeconds)).sort((a, b) => a - b);
@@ -120,7 +121,9 @@ async function cpuOfRecords(
 console.log(machine());
 for (let round = 0; round < rounds; round += 1) {
   await measure("Ottla", () => ottla({ nodes: 3, policy: "commit", directory }));
-  if (kafkaLibs) await measure("Kafka", () => kafka(kafkaLibs, { nodes: 3, policy: "commit", directory }));
+  if (!kafkaLibs) continue;
+  await measure("Kafka", () => kafka(kafkaLibs, { nodes: 3, policy: "commit", directory }));
+  await measure("Kafka, unsynced", () => kafka(kafkaLibs, { nodes: 3, policy: "os", directory }));
 }
 for (const [what, values] of figures) {
   const unit = what.includes("CPU") ? "" : what.includes("p99") ? "ms" : "transactions/s";
