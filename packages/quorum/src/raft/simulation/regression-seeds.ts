@@ -38,4 +38,6 @@ export const REGRESSION_SEEDS = [
   { seed: 610019912, voters: 5, steps: 3000 },
   // A check blamed a deposed leader for a change of voters that it had copied from its successor.
   { seed: 830023243, voters: 3, steps: 3000 },
+  // A check counted a term that a sole voter had won only in memory, and lost in a crash before it sent anything.
+  { seed: 180512255, voters: 3, steps: 3000 },
 ];

@@ -12,8 +12,8 @@ import { assertInvariant, type Step } from "./step.ts";
 export class ElectionChecks {
   readonly #history: History;
   readonly #electionTicks: number;
-  /** The node id of the leader, by term. */
-  readonly #leaderOf = new Map<number, number>();
+  /** The leader, by term. */
+  readonly #leaderOf = new Map<number, Voter>();
   /** The voters that have sent their vote to each candidate, by term. */
   readonly #grantedVotes = new Map<number, Map<number, Voter[]>>();
   /** For each leader, by node id: the tick at which it last heard from each voter, by the voter's directory id. */
@@ -25,8 +25,10 @@ export class ElectionChecks {
   }
 
   /** Called when a node starts or restarts. */
-  onStarted({ self }: SimulatedVoter): void {
+  onStarted({ self, raft }: SimulatedVoter): void {
     this.#lastHeard.delete(self.nodeId);
+    // A sole voter wins before its term is on disk, and sends nothing until it is (R9). If a crash loses the term, it is free again.
+    for (const [term, leader] of this.#leaderOf) if (term > raft.term && isSameVoter(leader, self)) this.#leaderOf.delete(term);
   }
 
   /** Called after each step of a node, that is after it has handled one input. */
@@ -93,9 +95,9 @@ export class ElectionChecks {
   #becomesLeader(voter: SimulatedVoter): void {
     const { term, commitIndex, lastIndex } = voter.raft;
     const node = voter.self.nodeId;
-    const firstLeader = this.#leaderOf.get(term) ?? node;
+    const firstLeader = this.#leaderOf.get(term)?.nodeId ?? node;
     assertInvariant(firstLeader === node, "R1 ElectionSafety", () => `nodes ${firstLeader} and ${node} both lead term ${term}`);
-    this.#leaderOf.set(term, node);
+    this.#leaderOf.set(term, voter.self);
     // The new leader must have every entry that was committed in an earlier term. `committed[i]` is the entry with the index i + 1, and
     // `hashes[index]` is the hash of the node's log up to that index.
     const hashes = this.#history.hashes(node);
