@@ -31,6 +31,7 @@ const CLUSTER_GUARDS = [
   "P9",
   "P13",
   "P16",
+  "P22",
   "C1",
   "C2",
   "G2",

@@ -53,6 +53,14 @@ export const sabotages = {
       broken: "return this.#replica.log.endOffset;",
     },
   ],
+  /** A leader reports its end offset without confirming that it still leads. */
+  P22: [
+    {
+      file: "packages/broker/src/operations/records/list-offsets.ts",
+      intact: "? { query, found } : { query, found, leader }",
+      broken: "? { query, found } : { query, found }",
+    },
+  ],
   /** A late EndTxn ends whichever transaction is open. */
   "end-any-transaction": [
     {

@@ -34,7 +34,6 @@ function cleanHistory(length: number): { events: Event[]; drains: FinalRead[] } 
       invokedMs: at,
       completedMs: at + 4,
       outcome: unknown ? "unknown" : "ok",
-      leaderEpoch: 0,
       offset: unknown ? -1 : offset,
     };
     events.push(send);

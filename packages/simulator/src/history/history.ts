@@ -15,8 +15,6 @@ export interface Send {
   readonly outcome: "ok" | "fail" | "unknown";
   /** The offset that the broker returned with `ok`. */
   readonly offset: number;
-  /** The epoch of the leader that acknowledged the record, or a later one. The record may have been appended in an earlier epoch. */
-  readonly leaderEpoch?: number;
 }
 
 /** One record that a reader has received. */

@@ -12,7 +12,6 @@ function sent(sequence: number, offset: number): Event {
     value: `v${sequence}`,
     offset,
     outcome: "ok",
-    leaderEpoch: 0,
     invokedMs: 10 * sequence,
     completedMs: 10 * sequence + 1,
   };

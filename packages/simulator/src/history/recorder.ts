@@ -36,12 +36,7 @@ export class Recorder {
 
   /** Records the beginning of a send.
    * @returns a function that records its result */
-  beginSend(
-    producer: string,
-    sequence: number,
-    partition: number,
-    value: string,
-  ): (outcome: Send["outcome"], offset: number, leaderEpoch?: number) => void {
+  beginSend(producer: string, sequence: number, partition: number, value: string): (outcome: Send["outcome"], offset: number) => void {
     const send: Open<Send> = {
       kind: "send",
       producer,
@@ -54,7 +49,7 @@ export class Recorder {
       offset: -1,
     };
     this.events.push(send);
-    return (outcome, offset, leaderEpoch) => Object.assign(send, { outcome, offset, leaderEpoch, completedMs: this.now() });
+    return (outcome, offset) => Object.assign(send, { outcome, offset, completedMs: this.now() });
   }
 
   /** Records the beginning of a commit, or of a fetch of the committed offset.

@@ -30,8 +30,6 @@ export interface ProgramOptions {
   onAcknowledged(partition: number, offset: number, invokedMs: number): void;
   /** The index of the entry in the controllers' log that set a config value, given as `name=value`. */
   configIndexOf(setting: string): number | undefined;
-  /** The newest leader epoch of the partition. */
-  epochOf(partition: number): number;
   /** Called when a reader has received a record. */
   onRead(partition: number, offset: number): void;
 }
@@ -92,7 +90,7 @@ export class Program {
   }
 
   async #send(producer: Producer, value: string, sequence: number, partition: number): Promise<void> {
-    const { recorder, topic, name, onSent, onAcknowledged, epochOf, random, host } = this.#options;
+    const { recorder, topic, name, onSent, onAcknowledged, random, host } = this.#options;
     const historyPartition = recorder.partition(topic, partition);
     const text = value.padEnd(20 + random.below(100), ".");
     const invokedMs = host.clock.monotonicMs();
@@ -100,7 +98,7 @@ export class Program {
     const onSendEnded = onSent(historyPartition);
     try {
       const { offset } = await producer.send(topic, { value: text, partition });
-      recordResult("ok", offset, epochOf(historyPartition));
+      recordResult("ok", offset);
       onAcknowledged(historyPartition, offset, invokedMs);
     } catch (error) {
       this.#failed("send", error);

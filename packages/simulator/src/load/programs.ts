@@ -66,7 +66,6 @@ export function createPrograms({ cluster, random, invariants, liveness, healing,
           invariants.checkAcknowledged(log, offset);
           liveness.onSendAcknowledged(log, invokedMs);
         },
-        epochOf: (partition) => invariants.metadata.partitions.get(logOf(partition))?.record.leaderEpoch ?? -1,
         // The index of the entry in the controllers' log that last set this config value, given as `name=value`.
         configIndexOf: (setting) => invariants.metadata.configIndexes.get(setting),
         onRead: (partition, offset) => {

@@ -1,17 +1,26 @@
 import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidFromBytes, errorFields } from "@ottla/protocol";
 import { topicAuthorizer } from "../../access/checks.ts";
-import { type FoundOffset, listOffset } from "../../partition/reading/list-offsets.ts";
+import type { Leader } from "../../partition/leader/leader.ts";
+import { EARLIEST, type FoundOffset, listOffset } from "../../partition/reading/list-offsets.ts";
 import { type Isolation, isolationOf } from "../../partition/reading/readable.ts";
 import { recordAt } from "../../partition/reading/record-at.ts";
 import { mapInTurns } from "../../bulk.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
+import { confirmLeaders } from "./confirm-leaders.ts";
 
 /** How long a request waits for tiered storage. A lookup by offset serves only the lag in seconds, which must not hold up the rest. */
 const TIME_LOOKUP_WAIT_MS = 10_000;
 const OFFSET_LOOKUP_WAIT_MS = 1000;
+
+interface Lookup {
+  readonly query: pb.ListOffsetsPartition;
+  readonly found: FoundOffset | ProtocolError;
+  /** Set if the result depends on where the log ends. It holds only if this leader had not been replaced. */
+  readonly leader?: Leader;
+}
 
 /**
  * ListOffsets. Handles one partition after the other: reading compressed batches takes time, and a request for many partitions must not
@@ -19,7 +28,7 @@ const OFFSET_LOOKUP_WAIT_MS = 1000;
  * @throws the reason of the context's signal when the client disconnects
  */
 export async function listOffsets(
-  components: Components<"access" | "clock" | "codecs" | "image" | "nodeId" | "partitions">,
+  components: Components<"access" | "askBroker" | "clock" | "codecs" | "controllerLink" | "image" | "nodeId" | "partitions">,
   context: RequestContext,
   { partitions, isolation }: pb.ListOffsetsCall,
 ): Promise<pb.ListOffsetsAnswer> {
@@ -29,13 +38,26 @@ export async function listOffsets(
     const topicId = uuidFromBytes(idBytes);
     return authorizationErrorFor?.(topicId) ?? missingReplicaError(components, topicId, partition);
   });
-  const listed: pb.ListedOffset[] = [];
+  const lookups: Lookup[] = [];
   const startedMs = components.clock.monotonicMs();
   for (const [i, query] of partitions.entries()) {
     context.signal.throwIfAborted();
-    listed.push(toListedOffset(components, query, earlyErrors[i] ?? (await listOne(components, query, isolationOf(isolation), startedMs))));
+    const found = earlyErrors[i];
+    lookups.push(found ? { query, found } : await listOne(components, query, isolationOf(isolation), startedMs));
   }
-  return { partitions: listed };
+  const confirmed = await confirmLeaders(components, new Set(lookups.flatMap(({ leader }) => leader ?? [])), context.signal);
+  return {
+    partitions: await mapInTurns(components.clock, lookups, ({ query, found, leader }) =>
+      toListedOffset(components, query, leader === undefined || confirmed.has(leader) ? found : unconfirmedError(leader)),
+    ),
+  };
+}
+
+function unconfirmedError({ replica: { name, environment } }: Leader): ProtocolError {
+  return new ProtocolError(
+    "NOT_LEADER_OR_FOLLOWER",
+    `Node ${environment.nodeId} cannot confirm that it still leads ${name}, so another node may have more records: refresh the metadata and try again`,
+  );
 }
 
 function toListedOffset(
@@ -64,17 +86,21 @@ function missingReplicaError(
 
 async function listOne(
   components: Components<"clock" | "codecs" | "image" | "nodeId" | "partitions">,
-  { topicId, partition: index, timestamp, leaderEpoch, atOffset }: pb.ListOffsetsPartition,
+  query: pb.ListOffsetsPartition,
   isolation: Isolation,
   startedMs: number,
-): Promise<FoundOffset | ProtocolError> {
+): Promise<Lookup> {
+  const { topicId, partition: index, timestamp, leaderEpoch, atOffset } = query;
   try {
     const partition = findPartition(components, uuidFromBytes(topicId), index);
+    const leader = partition.requireLeader(leaderEpoch);
     // With `atOffset` the client looks up the record at an offset, instead of the offset for a timestamp.
-    if (atOffset !== undefined)
-      return await recordAt(partition, atOffset, leaderEpoch, isolation, components, startedMs + OFFSET_LOOKUP_WAIT_MS);
-    return await listOffset(partition, timestamp, leaderEpoch, isolation, components, startedMs + TIME_LOOKUP_WAIT_MS);
+    const found =
+      atOffset === undefined
+        ? await listOffset(partition, timestamp, leaderEpoch, isolation, components, startedMs + TIME_LOOKUP_WAIT_MS)
+        : await recordAt(partition, atOffset, leaderEpoch, isolation, components, startedMs + OFFSET_LOOKUP_WAIT_MS);
+    return atOffset === undefined && timestamp === EARLIEST ? { query, found } : { query, found, leader };
   } catch (error) {
-    return asProtocolError(error);
+    return { query, found: asProtocolError(error) };
   }
 }

@@ -93,13 +93,15 @@ export class InSync {
   }
 
   /**
-   * Whether a replica that could be elected leader is not attached. The eligible leader replicas (ELR, KIP-966) and the replicas in this
+   * The other replicas that could be elected leader. The eligible leader replicas (ELR, KIP-966) and the replicas in this
    * leader's pending proposal count too.
    */
+  get otherCandidates(): number[] {
+    return [...this.#maximal, ...this.#record.elr].filter((nodeId) => nodeId !== this.#replica.environment.nodeId);
+  }
+
   get hasDetachedCandidate(): boolean {
-    return [...this.#maximal, ...this.#record.elr].some(
-      (nodeId) => nodeId !== this.#replica.environment.nodeId && this.#remotes.get(nodeId)?.isAttached !== true,
-    );
+    return this.otherCandidates.some((nodeId) => this.#remotes.get(nodeId)?.isAttached !== true);
   }
 
   /**

@@ -8,7 +8,7 @@ import type { BatchHost } from "./walk-batch.ts";
 
 /** Kafka's special values of the timestamp in ListOffsets. The last three concern tiered storage (KIP-405, KIP-1005, KIP-1023). */
 export const LATEST = -1;
-const EARLIEST = -2;
+export const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
