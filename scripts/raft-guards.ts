@@ -47,6 +47,7 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
       broken: "const upToDate = true;",
     },
   ],
+  R14: [{ file: "receive.ts", intact: "round: 0", broken: "round: message.round" }],
   R16: [
     { file: "election.ts", intact: "if (!isVoter(core, from)) return;", broken: "" },
     {

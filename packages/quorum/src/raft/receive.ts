@@ -35,7 +35,8 @@ export function receive(core: Core, from: Voter, message: Message): void {
 function rejectOldTerm(core: Core, from: Voter, message: Message): void {
   const { term } = core;
   if (message.kind === "append-request") {
-    sendWithTerm(core, from, { kind: "append-reply", term, success: false, matchIndex: 0, round: message.round });
+    // The sender may lead the current term too, and rounds start again in each term. An echo would confirm a round that never arrived.
+    sendWithTerm(core, from, { kind: "append-reply", term, success: false, matchIndex: 0, round: 0 });
   } else if (message.kind === "vote-request") {
     sendWithTerm(core, from, { kind: "vote-reply", term, preVote: message.preVote, granted: false });
   }

@@ -40,4 +40,6 @@ export const REGRESSION_SEEDS = [
   { seed: 830023243, voters: 3, steps: 3000 },
   // A check counted a term that a sole voter had won only in memory, and lost in a crash before it sent anything.
   { seed: 180512255, voters: 3, steps: 3000 },
+  // The refusal of a request from an earlier term echoed its round, so a leader suspended a voter that had lost nothing.
+  { seed: 700006650, voters: 3, steps: 3000 },
 ];

@@ -3,11 +3,13 @@ import type { SimulatedVoter } from "../voter.ts";
 import type { History } from "./history.ts";
 import { assertInvariant, type Step } from "./step.ts";
 
-/** Checks that messages promise only what is on disk (R9 of docs/internals/invariants.md). */
+/** Checks that messages promise only what is on disk (R9 of docs/internals/invariants.md), and confirm only rounds that began (R14). */
 export class SentChecks {
   readonly #history: History;
   /** The highest term in which each voter has sent a message, by its directory id. A voter that loses its disk gets a new directory id. */
   readonly #highestTerm = new Map<string, number>();
+  /** The highest heartbeat round that a leader has sent, by term. */
+  readonly #highestRound = new Map<number, number>();
 
   constructor(history: History) {
     this.#history = history;
@@ -25,7 +27,21 @@ export class SentChecks {
 
   /** Called after each step of a voter, with the messages that the step has sent. */
   afterStep({ voter, messages }: Step): void {
-    for (const { message } of messages) this.#checkSent(voter, message);
+    for (const { message } of messages) {
+      this.#checkSent(voter, message);
+      this.#checkRound(voter, message);
+    }
+  }
+
+  #checkRound({ self }: SimulatedVoter, message: Message): void {
+    const highest = this.#highestRound.get(message.term) ?? 0;
+    if (message.kind === "append-request" && message.round > highest) this.#highestRound.set(message.term, message.round);
+    if (message.kind !== "append-reply") return;
+    assertInvariant(
+      message.round <= highest,
+      "R14 LinearizableRead",
+      () => `node ${self.nodeId} confirms round ${message.round} of term ${message.term}, whose leader has sent only round ${highest}`,
+    );
   }
 
   #checkSent({ self, disk, raft }: SimulatedVoter, message: Message): void {
