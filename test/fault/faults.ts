@@ -58,6 +58,7 @@ async function main(whyTogether: string | null): Promise<number> {
     ...(sabotage === undefined ? [] : [`--sabotage ${sabotage}`]),
   ];
   const repeat = `npm run suite faults -- ${choices.join(" ")}`;
+  let hasPassed = false;
   try {
     const { acknowledged, unknown, anomalies, happened, lacks } = await runFaults({
       seed,
@@ -77,12 +78,15 @@ async function main(whyTogether: string | null): Promise<number> {
       `${acknowledged} records acknowledged, ${unknown} of unknown outcome: lost ${count("lost")}, doubled ${count("doubled")}, out of order ${count("reordered")}, diverged ${count("diverged")}, ${anomalies.length} anomalies in all`,
     );
     for (const { kind, text } of anomalies.slice(0, 20)) print(`${kind}: ${text}`);
-    if (anomalies.length > 0) print(`The same choices again: ${repeat}`);
-    return anomalies.length === 0 ? 0 : 1;
+    hasPassed = anomalies.length === 0;
+    if (!hasPassed) print(`The same choices again: ${repeat}`);
+    return hasPassed ? 0 : 1;
   } catch (error) {
     print(`FAILED: ${error instanceof Error ? error.stack : String(error)}\nThe same choices again: ${repeat}`);
     return 1;
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    // A seed does not repeat the timing, so the disks may be the only evidence of a failure. A sabotaged run is meant to fail.
+    if (hasPassed || sabotage !== undefined) await rm(directory, { recursive: true, force: true });
+    else print(`The nodes' disks are kept in ${directory}`);
   }
 }

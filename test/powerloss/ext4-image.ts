@@ -71,9 +71,15 @@ export class Ext4Image implements AsyncDisposable {
     }
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Ends the use of the image, and keeps its file. */
+  async detach(): Promise<void> {
     // The unmount is lazy, because a process may still have files open.
     if (this.#mounted) await run("umount", ["--lazy", this.mountPoint]);
+    this.#mounted = false;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.detach();
     await rm(this.#folder, { recursive: true, force: true });
   }
 }

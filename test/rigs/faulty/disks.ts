@@ -7,7 +7,7 @@ import { Ext4Image } from "../../powerloss/ext4-image.ts";
 const run = promisify(execFile);
 const imageBytes = 768 << 20;
 
-/** A small file system for each node. */
+/** A small file system for each node. The images remain until the caller removes their folder. */
 export class Disks implements AsyncDisposable {
   readonly #folder: string;
   readonly #images = new Map<number, Ext4Image>();
@@ -18,8 +18,8 @@ export class Disks implements AsyncDisposable {
 
   /** @throws Error that says what this machine lacks */
   static async of(folder: string): Promise<Disks> {
-    await using probe = new Disks(join(folder, "probe"));
-    await probe.make(0);
+    const probe = await Ext4Image.make(join(folder, "probe"), imageBytes);
+    await probe[Symbol.asyncDispose]();
     return new Disks(folder);
   }
 
@@ -56,7 +56,7 @@ export class Disks implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const image of this.#images.values()) await image[Symbol.asyncDispose]();
+    for (const image of this.#images.values()) await image.detach();
   }
 
   #image(nodeId: number): Ext4Image {
