@@ -4,8 +4,8 @@ import { mkdirSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
 import { nodeHost } from "@ottla/host";
+import { parseOptions } from "../support/parse-options.ts";
 import { wholeNumber } from "../support/whole-number.ts";
 import { checkOut } from "./checkout.ts";
 import { isMachineQuiet, runIdle } from "./idle-run.ts";
@@ -26,14 +26,12 @@ const TIMEOUT_MS = 40 * 60_000;
 /** Further failures of a kind would mostly repeat the same bug. */
 const MAX_FAILED_RUNS_PER_KIND = 3;
 
-const { values } = parseArgs({
-  options: {
-    minutes: { type: "string", default: "60" },
-    only: { type: "string" },
-    workers: { type: "string", default: String(availableParallelism()) },
-    totals: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
+const values = parseOptions(usage, {
+  minutes: { type: "string", default: "60" },
+  only: { type: "string" },
+  workers: { type: "string", default: String(availableParallelism()) },
+  totals: { type: "boolean", default: false },
+  help: { type: "boolean", default: false },
 });
 const repository = fileURLToPath(new URL("../..", import.meta.url));
 const home = join(repository, ".search");
