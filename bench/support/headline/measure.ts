@@ -21,12 +21,14 @@ type Note = (server: Server, figure: Figure, value: number) => void;
 
 export interface Recording {
   readonly machine: string;
+  readonly commit: string;
   readonly kafkaVersion: string;
   /** A value for each round. */
   readonly runs: Readonly<Record<Server, Partial<Record<Figure, number[]>>>>;
 }
 
 export async function measureHeadline(kafkaLibs: string, directory: string, rounds: number): Promise<Recording> {
+  const commit = (await capture("git", ["describe", "--always", "--dirty"])).trim();
   const runs: Recording["runs"] = { Ottla: {}, Kafka: {}, "Kafka, synced": {} };
   const note: Note = (server, figure, value) => {
     (runs[server][figure] ??= []).push(Number(value.toPrecision(4)));
@@ -47,7 +49,7 @@ export async function measureHeadline(kafkaLibs: string, directory: string, roun
     note("Ottla", "test cluster", JSON.parse(testFile).startMs);
   }
   const kafkaVersion = /kafka-clients-([\d.]+)\.jar/.exec(readdirSync(kafkaLibs).join())?.[1] ?? "";
-  return { machine: machine(), kafkaVersion, runs };
+  return { machine: machine(), commit, kafkaVersion, runs };
 }
 
 async function measureNode(server: Server, subject: Subject, note: Note): Promise<void> {
