@@ -25,6 +25,7 @@ export class Delivery {
   #deliveryFromLog: Promise<void> | null = null;
   /** Whether the first event is being delivered, from memory or from the log. */
   #delivering = false;
+  #postponed = false;
   #stopped = false;
   #deliveredIndex: number;
   #leadingTerm: number | null = null;
@@ -58,6 +59,15 @@ export class Delivery {
     this.#run();
   }
 
+  /** Starts no delivery until the code that is running now has returned. */
+  postpone(): void {
+    this.#postponed = true;
+    queueMicrotask(() => {
+      this.#postponed = false;
+      this.#run();
+    });
+  }
+
   /** Stops the delivery. After it has resolved, the listener is not called any more. */
   async stop(): Promise<void> {
     this.#stopped = true;
@@ -65,7 +75,7 @@ export class Delivery {
   }
 
   #run(): void {
-    if (this.#delivering) return;
+    if (this.#delivering || this.#postponed) return;
     this.#delivering = true;
     try {
       for (let event = this.#events[0]; event !== undefined && !this.#stopped; event = this.#events[0]) {

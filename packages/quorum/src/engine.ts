@@ -116,6 +116,9 @@ export class Engine {
     // Proposals are normally gathered and passed to Raft together. But Raft checks a change of the voters against its log, so that log must
     // be up to date: flush the earlier proposals before the check, and the change itself right after it.
     if (voters !== null) {
+      // A majority of the new voters may already have earlier entries, which commits them at once. The caller must first note its own entry
+      // as uncommitted, or a checkpoint of those entries would include it.
+      this.#delivery.postpone();
       this.proposals.flush();
       const why = raft.voterChangeProblem(voters);
       if (why !== null) throw new VoterChangeError(why);

@@ -147,7 +147,7 @@ export class Quorum {
   }
 
   /**
-   * Appends an entry. Only the leader can.
+   * Appends an entry. Only the leader can. No entry is delivered to the listener during the call.
    * @param data must not be modified afterwards
    * @param voters the voters from this entry on, null for no change
    * @returns the index that the entry has if it is committed

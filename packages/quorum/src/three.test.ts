@@ -136,6 +136,28 @@ test("a leader that reaches no other voter steps down, rejects its reads, and lo
   await everywhere(nodes, ["a", "c"]);
 });
 
+test("entries that a change of the voters commits are delivered only after propose has returned", async () => {
+  const nodes = await cluster();
+  const leader = await leaderOf(nodes);
+  propose(leader, "a");
+  await everywhere(nodes, ["a"]);
+  const own = voters.filter((_, i) => nodes[i] === leader);
+  const others = voters.filter((_, i) => nodes[i] !== leader);
+  leader.quorum.propose(
+    new TextEncoder().encode("two voters"),
+    voters.filter((voter) => voter !== others[0]),
+  );
+  await everywhere([leader], ["a", "two voters"]);
+  leader.host.network.setFault({ stalled: true });
+  propose(leader, "b");
+  await leader.host.clock.advance(100);
+
+  leader.quorum.propose(new TextEncoder().encode("one voter"), own);
+
+  expect(leader.state.texts).toEqual(["a", "two voters"]);
+  await everywhere([leader], ["a", "two voters", "b", "one voter"]);
+});
+
 test("a broken connection to the leader's process is noticed at once", async () => {
   const nodes = await cluster();
   const old = await leaderOf(nodes);
