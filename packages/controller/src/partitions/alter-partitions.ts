@@ -1,3 +1,4 @@
+import { groupBy } from "@ottla/host";
 import { isActive } from "@ottla/metadata";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
@@ -54,20 +55,16 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     );
     writeEvent(entry, "isr", {}, `The in-sync replicas of ${partitionList} changed${reason === undefined ? "" : `: ${reason}`}`);
   });
-  // `writeLeaderEvents` reports only the partitions whose leader has changed. If the sender still has a replica of such a partition, it has
-  // resigned. If it has none, the new ISR has completed a reassignment, which removed the sender's replica.
-  const senderKeepsReplica = ({ after }: PartitionChange): boolean => after.replicas.includes(context.nodeId);
-  writeLeaderEvents(
-    entry,
-    changes.filter(senderKeepsReplica),
-    `broker ${context.nodeId} resigned because its log is damaged or refuses writes`,
-  );
-  writeLeaderEvents(
-    entry,
-    changes.filter((change) => !senderKeepsReplica(change)),
-    `the replica of broker ${context.nodeId} was moved away`,
-  );
+  for (const [why, changed] of groupBy(changes, whyNewLeaderEpoch)) writeLeaderEvents(entry, changed, why);
   return { partitions };
+}
+
+/** A change of the ISR starts a leader epoch only if it completes a reassignment, or if the leader resigns. */
+function whyNewLeaderEpoch({ before: { leader }, after }: PartitionChange): string {
+  if (!after.replicas.includes(leader)) return `the replica of broker ${leader} was moved away`;
+  return after.isr.includes(leader)
+    ? "its replicas were reassigned"
+    : `broker ${leader} resigned because its log is damaged or refuses writes`;
 }
 
 /** Checks the request for one partition.

@@ -74,6 +74,18 @@ test("a reassignment adds replicas, waits until they are in sync, then removes t
   expect(last?.text).toBe("Broker 4 joined and 1 left the in-sync replicas of t-0, now [2, 3, 4]; it has moved to [4, 2, 3]: caught up");
 });
 
+test.each([
+  { replicas: [1, 2, 4], isr: [1, 2, 3, 4], damaged: [], why: "its replicas were reassigned" },
+  { replicas: [4, 2, 3], isr: [1, 2, 3, 4], damaged: [], why: "the replica of broker 1 was moved away" },
+  { replicas: [1, 2, 4], isr: [2, 3], damaged: [1], why: "broker 1 resigned because its log is damaged or refuses writes" },
+])("the event of a new leader epoch names its cause: $why", ({ replicas, isr, damaged, why }) => {
+  const decisions = cluster(4, { name: "t", ...assigned([1, 2, 3]) });
+  reassign(decisions, replicas);
+  inSync(decisions, isr, 0, { damaged });
+  const elections = [...decisions.state.events.after(0)].filter(({ kind }) => kind === "elected");
+  expect(elections.map(({ text }) => text)).toEqual([expect.stringContaining(`in leader epoch 1: ${why}`)]);
+});
+
 test("removing a replica starts a new leader epoch, so that its old log does not count if it is added again (P3)", () => {
   const decisions = cluster(3, { name: "t", ...assigned([1, 2, 3]) });
   reassign(decisions, [1, 2]);
