@@ -10,7 +10,8 @@ import { type Installation, installPackedFile, npmInstall } from "./installation
 let installation: Installation;
 beforeAll(async () => {
   installation = await installPackedFile();
-  await npmInstall(installation.folder, "webpack@5", "webpack-cli@6");
+  // The minifier of 5.114.5 drops an assignment in grpc-js: see docs/guides/backend.md.
+  await npmInstall(installation.folder, "webpack@5.114.4", "webpack-cli@6.0.1");
 });
 afterAll(() => installation[Symbol.asyncDispose]());
 
@@ -31,6 +32,6 @@ test.each(["development", "production"])("a worker that webpack has bundled for 
 // The last test, so that the others run without these packages.
 test("a program that webpack has bundled with OpenTelemetry records spans", async () => {
   expect(existsSync(join(installation.folder, "node_modules/@opentelemetry"))).toBe(false);
-  await npmInstall(installation.folder, "@opentelemetry/api@1.9", "@opentelemetry/sdk-trace-node@2");
+  await npmInstall(installation.folder, "@opentelemetry/api@1.9.1", "@opentelemetry/sdk-trace-node@2.12.2");
   await expectTraces(await bundle(tracedProgram, "development"));
 });

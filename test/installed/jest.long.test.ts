@@ -51,7 +51,7 @@ test("errors are those of the test's own context", () => {
 });
 `;
 
-test.each([29, 30])("a test of Jest %i embeds a node, a client and a program, without flags", async (version) => {
+test.each(["29.7.0", "30.5.2"])("a test of Jest %s embeds a node, a client and a program, without flags", async (version) => {
   const folder = join(installation.folder, `jest-${version}`);
   await mkdir(folder);
   await writeFile(join(folder, "package.json"), JSON.stringify({ name: `jest-${version}`, private: true }));

@@ -16,9 +16,9 @@ beforeAll(async () => {
   folder = join(installation.folder, "billing");
   await mkdir(folder);
   const { devDependencies }: { devDependencies: Record<string, string> } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
-  const dependencies = { kafkajs: devDependencies["kafkajs"], mocha: "11", [bunPackage]: "1" };
+  const dependencies = { kafkajs: devDependencies["kafkajs"], mocha: "11.8.0", [bunPackage]: "1.5.0" };
   await writeFile(join(folder, "package.json"), JSON.stringify({ name: "billing", private: true, dependencies }));
-  await npmInstall(folder, "jest@30");
+  await npmInstall(folder, "jest@30.5.2");
 });
 
 afterAll(() => installation[Symbol.asyncDispose]());
