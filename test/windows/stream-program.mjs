@@ -10,8 +10,10 @@ const counts = stream("orders", json())
   .to("counts");
 const app = await run(counts, { bootstrap: cluster.bootstrap, id: "aux.1" });
 await cluster.leaderOf("orders").kill();
-for (const item of ["tea", "tea", "milk"]) await cluster.send("orders", { key: item, value: { item } });
-const received = await cluster.received("counts", 3);
+// Under Wine on a busy machine, a failover can take longer than the default timeout.
+const wait = { timeoutMs: 60_000 };
+for (const item of ["tea", "tea", "milk"]) await cluster.send("orders", { key: item, value: { item } }, wait);
+const received = await cluster.received("counts", 3, wait);
 console.log(JSON.stringify(received.map(({ key, value }) => [key, value])));
 await app.close();
 await cluster.close();
