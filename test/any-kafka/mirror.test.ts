@@ -30,7 +30,8 @@ test("ottla mirror moves committed records and a group with their offsets, and c
 
   // The quotas in this Kafka belong to other tests.
   programs.spawn(process.execPath, { name: "mirror", args: [command, "mirror", "start", "--no-acls", ...forth], onExit: "fail" });
-  await expect.poll(() => ottla.admin().fetchGroupOffsets(group)).toMatchObject([{ topic, offset }]);
+  await programs.until("the copy of the group", async () => (await ottla.admin().fetchGroupOffsets(group)).length > 0);
+  expect(await ottla.admin().fetchGroupOffsets(group)).toMatchObject([{ topic, offset }]);
   expect(await runCommand(["mirror", "finish", "--no-acls", "--quiet-for", "100ms", ...forth])).toMatchObject({
     code: 0,
     output: expect.stringContaining("Made 1 topic writable."),

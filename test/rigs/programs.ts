@@ -8,6 +8,8 @@ import { setTimeout as delay } from "node:timers/promises";
 /** Longer than the timeouts of Kafka's clients, with time to spare for a busy machine. */
 export const PATIENCE_MS = 180_000;
 const STOP_WITHIN_MS = 30_000;
+/** Errors quote these, because a log may be in a temporary directory. */
+const LAST_LINES = 10;
 
 export interface RunningProgram {
   readonly pid: number;
@@ -29,7 +31,8 @@ export interface ProgramOptions {
 /** Processes that belong together, each with a log. The failure of one ends every wait. */
 export class Programs implements AsyncDisposable {
   readonly directory: string;
-  readonly #running = new Set<ChildProcess>();
+  /** Each with its last lines. */
+  readonly #running = new Map<ChildProcess, readonly string[]>();
   readonly #failure = new AbortController();
 
   constructor(directory: string) {
@@ -39,12 +42,14 @@ export class Programs implements AsyncDisposable {
   spawn(executable: string, { name, args, onExit, onLine }: ProgramOptions): RunningProgram {
     this.#failure.signal.throwIfAborted();
     const log = join(this.directory, `${name}.log`);
+    const lastLines: string[] = [];
     let state: "running" | "stopped" | "done" = "running";
     const exited = (status: number | string | null): void => {
       appendFileSync(log, `exit status ${status}\n`);
       this.#running.delete(program);
       if (state === "stopped" || this.#failure.signal.aborted) return;
-      if (status !== 0 || onExit === "fail") this.#failure.abort(new Error(`${name} ended with status ${status}: see ${log}`));
+      if (status !== 0 || onExit === "fail")
+        this.#failure.abort(new Error([`${name} ended with status ${status}: see ${log}`, ...lastLines].join("\n")));
       else if (onExit === "restart") program = launch();
       else state = "done";
     };
@@ -54,13 +59,14 @@ export class Programs implements AsyncDisposable {
       for (const input of [child.stdout, child.stderr])
         createInterface({ input }).on("line", (line) => {
           appendFileSync(log, `${line}\n`);
+          if (lastLines.push(`${name}: ${line}`) > LAST_LINES) lastLines.shift();
           try {
             onLine?.(line);
           } catch (error) {
             this.#failure.abort(error);
           }
         });
-      this.#running.add(child);
+      this.#running.set(child, lastLines);
       return child.once("error", (error) => this.#failure.abort(error)).once("close", (code, signal) => exited(code ?? signal));
     };
     let program = launch();
@@ -70,7 +76,8 @@ export class Programs implements AsyncDisposable {
     };
     return {
       get pid() {
-        return program.pid ?? -1;
+        if (program.pid === undefined) throw new Error(`${name} has not started`);
+        return program.pid;
       },
       get isDone() {
         return state === "done";
@@ -86,12 +93,12 @@ export class Programs implements AsyncDisposable {
       this.#failure.signal.throwIfAborted();
       if (await holds()) return;
     }
-    throw new Error(`Waited ${withinMs / 1_000} s in vain for ${what}`);
+    throw new Error([`Waited ${withinMs / 1_000} s in vain for ${what}`, ...[...this.#running.values()].flat()].join("\n"));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#failure.abort(new Error("The run has ended"));
-    await Promise.all([...this.#running].map((program) => this.#end(program, "SIGKILL")));
+    await Promise.all([...this.#running.keys()].map((program) => this.#end(program, "SIGKILL")));
   }
 
   async #end(program: ChildProcess, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
