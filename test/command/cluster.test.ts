@@ -179,7 +179,9 @@ test("ports that a single node holds are reported once, with what to do, before 
 async function pidOf(cluster: RunningCluster, nodeId: number): Promise<number> {
   const isReady = (event: ClusterEvent): boolean => event.nodeId === nodeId && event.state?.kind === "ready";
   await cluster.event(isReady);
-  return cluster.events.findLast(isReady)?.state?.pid ?? 0;
+  const pid = cluster.events.findLast(isReady)?.state?.pid;
+  if (pid === undefined) throw new Error(`The event of node ${nodeId} has no pid`);
+  return pid;
 }
 
 /**

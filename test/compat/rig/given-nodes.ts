@@ -17,7 +17,9 @@ export async function givenNodes(bootstrap: string, pids: string | undefined): P
   const started = new Set<number>();
   const power = {
     async kill(nodeId: number): Promise<void> {
-      process.kill(processes.get(nodeId)?.pid ?? -1, "SIGKILL");
+      const node = processes.get(nodeId);
+      if (!node) throw new Error(`--pids does not name node ${nodeId}`);
+      process.kill(node.pid, "SIGKILL");
     },
     async start(nodeId: number): Promise<void> {
       const node = processes.get(nodeId);

@@ -91,7 +91,8 @@ export class KafkaProcess implements AsyncDisposable {
   }
 
   get pid(): number {
-    return this.#child.pid ?? -1;
+    if (this.#child.pid === undefined) throw new Error("The process was never started");
+    return this.#child.pid;
   }
 
   async stop(): Promise<void> {
