@@ -13,6 +13,8 @@ export interface AppenderOptions {
   readonly until: number;
   /** That of the chain of extents. */
   readonly tombstonesRemovedTo: number;
+  /** The producer snapshot for a log that begins at this offset; null if it needs none. */
+  readonly snapshotAt?: (offset: number) => Promise<Uint8Array | null>;
 }
 
 /** Continues a log with the batches of extents, at their offsets and in their epochs. */
@@ -41,10 +43,18 @@ export class ExtentAppender {
 
   /** Empties the log, and begins it at `offset`. */
   async reset(offset: number): Promise<void> {
-    const { log, producers, clock, until } = this.#options;
+    const { log, producers, clock, until, snapshotAt } = this.#options;
     const tombstonesRemovedTo = Math.min(this.#options.tombstonesRemovedTo, until);
     if (log.startOffset === offset && log.endOffset === offset && log.tombstonesRemovedTo === tombstonesRemovedTo) return;
-    await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
+    const snapshot = (await snapshotAt?.(offset)) ?? null;
+    await producers.reloadAfter(clock.wallMs(), async () => {
+      if (snapshot !== null) {
+        // After a crash the snapshot must not be used with the old batches. One above the log's end is removed.
+        if (log.endOffset >= offset) await log.resetTo(0, 0);
+        await producers.installSnapshot(offset, snapshot);
+      }
+      await log.resetTo(offset, tombstonesRemovedTo);
+    });
   }
 
   truncateTo(offset: number): Promise<void> {
