@@ -64,6 +64,11 @@ export class ChainWriter {
     return this.#endOffset;
   }
 
+  /** The transactions that are open at the end. */
+  get open(): readonly pb.TransactionStart[] {
+    return this.#open;
+  }
+
   get stableOffset(): number {
     return stableOffsetOf({ open: this.#open, endOffset: this.#endOffset });
   }
@@ -119,6 +124,12 @@ export class ChainWriter {
   keepOpen(transactions: readonly pb.OpenTransaction[]): void {
     const producerIds = new Set(transactions.map(({ producerId }) => producerId));
     this.#open = this.#open.filter(({ producerId }) => producerIds.has(producerId));
+  }
+
+  /** Records `lastEnded` of open transactions, which their batches do not tell.
+   * @param lastEnded by producer id */
+  numberOpen(lastEnded: ReadonlyMap<number, number>): void {
+    this.#open = this.#open.map((each) => ({ ...each, lastEnded: lastEnded.get(each.producerId) ?? each.lastEnded }));
   }
 
   /**

@@ -22,7 +22,7 @@ export interface ExtentRange extends Readonly<pb.OffsetRange> {
  * below the start of its log.
  */
 export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch: number, nowMs: number): NewExtent {
-  const firstOffsets = new Map(range.open.map(({ producerId, firstOffset }) => [producerId, firstOffset]));
+  const open = new Map(range.open.map((transaction) => [transaction.producerId, transaction]));
   const aborted: pb.AbortedRange[] = [];
   let baseOffset = range.from;
   let maxTimestamp = -1;
@@ -31,14 +31,15 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
     const { producerId } = header;
     baseOffset = Math.min(baseOffset, header.baseOffset);
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
-    const firstOffset = firstOffsets.get(producerId);
+    const firstOffset = open.get(producerId)?.firstOffset;
     if (!header.isControl) {
-      if (header.isTransactional && firstOffset === undefined) firstOffsets.set(producerId, header.baseOffset);
+      if (header.isTransactional && firstOffset === undefined)
+        open.set(producerId, { producerId, firstOffset: header.baseOffset, lastEnded: undefined });
       continue;
     }
     const marker = readEndMarker(header, batch);
     if (marker === null || firstOffset === undefined) continue;
-    firstOffsets.delete(producerId);
+    open.delete(producerId);
     if (marker.committed) continue;
     aborted.push({ producerId, firstOffset, endOffset: header.baseOffset });
     abortedFrom = Math.min(abortedFrom ?? firstOffset, firstOffset);
@@ -56,7 +57,7 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
     aborted: undefined,
     open: range.open,
   };
-  return { bytes, extent, aborted, openAtEnd: Array.from(firstOffsets, ([producerId, firstOffset]) => ({ producerId, firstOffset })) };
+  return { bytes, extent, aborted, openAtEnd: [...open.values()] };
 }
 
 /** The extent that stands for a page of others. */

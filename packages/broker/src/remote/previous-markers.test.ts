@@ -21,13 +21,13 @@ function search(stored: readonly Stored[], startOffset = 0) {
     batch.writeBigInt64BE(BigInt(startOffset + at));
     return batch;
   };
-  const open = [{ producerId: 7, firstOffset: startOffset + stored.length }];
+  const open = [{ producerId: 7, firstOffset: startOffset + stored.length, lastEnded: undefined }];
   return findPreviousMarkers(read, { ...pb.ExtentChain.create({ open }), extents });
 }
 
 test("the last marker of an open transaction's producer is found, whatever lies before it", async () => {
   expect(await search(["lost", [7, 1], [7, 2], [8, 5]])).toEqual({
-    markers: [{ producerId: 7, producerEpoch: 4, number: 2, offset: 2 }],
+    markers: [{ producerId: 7, producerEpoch: 4, number: 2 }],
     unknown: [],
   });
 });

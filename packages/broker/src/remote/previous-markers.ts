@@ -1,12 +1,10 @@
-// Batches carry no transaction number: an open transaction has that of its producer's previous end marker plus one. A refilled log may
-// begin after that marker, and the controllers would then report the outcome of another transaction.
 import { batches, type pb, readEndMarker } from "@ottla/protocol";
 import { type BlobReader, isLost, readPage } from "@ottla/remote";
-import type { EndedTransaction } from "../partition/producers/producers.ts";
 
-export interface PreviousMarker extends EndedTransaction {
+export interface PreviousMarker {
   readonly producerId: number;
   readonly producerEpoch: number;
+  readonly number: number;
 }
 
 export interface PreviousMarkers {
@@ -31,7 +29,7 @@ export async function findPreviousMarkers(read: BlobReader, { extents, open }: p
         if (offset >= (wanted.get(producerId)?.firstOffset ?? 0)) continue;
         found.push(producerId);
         const marker = header.isControl ? readEndMarker(header, bytes) : null;
-        if (marker !== null) markers.set(producerId, { producerId, producerEpoch, number: marker.number, offset });
+        if (marker !== null) markers.set(producerId, { producerId, producerEpoch, number: marker.number });
       }
       for (const producerId of found) wanted.delete(producerId);
       searchedFrom = extent.baseOffset;

@@ -1,11 +1,9 @@
 import type { Log } from "@ottla/log";
 import { batches, type pb } from "@ottla/protocol";
 import { type BlobReader, continuesLog, type DownloadedExtent, type Downloads, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
-import { encodeProducerSnapshot } from "../partition/producers/producer-snapshot.ts";
-import { Producers } from "../partition/producers/producers.ts";
 import type { Replica } from "../partition/replica.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
-import { findPreviousMarkers } from "./previous-markers.ts";
+import { TransactionNumbers } from "./transaction-numbers.ts";
 
 export interface RefillSource {
   /** That of the remote log, or what is left of it. */
@@ -29,11 +27,12 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).reset(startOffset);
 
   const { log: chain } = await readManifest(read, upload);
+  const numbers = new TransactionNumbers(replica, read, chain);
   const appender = new ExtentAppender({
     ...common,
     until: upload.endOffset,
     tombstonesRemovedTo: chain.tombstonesRemovedTo,
-    snapshotAt: (offset) => previousMarkersSnapshot(replica, read, chain, offset),
+    beforeTransactional: (header) => numbers.restoreBefore(header),
   });
   // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
@@ -64,27 +63,6 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     await log.deleteRecordsTo(startOffset);
   }
   await log.flush();
-}
-
-/** What a log that begins at `offset` must know to number its open transactions. Null if it has all of that itself. */
-async function previousMarkersSnapshot(
-  { name, producers, environment }: Replica,
-  read: BlobReader,
-  chain: pb.ExtentChain,
-  offset: number,
-): Promise<Uint8Array | null> {
-  if (offset === 0 || producers.snapshotOffset === offset) return null;
-  const { markers, unknown } = await findPreviousMarkers(read, chain);
-  for (const { producerId, firstOffset } of unknown)
-    environment.logger.error(
-      { partition: name, producerId, firstOffset },
-      `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} may get another outcome than in its other partitions: the object store no longer has the records that tell which transaction it is. Compare it with the application's results`,
-    );
-  const state = new Producers(markers.length);
-  const lastActiveMs = environment.clock.wallMs();
-  for (const { producerId, producerEpoch: epoch, ...ended } of markers)
-    if (ended.offset < offset) state.restore(producerId, { epoch, lastActiveMs, batches: [], ended });
-  return state.size === 0 ? null : encodeProducerSnapshot(offset, state);
 }
 
 /** Whether the store has lost records that a log has. */

@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { assert, batches } from "@ottla/protocol";
+import { assert, type BatchHeader, batches } from "@ottla/protocol";
 import type { DownloadedExtent } from "@ottla/remote";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 
@@ -13,8 +13,8 @@ export interface AppenderOptions {
   readonly until: number;
   /** That of the chain of extents. */
   readonly tombstonesRemovedTo: number;
-  /** The producer snapshot for a log that begins at this offset; null if it needs none. */
-  readonly snapshotAt?: (offset: number) => Promise<Uint8Array | null>;
+  /** Called before each batch of a transaction's records is appended. */
+  readonly beforeTransactional?: (header: BatchHeader) => Promise<void>;
 }
 
 /** Continues a log with the batches of extents, at their offsets and in their epochs. */
@@ -27,11 +27,12 @@ export class ExtentAppender {
 
   /** Resolves once the batches that the log lacked are written. */
   async append({ extent, bytes }: DownloadedExtent): Promise<void> {
-    const { log, producers, clock, from, until } = this.#options;
+    const { log, producers, clock, from, until, beforeTransactional } = this.#options;
     const nowMs = clock.wallMs();
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
+      if (header.isTransactional && !header.isControl) await beforeTransactional?.(header);
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -43,18 +44,10 @@ export class ExtentAppender {
 
   /** Empties the log, and begins it at `offset`. */
   async reset(offset: number): Promise<void> {
-    const { log, producers, clock, until, snapshotAt } = this.#options;
+    const { log, producers, clock, until } = this.#options;
     const tombstonesRemovedTo = Math.min(this.#options.tombstonesRemovedTo, until);
     if (log.startOffset === offset && log.endOffset === offset && log.tombstonesRemovedTo === tombstonesRemovedTo) return;
-    const snapshot = (await snapshotAt?.(offset)) ?? null;
-    await producers.reloadAfter(clock.wallMs(), async () => {
-      if (snapshot !== null) {
-        // After a crash the snapshot must not be used with the old batches. One above the log's end is removed.
-        if (log.endOffset >= offset) await log.resetTo(0, 0);
-        await producers.installSnapshot(offset, snapshot);
-      }
-      await log.resetTo(offset, tombstonesRemovedTo);
-    });
+    await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
   }
 
   truncateTo(offset: number): Promise<void> {

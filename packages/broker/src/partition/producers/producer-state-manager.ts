@@ -158,6 +158,23 @@ export class ProducerStateManager {
     this.#countUnsaved(header);
   }
 
+  /**
+   * Records that a batch which is about to be appended follows the end marker of transaction `number`, even if the log lacks that marker.
+   * No replay could tell, so the state is saved first.
+   */
+  async restoreLastEnded(header: BatchHeader, number: number, nowMs: number): Promise<void> {
+    const log = this.#log;
+    // A marker below the log's start is part of the snapshot that followers get.
+    if (!this.#producers.raiseEnded(header, { number, offset: Math.max(0, log.startOffset - 1) }, nowMs)) return;
+    try {
+      await this.installSnapshot(log.endOffset, encodeProducerSnapshot(log.endOffset, this.#producers));
+    } catch (error) {
+      // Another attempt must not take the number for saved.
+      await this.reloadAfter(nowMs, async () => {});
+      throw error;
+    }
+  }
+
   /** Counts a batch that no snapshot covers, and saves a snapshot once there are enough such batches or bytes. */
   #countUnsaved(header: BatchHeader): void {
     this.#unsavedBatches++;

@@ -99,6 +99,17 @@ export class Producers {
     this.#states.set(producerId, state);
   }
 
+  /** Takes note of an end marker that the log lacks, unless a later one of the producer is known.
+   * @returns whether the state has changed */
+  raiseEnded({ producerId, producerEpoch }: BatchHeader, ended: EndedTransaction, nowMs: number): boolean {
+    const existing = this.#states.get(producerId);
+    const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
+    if (ended.number <= (state.ended?.number ?? 0)) return false;
+    state.ended = ended;
+    this.#store(producerId, state, nowMs);
+    return true;
+  }
+
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */
   isLastOfProducer({ producerId, baseOffset, isControl }: BatchHeader): boolean {
     const state = this.#states.get(producerId);
