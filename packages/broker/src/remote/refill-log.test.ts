@@ -1,6 +1,6 @@
-import { type MachineImage, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
-import { pb } from "@ottla/protocol";
-import { type BlobReader, Downloads } from "@ottla/remote";
+import { type MachineImage, memoryHost, type MemoryHost, ObjectStoreError, silentLogger } from "@ottla/host";
+import { batches, pb } from "@ottla/protocol";
+import { type BlobReader, Downloads, mendChain } from "@ottla/remote";
 import { describe, expect, test } from "vitest";
 import { batchOf, beginTransaction, endTransaction, openRig, transactional } from "../partition/partition.test.kit.ts";
 import { decodeProducerSnapshot } from "../partition/producers/producer-snapshot.ts";
@@ -84,6 +84,54 @@ describe.each([
   });
 });
 
+test("a log that has an open transaction's first batch, but not its number, gets the number", async () => {
+  const source = await withThirdTransaction({ deletesMarkers: true });
+  await source.upload();
+  const lagging = await openRig();
+  const { log } = lagging.partition.requireLeader().replica;
+  await lagging.run(log.resetTo(4));
+  const { parts } = await source.run(source.partition.read(4, 5, 1024));
+  for (const { header, bytes } of batches(Buffer.concat(parts))) log.replicate(bytes, header);
+  await lagging.run(log.flush());
+  expect((await refill(source, { host: lagging.host.restart() })).open).toMatchObject(third);
+});
+
+test("an open transaction keeps its number if the last extent is given up", async () => {
+  const source = await withThirdTransaction({ deletesMarkers: true });
+  for (let count = 0; count < 4; count++) await source.produce(batchOf(source.host, { value: "x".repeat(400) }));
+  await source.upload();
+  const { log: chain } = await source.manifest();
+  const last = chain.extents.at(-1)?.blob;
+  const read: BlobReader = (blob) => (blob === last ? Promise.reject(new ObjectStoreError("missing", "gone")) : readerOf(source)(blob));
+  const all = [{ from: 0, until: chain.endOffset }];
+  const mended = await mendChain(chain, {
+    read,
+    startOffset: 4,
+    suspect: all,
+    givenUp: all,
+    maxExtents: 99,
+    copy: null,
+    write: async () => [],
+  });
+  expect(mended).toMatchObject({ isChanged: true, chain: { open: [{ firstOffset: 4, lastEnded: 2 }] } });
+});
+
+test("the numbers of many producers take one snapshot", async () => {
+  const source = await uploading(1 << 20, { "segment.bytes": "1000000" });
+  source.state.tiered = true;
+  const producerIds = Array.from({ length: 20 }, (_, at) => at);
+  const leader = source.partition.requireLeader();
+  for (const producerId of producerIds)
+    await source.run(leader.endTransaction({ producerId, producerEpoch: 0, number: producerId + 1, committed: true }, 1_000, 0));
+  await source.upload();
+  for (const producerId of producerIds) await source.produce(batchOf(source.host, { producerId, isTransactional: true }), producerId + 2);
+  await source.upload();
+  const host = memoryHost();
+  const { open, replica } = await refill(source, { host });
+  expect(open).toMatchObject(producerIds.map((producerId) => ({ producerId, lastEnded: producerId + 1 })));
+  expect((await host.clock.run(host.disk.list(replica.log.directory))).filter((name) => name.endsWith(".snapshot"))).toHaveLength(1);
+});
+
 describe("from a manifest without numbers", () => {
   const withoutNumbers =
     (source: Source): BlobReader =>
@@ -99,6 +147,17 @@ describe("from a manifest without numbers", () => {
     const source = await withThirdTransaction({ tiered: true });
     await source.upload();
     expect(await refill(source, { read: withoutNumbers(source) })).toMatchObject({ open: third, errors: [] });
+  });
+
+  test("a log that gets all records downloads them once", async () => {
+    const source = await uploading(1024);
+    await source.produce(batchOf(source.host));
+    await source.upload();
+    await beginTransaction(source, 1);
+    await source.upload();
+    const blobs: string[] = [];
+    await refill(source, { read: (blob) => (blobs.push(JSON.stringify(blob)), withoutNumbers(source)(blob)) });
+    expect(blobs).toEqual([...new Set(blobs)]);
   });
 
   test("a deleted marker is reported, once", async () => {

@@ -27,13 +27,7 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).reset(startOffset);
 
   const { log: chain } = await readManifest(read, upload);
-  const numbers = new TransactionNumbers(replica, read, chain);
-  const appender = new ExtentAppender({
-    ...common,
-    until: upload.endOffset,
-    tombstonesRemovedTo: chain.tombstonesRemovedTo,
-    beforeTransactional: (header) => numbers.restoreBefore(header),
-  });
+  const appender = new ExtentAppender({ ...common, until: upload.endOffset, tombstonesRemovedTo: chain.tombstonesRemovedTo });
   // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
   const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;
@@ -44,6 +38,7 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const from = keepsLog ? Math.max(differing.baseOffset, startOffset, log.startOffset) : neededFrom;
   if (!keepsLog && log.endOffset > neededFrom) for await (const _ of downloads.inOrder(read, extentsFrom(read, chain.extents, from)));
 
+  const numbers = new TransactionNumbers(replica, read, chain, startOffset);
   let isFirst = true;
   for await (const each of downloads.inOrder(read, extentsFrom(read, chain.extents, from))) {
     signal.throwIfAborted();
@@ -55,14 +50,16 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     if (agreedTo < log.endOffset && agreedTo <= log.startOffset) await appender.reset(keepsLog ? agreedTo : downloaded.extent.baseOffset);
     else if (agreedTo < log.endOffset) await appender.truncateTo(agreedTo);
     isFirst = false;
+    await numbers.restoreBefore(downloaded);
     await appender.append(downloaded);
   }
+  // Before the next snapshot, which replaces those with the numbers.
+  await log.flush();
   // The first batch may begin below the start.
   if (log.startOffset < startOffset) {
     await producers.save();
     await log.deleteRecordsTo(startOffset);
   }
-  await log.flush();
 }
 
 /** Whether the store has lost records that a log has. */

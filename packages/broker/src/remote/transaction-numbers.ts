@@ -1,7 +1,8 @@
-import type { BatchHeader, pb } from "@ottla/protocol";
-import type { BlobReader } from "@ottla/remote";
+import { batches, type pb } from "@ottla/protocol";
+import type { BlobReader, DownloadedExtent } from "@ottla/remote";
 import type { Replica } from "../partition/replica.ts";
-import { findPreviousMarkers, type PreviousMarkers } from "./previous-markers.ts";
+import { reportUnknownNumber } from "../transactions/unknown-number.ts";
+import { findPreviousMarkers, type PreviousMarker } from "./previous-markers.ts";
 
 /**
  * Gives the transactions that are open at the end of a refill their numbers. Batches carry none: an open transaction has that of its
@@ -12,40 +13,65 @@ export class TransactionNumbers {
   readonly #replica: Replica;
   readonly #read: BlobReader;
   readonly #chain: pb.ExtentChain;
-  /** By producer id, until a batch of the transaction is appended. */
-  readonly #open: Map<number, pb.TransactionStart>;
-  #searched: PreviousMarkers | undefined;
+  /** That of the remote log. */
+  readonly #startOffset: number;
+  /** By producer id. */
+  readonly #open: ReadonlyMap<number, pb.TransactionStart>;
+  #searched: readonly PreviousMarker[] | undefined;
 
-  constructor(replica: Replica, read: BlobReader, chain: pb.ExtentChain) {
+  constructor(replica: Replica, read: BlobReader, chain: pb.ExtentChain, startOffset: number) {
     this.#replica = replica;
     this.#read = read;
     this.#chain = chain;
+    this.#startOffset = startOffset;
     this.#open = new Map(chain.open.map((transaction) => [transaction.producerId, transaction]));
   }
 
-  /** Saves the number before the batch is appended, so that no crash leaves a log with the batch and without the number.
+  /** Saves the numbers before an extent is appended, so that no crash leaves a complete log without them.
    * @throws errors of the disk and of the store */
-  async restoreBefore(header: BatchHeader): Promise<void> {
-    const { log, producers, environment } = this.#replica;
-    const transaction = this.#open.get(header.producerId);
-    if (transaction === undefined || header.baseOffset < transaction.firstOffset) return;
-    this.#open.delete(header.producerId);
-    // A log that has kept the transaction's first batch has its number too.
-    if (producers.openSince(header.producerId) >= Math.max(transaction.firstOffset, log.startOffset)) return;
-    await producers.restoreLastEnded(header, transaction.lastEnded ?? (await this.#search(header)), environment.clock.wallMs());
+  async restoreBefore(next: DownloadedExtent): Promise<void> {
+    if (this.#open.size === 0) return;
+    const { producers, environment } = this.#replica;
+    const transactions: pb.OpenTransaction[] = [];
+    for (const [producerId, producerEpoch] of this.#epochsOfBegun(next)) {
+      const lastEnded = this.#open.get(producerId)?.lastEnded ?? (await this.#search(producerId, producerEpoch));
+      transactions.push({ producerId, producerEpoch, lastEnded });
+    }
+    await producers.restoreLastEnded(transactions, environment.clock.wallMs());
   }
 
-  /** For manifests without the numbers, which earlier versions wrote. */
-  async #search({ producerId, producerEpoch }: BatchHeader): Promise<number> {
-    const { name, environment } = this.#replica;
-    const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
-    const { markers, unknown } = (this.#searched ??= await findPreviousMarkers(this.#read, { ...this.#chain, open }));
-    const firstOffset = unknown.find((each) => each.producerId === producerId)?.firstOffset;
-    if (firstOffset !== undefined)
-      environment.logger.error(
-        { partition: name, producerId, firstOffset },
-        `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} may get another outcome than in its other partitions: the object store no longer has the records that tell which transaction it is. Compare it with the application's results`,
-      );
-    return markers.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number ?? 0;
+  /**
+   * The epochs, by producer id, of the open transactions that have begun in the log, or begin in the extent. One that follows other batches
+   * of its producer in the extent is left out: its previous marker is among them.
+   */
+  #epochsOfBegun({ bytes }: DownloadedExtent): Map<number, number> {
+    const { log, producers } = this.#replica;
+    const firstOffsetOf = (producerId: number): number => this.#open.get(producerId)?.firstOffset ?? Infinity;
+    const epochs = new Map<number, number>();
+    for (const { producerId, producerEpoch } of producers.transactionsOpenBefore(log.endOffset))
+      if (firstOffsetOf(producerId) < log.endOffset) epochs.set(producerId, producerEpoch);
+    const seen = new Set<number>();
+    for (const { header } of batches(bytes)) {
+      const { producerId, producerEpoch, baseOffset, lastOffset } = header;
+      if (lastOffset < Math.max(log.endOffset, this.#startOffset) || seen.has(producerId)) continue;
+      seen.add(producerId);
+      if (baseOffset >= firstOffsetOf(producerId)) epochs.set(producerId, producerEpoch);
+    }
+    return epochs;
+  }
+
+  /** For a transaction whose number is not in the manifest.
+   * @returns 0 if the log needs no number, or none is found */
+  async #search(producerId: number, producerEpoch: number): Promise<number> {
+    const { log, name, producers, environment } = this.#replica;
+    const logStart = Math.max(log.startOffset, this.#startOffset);
+    if (logStart === 0 || producers.endMarkerOffset({ producerId, producerEpoch, number: 0 }) >= logStart) return 0;
+    if (this.#searched === undefined) {
+      const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
+      const { markers, unknown } = await findPreviousMarkers(this.#read, { ...this.#chain, open });
+      for (const transaction of unknown) reportUnknownNumber(environment.logger, name, transaction);
+      this.#searched = markers;
+    }
+    return this.#searched.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number ?? 0;
   }
 }

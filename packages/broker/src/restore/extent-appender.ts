@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { assert, type BatchHeader, batches } from "@ottla/protocol";
+import { assert, batches } from "@ottla/protocol";
 import type { DownloadedExtent } from "@ottla/remote";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 
@@ -13,8 +13,6 @@ export interface AppenderOptions {
   readonly until: number;
   /** That of the chain of extents. */
   readonly tombstonesRemovedTo: number;
-  /** Called before each batch of a transaction's records is appended. */
-  readonly beforeTransactional?: (header: BatchHeader) => Promise<void>;
 }
 
 /** Continues a log with the batches of extents, at their offsets and in their epochs. */
@@ -27,12 +25,11 @@ export class ExtentAppender {
 
   /** Resolves once the batches that the log lacked are written. */
   async append({ extent, bytes }: DownloadedExtent): Promise<void> {
-    const { log, producers, clock, from, until, beforeTransactional } = this.#options;
+    const { log, producers, clock, from, until } = this.#options;
     const nowMs = clock.wallMs();
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
-      if (header.isTransactional && !header.isControl) await beforeTransactional?.(header);
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }

@@ -1,7 +1,8 @@
 import { silentLogger } from "@ottla/host";
-import { pb, ProtocolError } from "@ottla/protocol";
+import { batches, pb, ProtocolError } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { batchOf, beginTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
+import { resetLog } from "../partition/follower/realign.ts";
+import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
 
 /** A new leader that finds a transaction open in its log, and controllers that say how it ended.
@@ -43,4 +44,58 @@ test("a batch that a producer writes while the controllers are asked does not be
   });
   await rig.host.clock.advance(60_000);
   expect([rig.partition.log.endOffset, rig.partition.producers.openSince(transactional.producerId)]).toEqual([2, 0]);
+});
+
+/** A follower whose log begins with transaction 2, and which leads before it has that one's marker.
+ * @param goOn what happens at the old leader before the follower begins */
+async function electedFollower(goOn: (leader: Rig) => Promise<Rig>) {
+  const first = await openRig();
+  await beginTransaction(first, 1);
+  await endTransaction(first, 1, true);
+  await beginTransaction(first, 2);
+  await endTransaction(first, 2, false);
+  const { partition, run } = await goOn(first);
+  const rig = await openRig();
+  const { replica } = rig.partition.requireLeader();
+  const snapshot = { offset: 2, bytes: partition.requireLeader().replica.producers.snapshotAt(2) };
+  await rig.run(resetLog(replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, { leader: 2, epoch: 3, topicId: new Uint8Array(16) }));
+  for (const { header, bytes } of batches(Buffer.concat((await run(partition.read(2, 3, 1024))).parts))) {
+    replica.log.replicate(bytes, header);
+    replica.producers.replay(header, bytes, 0);
+  }
+  rig.partition.lead(recordOf({ leaderEpoch: 4 }));
+  await rig.host.clock.runUntil(() => rig.partition.leader !== null);
+  const asked: pb.OpenTransaction[] = [];
+  const errors: unknown[] = [];
+  const markers = new LostMarkers({
+    clock: rig.host.clock,
+    logger: { ...silentLogger, error: (_: unknown, message?: string) => errors.push(message) },
+    partitions: { get: () => rig.partition },
+    findOutcomes: async ({ transactions }) => (asked.push(...transactions), { outcomes: [pb.TransactionState.ABORTED] }),
+  });
+  await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
+  await rig.host.clock.advance(1_000);
+  return { asked, errors };
+}
+
+test("a follower that began after the previous marker asks about the right transaction", async () => {
+  expect(await electedFollower(async (leader) => leader)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+});
+
+test("so does one whose leader had restarted while the transaction was undecided", async () => {
+  const restarted = async (leader: Rig): Promise<Rig> => {
+    await leader.run(leader.partition.requireLeader().replica.producers.save());
+    await leader.close();
+    return await openRig(leader.host.restart());
+  };
+  expect(await electedFollower(restarted)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+});
+
+test("a follower that was too far behind to learn the number reports the transaction", async () => {
+  const { errors } = await electedFollower(async (leader) => {
+    await beginTransaction(leader, 3);
+    await endTransaction(leader, 3, true);
+    return leader;
+  });
+  expect(errors).toEqual([expect.stringContaining("producer 5 at offset 2 of partition 0 of topic orders may get another outcome")]);
 });

@@ -77,7 +77,7 @@ export class ProducerSnapshotFiles {
     return this.#writing;
   }
 
-  /** Saves a snapshot from another replica, durably. The next {@link load} uses it unless the log ends below it.
+  /** Saves a given snapshot, durably. The next {@link load} uses it unless the log ends below it.
    * @throws Error when the snapshot is damaged */
   async installSnapshot(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await this.#writing?.catch(() => {});

@@ -158,14 +158,15 @@ export class ProducerStateManager {
     this.#countUnsaved(header);
   }
 
-  /**
-   * Records that a batch which is about to be appended follows the end marker of transaction `number`, even if the log lacks that marker.
-   * No replay could tell, so the state is saved first.
-   */
-  async restoreLastEnded(header: BatchHeader, number: number, nowMs: number): Promise<void> {
+  /** Takes note of end markers that the log lacks. No replay could find them, so this resolves once a snapshot has them. */
+  async restoreLastEnded(transactions: readonly pb.OpenTransaction[], nowMs: number): Promise<void> {
     const log = this.#log;
     // A marker below the log's start is part of the snapshot that followers get.
-    if (!this.#producers.raiseEnded(header, { number, offset: Math.max(0, log.startOffset - 1) }, nowMs)) return;
+    const offset = Math.max(0, log.startOffset - 1);
+    const raised = transactions.filter(({ producerId, producerEpoch, lastEnded: number }) =>
+      this.#producers.raiseEnded(producerId, producerEpoch, { number, offset }, nowMs),
+    );
+    if (raised.length === 0) return;
     try {
       await this.installSnapshot(log.endOffset, encodeProducerSnapshot(log.endOffset, this.#producers));
     } catch (error) {
@@ -231,7 +232,7 @@ export class ProducerStateManager {
     return encodeProducerSnapshot(offset, this.#producers.stateBelow(offset));
   }
 
-  /** Saves a snapshot that the leader has sent, durably. It is used once the log begins at `offset`.
+  /** Saves a snapshot that the log's batches do not yield, such as the leader's, durably. It is used once the log reaches `offset`.
    * @throws Error when the snapshot is damaged */
   installSnapshot(offset: number, snapshot: Uint8Array): Promise<void> {
     return this.#files.installSnapshot(this.#log, offset, snapshot);

@@ -26,7 +26,7 @@ export interface ProducerState {
   lastActiveMs: number;
   /** The producer's last five batches, oldest first. Empty if the epoch began with the end marker of a transaction. */
   readonly batches: ProducedBatch[];
-  /** The last transaction of this epoch whose end marker is in the log. */
+  /** The last transaction of this epoch whose end marker is in the log, or precedes it. */
   ended: EndedTransaction | null;
 }
 
@@ -36,7 +36,7 @@ export interface EndedTransaction {
    * so ends a transaction of an earlier one.
    */
   readonly number: number;
-  /** The offset of the control batch that ended it. */
+  /** The offset of the control batch that ended it. If the log never had that, an offset before the log's start. */
   readonly offset: number;
 }
 
@@ -62,6 +62,8 @@ export class Producers {
   readonly #limit: number;
   /** In order of activity, the least recently active producer first. */
   readonly #states = new Map<number, ProducerState>();
+  /** What each producer's `ended` has replaced. Snapshots do not have it. */
+  readonly #endedBefore = new WeakMap<EndedTransaction, EndedTransaction | null>();
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -86,12 +88,27 @@ export class Producers {
    */
   stateBelow(offset: number): Producers {
     const earlier = new Producers(this.#limit);
-    for (const [producerId, { epoch, lastActiveMs, batches, ended }] of this.#states) {
-      const kept = batches.filter(({ lastOffset }) => lastOffset < offset);
-      const isEnded = ended !== null && ended.offset < offset;
-      if (kept.length > 0 || isEnded) earlier.restore(producerId, { epoch, lastActiveMs, batches: kept, ended: isEnded ? ended : null });
+    for (const [producerId, state] of this.#states) {
+      const batches = state.batches.filter(({ lastOffset }) => lastOffset < offset);
+      const ended = this.#endedBelow(producerId, state, offset);
+      if (batches.length > 0 || ended !== null) earlier.restore(producerId, { ...state, batches, ended });
     }
     return earlier;
+  }
+
+  /**
+   * A producer's last end marker below `offset`, if no more than one has followed. The replica may come to lead before it has that one, and
+   * must then know which transaction is open in its log.
+   */
+  #endedBelow(producerId: number, { ended, batches }: ProducerState, offset: number): EndedTransaction | null {
+    if (ended === null || ended.offset < offset) return ended;
+    const before = this.#endedBefore.get(ended);
+    if (before !== undefined) return before !== null && before.offset < offset ? before : null;
+    // After a restart. Only an undecided transaction's marker can be missing in a replica that is in sync.
+    const last = this.transactions.undecided.find((each) => each.producerId === producerId && each.endOffset === ended.offset);
+    if (last === undefined || ended.number < 2) return null;
+    const followsAnother = batches.some(({ baseOffset }) => baseOffset >= offset && baseOffset < last.firstOffset);
+    return followsAnother ? null : { number: ended.number - 1, offset: offset - 1 };
   }
 
   /** Sets the state of a producer, for example from a snapshot. */
@@ -101,7 +118,7 @@ export class Producers {
 
   /** Takes note of an end marker that the log lacks, unless a later one of the producer is known.
    * @returns whether the state has changed */
-  raiseEnded({ producerId, producerEpoch }: BatchHeader, ended: EndedTransaction, nowMs: number): boolean {
+  raiseEnded(producerId: number, producerEpoch: number, ended: EndedTransaction, nowMs: number): boolean {
     const existing = this.#states.get(producerId);
     const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
     if (ended.number <= (state.ended?.number ?? 0)) return false;
@@ -224,7 +241,10 @@ export class Producers {
     this.transactions.end(producerId, offset, committed);
     const existing = this.#states.get(producerId);
     const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
-    state.ended = { number, offset };
+    const ended = { number, offset };
+    // A copy, or each entry would keep the one before it alive.
+    this.#endedBefore.set(ended, state.ended && { ...state.ended });
+    state.ended = ended;
     this.#store(producerId, state, nowMs);
   }
 
@@ -243,7 +263,7 @@ export class Producers {
     if (header.isTransactional && this.transactions.openSince(producerId) === -1) this.transactions.begin(producerId, baseOffset);
     const batch: ProducedBatch = { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs };
     const state = this.#states.get(producerId);
-    if (state === undefined || producerEpoch > state.epoch)
+    if (state?.epoch !== producerEpoch)
       return this.#store(producerId, { epoch: producerEpoch, lastActiveMs: nowMs, batches: [batch], ended: null }, nowMs);
     if (state.batches.length === BATCHES_REMEMBERED) state.batches.shift();
     state.batches.push(batch);
