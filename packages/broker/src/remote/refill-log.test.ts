@@ -4,6 +4,7 @@ import { type BlobReader, Downloads, mendChain } from "@ottla/remote";
 import { describe, expect, test } from "vitest";
 import { batchOf, beginTransaction, endTransaction, openRig, transactional } from "../partition/partition.test.kit.ts";
 import { decodeProducerSnapshot } from "../partition/producers/producer-snapshot.ts";
+import { isNumberUnknown } from "../transactions/unknown-number.ts";
 import { refillLog } from "./refill-log.ts";
 import { uploading } from "./uploader.test.kit.ts";
 
@@ -114,6 +115,31 @@ test("an open transaction keeps its number if the last extent is given up", asyn
     write: async () => [],
   });
   expect(mended).toMatchObject({ isChanged: true, chain: { open: [{ firstOffset: 4, lastEnded: 2 }] } });
+});
+
+test("a replica that skips records forgets the producers of its old log", async () => {
+  const source = await withThirdTransaction({ tiered: true });
+  await endTransaction(source, 3, true);
+  await source.upload();
+  await source.produce(batchOf(source.host));
+  await source.upload();
+  const lagging = await openRig();
+  await beginTransaction(lagging, 1);
+  await lagging.run(lagging.partition.requireLeader().replica.producers.save());
+  const { open, replica } = await refill(source, { host: lagging.host.restart() });
+  expect(replica.log.startOffset).toBe(7);
+  expect([open, [...replica.producers.entries()]]).toEqual([[], []]);
+});
+
+test("a first transaction whose first batch is deleted is known to be the first", async () => {
+  const source = await uploading(1024);
+  for (const sequence of [0, 1]) await source.produce(batchOf(source.host, { ...transactional, sequence, isTransactional: true }), 1);
+  await source.upload();
+  await source.run(source.partition.deleteRecords(1, 1_000));
+  await source.upload();
+  const { replica, open } = await refill(source);
+  expect(open).toMatchObject([{ lastEnded: 0 }]);
+  expect(await isNumberUnknown(replica, transactional.producerId)).toBe(false);
 });
 
 test("the numbers of many producers take one snapshot", async () => {

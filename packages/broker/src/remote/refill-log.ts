@@ -24,7 +24,7 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const { startOffset, tiered } = remote;
   const common = { log, producers, clock: environment.clock, from: startOffset };
   if (upload === undefined || startOffset >= upload.endOffset)
-    return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).reset(startOffset);
+    return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).startAnew(startOffset);
 
   const { log: chain } = await readManifest(read, upload);
   const appender = new ExtentAppender({ ...common, until: upload.endOffset, tombstonesRemovedTo: chain.tombstonesRemovedTo });
@@ -47,7 +47,8 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     const lastEpoch = each.extent.endOffset === upload.endOffset ? (remote.upload?.lastEpoch ?? -1) : each.extent.lastEpoch;
     const downloaded = { ...each, extent: { ...each.extent, lastEpoch } };
     const agreedTo = !isFirst ? log.endOffset : keepsLog ? agreementWith(downloaded, log) : -1;
-    if (agreedTo < log.endOffset && agreedTo <= log.startOffset) await appender.reset(keepsLog ? agreedTo : downloaded.extent.baseOffset);
+    if (agreedTo < log.endOffset && agreedTo <= log.startOffset)
+      await appender.startAnew(keepsLog ? agreedTo : downloaded.extent.baseOffset);
     else if (agreedTo < log.endOffset) await appender.truncateTo(agreedTo);
     isFirst = false;
     await numbers.restoreBefore(downloaded);

@@ -35,7 +35,7 @@ export class TransactionNumbers {
     const transactions: pb.OpenTransaction[] = [];
     for (const [producerId, producerEpoch] of this.#epochsOfBegun(next)) {
       const lastEnded = this.#open.get(producerId)?.lastEnded ?? (await this.#search(producerId, producerEpoch));
-      transactions.push({ producerId, producerEpoch, lastEnded });
+      if (lastEnded !== undefined) transactions.push({ producerId, producerEpoch, lastEnded });
     }
     await producers.restoreLastEnded(transactions, environment.clock.wallMs());
   }
@@ -61,17 +61,17 @@ export class TransactionNumbers {
   }
 
   /** For a transaction whose number is not in the manifest.
-   * @returns 0 if the log needs no number, or none is found */
-  async #search(producerId: number, producerEpoch: number): Promise<number> {
+   * @returns undefined if the log needs no number, or none is found */
+  async #search(producerId: number, producerEpoch: number): Promise<number | undefined> {
     const { log, name, producers, environment } = this.#replica;
     const logStart = Math.max(log.startOffset, this.#startOffset);
-    if (logStart === 0 || producers.endMarkerOffset({ producerId, producerEpoch, number: 0 }) >= logStart) return 0;
+    if (logStart === 0 || producers.endMarkerOffset({ producerId, producerEpoch, number: 0 }) >= logStart) return undefined;
     if (this.#searched === undefined) {
       const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
       const { markers, unknown } = await findPreviousMarkers(this.#read, { ...this.#chain, open });
       for (const transaction of unknown) reportUnknownNumber(environment.logger, name, transaction);
       this.#searched = markers;
     }
-    return this.#searched.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number ?? 0;
+    return this.#searched.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number;
   }
 }

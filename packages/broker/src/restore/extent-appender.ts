@@ -47,6 +47,14 @@ export class ExtentAppender {
     await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
   }
 
+  /** Like {@link reset}, for a log with a past. Its producer snapshots go too: they lack the batches that it skips. */
+  async startAnew(offset: number): Promise<void> {
+    const { log, producers } = this.#options;
+    // A snapshot above the log's end is removed.
+    if (producers.snapshotOffset > 0 && (log.startOffset !== offset || log.endOffset !== offset)) await this.reset(0);
+    await this.reset(offset);
+  }
+
   truncateTo(offset: number): Promise<void> {
     const { log, producers, clock } = this.#options;
     return producers.reloadAfter(clock.wallMs(), () => log.truncateTo(offset));

@@ -82,12 +82,13 @@ test("a follower that began after the previous marker asks about the right trans
   expect(await electedFollower(async (leader) => leader)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
 });
 
+async function restarted(leader: Rig): Promise<Rig> {
+  await leader.run(leader.partition.requireLeader().replica.producers.save());
+  await leader.close();
+  return await openRig(leader.host.restart());
+}
+
 test("so does one whose leader had restarted while the transaction was undecided", async () => {
-  const restarted = async (leader: Rig): Promise<Rig> => {
-    await leader.run(leader.partition.requireLeader().replica.producers.save());
-    await leader.close();
-    return await openRig(leader.host.restart());
-  };
   expect(await electedFollower(restarted)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
 });
 
@@ -98,4 +99,18 @@ test("a follower that was too far behind to learn the number reports the transac
     return leader;
   });
   expect(errors).toEqual([expect.stringContaining("producer 5 at offset 2 of partition 0 of topic orders may get another outcome")]);
+});
+
+test("a restarted leader does not give a later transaction's number to the follower's first", async () => {
+  const { asked, errors } = await electedFollower(async (leader) => {
+    const { partition, host, run } = leader;
+    for (let sequence = 2; sequence < 7; sequence++) {
+      const batch = batchOf(host, { producerId: transactional.producerId, sequence, isTransactional: true });
+      await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction: 3 }).acknowledged);
+    }
+    await endTransaction(leader, 3, true);
+    return await restarted(leader);
+  });
+  expect(asked).toMatchObject([{ lastEnded: 0 }]);
+  expect(errors).toHaveLength(1);
 });

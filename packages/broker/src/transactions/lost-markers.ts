@@ -3,7 +3,7 @@ import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
-import { reportUnknownNumber } from "./unknown-number.ts";
+import { isNumberUnknown, reportUnknownNumber } from "./unknown-number.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
@@ -100,7 +100,8 @@ export class LostMarkers {
         continue;
       }
       const committed = outcomes[at] === pb.TransactionState.COMMITTED;
-      if (lastEnded === 0) void this.#reportIfNotFirst(leader, producerId);
+      const firstOffset = producers.openSince(producerId);
+      void isNumberUnknown(leader.replica, producerId).then((is) => is && reportUnknownNumber(logger, name, { producerId, firstOffset }));
       // A producer's transactions are numbered within its epoch, so the open one follows the last one that ended in this log.
       void leader.endTransaction({ producerId, producerEpoch, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
       logger.warn(
@@ -109,21 +110,5 @@ export class LostMarkers {
       );
     }
     return isComplete;
-  }
-
-  /**
-   * A log whose first batch of a producer continues a sequence has missed that producer's earlier markers. It takes the open transaction for
-   * the first, which it may not be. That needs an unclean election, or offsets that were given up.
-   */
-  async #reportIfNotFirst({ replica }: Leader, producerId: number): Promise<void> {
-    const { log, producers, name } = replica;
-    const firstOffset = producers.openSince(producerId);
-    if (firstOffset < log.startOffset) return;
-    // A log that cannot be read is reported by its own reader.
-    const first = await log
-      .headers(firstOffset)
-      .next()
-      .catch(() => null);
-    if ((first?.value?.baseSequence ?? 0) > 0) reportUnknownNumber(this.#options.logger, name, { producerId, firstOffset });
   }
 }

@@ -133,6 +133,11 @@ export class ProducerStateManager {
     return this.#producers.isLastOfProducer(header);
   }
 
+  /** Whether an end marker of the producer's current epoch is known. */
+  hasEnded(producerId: number): boolean {
+    return (this.#producers.get(producerId)?.ended ?? null) !== null;
+  }
+
   /** The first offset of a producer's open transaction, or -1: see `Transactions.openSince`. */
   openSince(producerId: number): number {
     return this.#producers.transactions.openSince(producerId);
@@ -167,8 +172,9 @@ export class ProducerStateManager {
       this.#producers.raiseEnded(producerId, producerEpoch, { number, offset }, nowMs),
     );
     if (raised.length === 0) return;
+    const snapshot = encodeProducerSnapshot(log.endOffset, this.#producers);
     try {
-      await this.installSnapshot(log.endOffset, encodeProducerSnapshot(log.endOffset, this.#producers));
+      await this.reloadAfter(nowMs, () => this.installSnapshot(log.endOffset, snapshot));
     } catch (error) {
       // Another attempt must not take the number for saved.
       await this.reloadAfter(nowMs, async () => {});

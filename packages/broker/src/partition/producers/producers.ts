@@ -36,7 +36,7 @@ export interface EndedTransaction {
    * so ends a transaction of an earlier one.
    */
   readonly number: number;
-  /** The offset of the control batch that ended it. If the log never had that, an offset before the log's start. */
+  /** The offset of the control batch that ended it. If the log never had that, the offset before the log's start, or 0. */
   readonly offset: number;
 }
 
@@ -107,8 +107,10 @@ export class Producers {
     // After a restart. Only an undecided transaction's marker can be missing in a replica that is in sync.
     const last = this.transactions.undecided.find((each) => each.producerId === producerId && each.endOffset === ended.offset);
     if (last === undefined || ended.number < 2) return null;
-    const followsAnother = batches.some(({ baseOffset }) => baseOffset >= offset && baseOffset < last.firstOffset);
-    return followsAnother ? null : { number: ended.number - 1, offset: offset - 1 };
+    // The number must not be given to an earlier transaction that the replica gets first.
+    const earlier = batches.findLast(({ baseOffset }) => baseOffset < last.firstOffset);
+    const comesFirst = last.firstOffset <= offset || (earlier === undefined ? batches[0]?.baseSequence === 0 : earlier.lastOffset < offset);
+    return comesFirst ? { number: ended.number - 1, offset: offset - 1 } : null;
   }
 
   /** Sets the state of a producer, for example from a snapshot. */
@@ -121,7 +123,7 @@ export class Producers {
   raiseEnded(producerId: number, producerEpoch: number, ended: EndedTransaction, nowMs: number): boolean {
     const existing = this.#states.get(producerId);
     const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
-    if (ended.number <= (state.ended?.number ?? 0)) return false;
+    if (ended.number <= (state.ended?.number ?? -1)) return false;
     state.ended = ended;
     this.#store(producerId, state, nowMs);
     return true;
