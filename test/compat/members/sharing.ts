@@ -4,7 +4,7 @@ import { Member, type MemberKind } from "./member.ts";
 import { Writer } from "./writer.ts";
 
 const partitions = 6;
-const lookMs = 500;
+const firstLookMs = 500;
 /** A consumer that falls silent keeps its partitions for 45 s with Kafka's defaults. */
 const withinMs = 75_000;
 
@@ -61,7 +61,8 @@ async function withGroup(kind: MemberKind, cluster: Cluster, work: (topic: strin
 /** Resolves once each partition is read by one of the members, and each of them reads some. */
 async function untilShared(...members: Member[]): Promise<void> {
   const deadlineMs = performance.now() + withinMs;
-  for (;;) {
+  // On a busy machine, one write to every partition can take longer than the first look.
+  for (let lookMs = firstLookMs; ; lookMs *= 1.1) {
     const before = members.map(({ reads }) => reads.length);
     await new Promise((resolve) => setTimeout(resolve, lookMs));
     const shares = members.map(({ reads }, at) => new Set(reads.slice(before[at]).map(([partition]) => partition)));
