@@ -68,6 +68,11 @@ ${kinds.map(({ name }) => `- ${name}`).join("\n")}
 
 If a kafka-python consumer starts within seconds of a broker's death, \`poll()\` can raise \`KafkaConnectionError\`, as it does on Apache Kafka. Catch it and poll again.
 
+A consumer of @platformatic/kafka ${versions.platformaticKafka} must be closed and replaced in two cases, as on Apache Kafka ([example](../../test/compat/members/platformatic.mjs)):
+
+- Partitions that had the same leader get different ones. The client retries their fetch on the old leader, and then its stream fails.
+- With \`groupProtocol: "consumer"\`, its session expires. It does not rejoin, and keeps reading partitions that other members now own. The event \`consumer:heartbeat:error\` then reports \`UNKNOWN_MEMBER_ID\`.
+
 A group can move from the classic protocol to \`group.protocol=consumer\` and back, one member at a time, while it keeps consuming.
 
 Consumers with \`client.rack\` (\`rackId\` in kafkajs) can [read from a replica in their rack](../operations/deploy.md#racks-and-zones) (KIP-392). If that broker dies, librdkafka 2.16 returns to the leader immediately. librdkafka 2.0 and kafkajs (\`metadataMaxAge\`) take up to five minutes.
