@@ -1,5 +1,14 @@
 import { type CodecName, nodeHost } from "@ottla/host";
-import { limits, openBatch, ProtocolError, provesCorruption, readBatchHeader } from "@ottla/protocol";
+import {
+  BATCH_HEADER_BYTES,
+  decompress,
+  limits,
+  MAX_DECOMPRESSED_BYTES,
+  openBatch,
+  ProtocolError,
+  provesCorruption,
+  readBatchHeader,
+} from "@ottla/protocol";
 import { BatchChecker } from "../../../packages/broker/src/operations/records/batch-checker.ts";
 import { rawBatch, rawRecords } from "../../../packages/broker/src/partition/raw-batches.test.kit.ts";
 import { DecompressedBatch } from "../../../packages/broker/src/share-groups/opened-batch.ts";
@@ -12,11 +21,10 @@ const XERIAL_HEADER = Buffer.from("82534e41505059000000000100000001", "hex");
 /** The records of a case have this many times its size, up to a little more than is decompressed. */
 const EXPANSION = 200;
 const MAX_RECORD_BYTES = 70 << 20;
-/**
- * A byte of gzip expands to at most a thousand, which are decompressed and walked three times. The base allowance covers zstd, which
- * expands further.
- */
+/** For decompressing. A byte of gzip expands to at most a thousand; the base allowance covers zstd, which expands further. */
 const MS_PER_BYTE = 0.05;
+/** For walking the decompressed records three times. The dearest have a header in every two bytes. */
+const MS_PER_RECORD_BYTE = 0.000_15;
 
 /** About `bytes` of records that compress very well: one large value, very many records, very many headers, or both. */
 function drawRecords({ below }: Draw, bytes: number): { records: Buffer; count: number } {
@@ -73,11 +81,17 @@ async function checkAndRead(batch: Uint8Array): Promise<void> {
   if (produced === null && read !== null) throw new Error("the batch passed the check on produce, but cannot be read");
 }
 
+async function allowedMs(codec: CodecName, batch: Uint8Array): Promise<number> {
+  // Records that cannot be decompressed are not walked.
+  const records = await decompress(codec, batch.subarray(BATCH_HEADER_BYTES), codecs, MAX_DECOMPRESSED_BYTES).catch(() => []);
+  return MS_PER_BYTE * batch.length + MS_PER_RECORD_BYTE * records.length;
+}
+
 /** Valid and damaged batches of each codec. */
 export function batchTargets(): CostTarget[] {
   return (["gzip", "snappy", "lz4", "zstd"] as const).map((codec) => ({
     name: `batch-${codec}`,
-    msPerByte: MS_PER_BYTE,
+    allowedMs: (batch) => allowedMs(codec, batch),
     async input(draw, size) {
       const { records, count } = drawRecords(draw, Math.min(size * EXPANSION, MAX_RECORD_BYTES));
       const bytes = damaged(draw, await packed(draw, codec, damaged(draw, records), Math.min(size, 1 << 20)));

@@ -32,7 +32,8 @@ async function runCases(target: CostTarget, { seed, from, until }: CostOptions):
     const before = process.cpuUsage();
     await target.run(input);
     const { user, system } = process.cpuUsage(before);
-    const [usedMs, allowedMs] = [(user + system) / 1000, BASE_MS + (target.msPerByte ?? MS_PER_BYTE) * input.length];
+    const usedMs = (user + system) / 1000;
+    const allowedMs = BASE_MS + Math.round((await target.allowedMs?.(input)) ?? MS_PER_BYTE * input.length);
     if (usedMs > allowedMs)
       throw new Error(`${input.length} bytes took ${Math.round(usedMs)} ms of processor time; ${allowedMs} are allowed`);
     totalMs += usedMs;

@@ -5,8 +5,8 @@ export interface CostTarget {
   readonly name: string;
   /** Inputs that once cost too much. They are the first cases of every run. */
   readonly kept?: readonly (() => string)[];
-  /** The processor time allowed for each byte, for input that expands before it is parsed. */
-  readonly msPerByte?: number;
+  /** The processor time that an input may take beyond the base allowance, where its length alone does not tell. */
+  allowedMs?(input: Uint8Array): Promise<number>;
   /** @param size about how many bytes it should have */
   input(draw: Draw, size: number): Uint8Array | Promise<Uint8Array>;
   /** Throws if the input causes an error that is not documented. */
