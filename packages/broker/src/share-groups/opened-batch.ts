@@ -15,6 +15,7 @@ const REBUILT_BYTES_MAX = 1024 * 1024;
  */
 export class DecompressedBatch {
   readonly header: BatchHeader;
+  readonly #clock: Clock;
   readonly #batch: Uint8Array;
   /** The decompressed bytes of all records. */
   readonly #records: Uint8Array;
@@ -28,7 +29,7 @@ export class DecompressedBatch {
    * @param cursor before the first record of the batch
    * @throws ProtocolError CORRUPT_MESSAGE */
   static async index(clock: Clock, header: BatchHeader, batch: Uint8Array, cursor: RecordCursor): Promise<DecompressedBatch> {
-    const opened = new DecompressedBatch(header, batch, cursor.bytes);
+    const opened = new DecompressedBatch(clock, header, batch, cursor.bytes);
     let at = 0;
     await walkRecords(clock, cursor, () => {
       opened.#starts[at] = cursor.from;
@@ -40,9 +41,10 @@ export class DecompressedBatch {
     return opened;
   }
 
-  private constructor(header: BatchHeader, batch: Uint8Array, records: Uint8Array) {
+  private constructor(clock: Clock, header: BatchHeader, batch: Uint8Array, records: Uint8Array) {
     const { recordCount } = header;
     this.header = header;
+    this.#clock = clock;
     this.#batch = batch;
     this.#records = records;
     const index = new Uint32Array(3 * recordCount + 1);
@@ -58,15 +60,16 @@ export class DecompressedBatch {
 
   /** Adds the records from offset `from` on to `found`, at most `max` of them.
    * @returns the first offset that was not scanned */
-  scan(from: number, max: number, found: FoundRecord[]): number {
+  async scan(from: number, max: number, found: FoundRecord[]): Promise<number> {
     const { header } = this;
     const first = this.#indexOf(from);
     const end = Math.min(header.recordCount, first + max);
     const cursor = new RecordCursor({ ...header, recordCount: end - first }, this.#records, this.#startOf(first), this.#startOf(end));
-    while (cursor.next()) {
+    await walkRecords(this.#clock, cursor, () => {
       const { offset, bytes, keyFrom, keyUntil, deliverAtMs } = cursor;
       found.push({ offset, key: keyFrom < 0 ? null : murmur2(bytes.subarray(keyFrom, keyUntil)), notBeforeMs: deliverAtMs });
-    }
+      return false;
+    });
     return end === header.recordCount ? header.lastOffset + 1 : this.#offsetOf(end);
   }
 

@@ -74,7 +74,7 @@ export class ShareRecordReader {
     for (const { header, bytes } of visible) {
       const batch = this.#cache.get(partition, header.baseOffset) ?? (await this.#open(partition, header, bytes));
       if (batch instanceof UnopenedBatch) unopened.push(batch);
-      const scannedUntil = batch.scan(from, SCAN_RECORDS_MAX - records.length, records);
+      const scannedUntil = await batch.scan(from, SCAN_RECORDS_MAX - records.length, records);
       expandedBytes += batch.bytes;
       if (scannedUntil <= header.lastOffset || records.length >= SCAN_RECORDS_MAX || expandedBytes >= SCAN_EXPANDED_BYTES_MAX)
         return resultUntil(scannedUntil);
