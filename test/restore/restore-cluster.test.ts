@@ -49,7 +49,16 @@ describe("the logs", () => {
       const partitions = [{ topicId: topicIdOf(0), partitions: [0] }];
       return {
         case: "markers",
-        value: { producerId, producerEpoch: 0, number: 1, committed: true, transactionalId: "t", partitions, ...changes },
+        value: {
+          producerId,
+          producerEpoch: 0,
+          number: 1,
+          fencedNumber: undefined,
+          committed: true,
+          transactionalId: "t",
+          partitions,
+          ...changes,
+        },
       };
     };
     const transactions = [0, 1, 2, 3, 4].map((producerId) => ({ producerId, producerEpoch: 0, lastEnded: producerId === 3 ? 1 : 0 }));

@@ -173,7 +173,15 @@ export class ModelBackup {
         {
           record: {
             case: "markers",
-            value: { producerId: 0, producerEpoch: 0, number: 1, committed: true, transactionalId: "t", partitions: owed },
+            value: {
+              producerId: 0,
+              producerEpoch: 0,
+              number: 1,
+              fencedNumber: undefined,
+              committed: true,
+              transactionalId: "t",
+              partitions: owed,
+            },
           },
         },
       ],

@@ -34,6 +34,7 @@ test("markers are confirmed to each new leader of the controllers until the meta
     producerId,
     producerEpoch,
     number: 1,
+    fencedNumber: undefined,
     committed: true,
     transactionalId: "tx",
     partitions: [{ topicId: id, partitions: [0] }],

@@ -1,4 +1,6 @@
+import { METADATA_VERSION_WITH_FENCED_NUMBERS } from "@ottla/metadata";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { throwStillEnding, checkTransactionalId, currentNumber, isEnding, isStaleNumber, transactionOf } from "./find-transaction.ts";
@@ -94,7 +96,9 @@ export function endTransactionOf(
   if (partitions.length > 0) {
     // `number` counts the transactions within one producer epoch, so it is 0 when the epoch is raised.
     const marker = o.raiseEpoch ? { producerEpoch: producerEpoch + 1, number: 0 } : { producerEpoch, number };
-    entry.write({ case: "markers", value: { producerId, ...marker, committed: o.commit, transactionalId, partitions } });
+    const keepsNumber = o.raiseEpoch && number > 1 && metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_FENCED_NUMBERS;
+    const fencedNumber = keepsNumber ? number : undefined;
+    entry.write({ case: "markers", value: { producerId, ...marker, fencedNumber, committed: o.commit, transactionalId, partitions } });
   }
   const next = o.raiseEpoch ? { ...nextProducerEpoch(entry, record), number: 0 } : { producerId, producerEpoch, number };
   const after: pb.TransactionRecord = {

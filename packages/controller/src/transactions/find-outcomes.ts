@@ -13,18 +13,29 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
   const { transactions: known, markers } = entry.state;
   const outcomeOf = (open: pb.OpenTransaction): pb.TransactionState => {
-    const record = known.ofProducer(open.producerId);
+    const pending = markers.get(open.producerId);
+    const record = beforeFencing(known.ofProducer(open.producerId), pending);
     const isOngoing = record?.state === ONGOING && record.producerEpoch === open.producerEpoch;
+    // The marker of a later epoch's transaction must not decide this one.
+    const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
-    const pending = markers.get(open.producerId);
-    // A marker has the epoch of its transaction or the next one. A later marker must not decide this transaction.
-    const isOfLaterEpoch = pending !== undefined && pending.producerEpoch > open.producerEpoch + 1;
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
     if (includesPartition(openIn) && !(record && isEarlier(record, open))) return ONGOING;
     return record && isCommitted(record, open) ? COMMITTED : ABORTED;
   };
   return { outcomes: transactions.map(outcomeOf) };
+}
+
+/** A marker with the number 0 has raised the epoch. */
+function epochOfTransaction({ producerEpoch, number }: pb.MarkersRecord): number {
+  return number === 0 ? producerEpoch - 1 : producerEpoch;
+}
+
+/** The record with the epoch and the number of its latest transaction, if the pending marker has replaced them. */
+function beforeFencing(record: pb.TransactionRecord | undefined, pending: pb.MarkersRecord | undefined): pb.TransactionRecord | undefined {
+  if (record === undefined || pending?.fencedNumber === undefined) return record;
+  return { ...record, producerEpoch: epochOfTransaction(pending), number: pending.fencedNumber };
 }
 
 /**

@@ -408,6 +408,32 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
   });
 
+  test("is not the outcome of one that the producer's next instance commits", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0);
+    rig.end(producer, false, false);
+    rig.confirm(producer);
+    const next = rig.begin();
+    rig.join(next, 0);
+    rig.end(next, true, false);
+    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
+  });
+
+  test.each([true, false])("is not the abort that fences its producer in a later one (committed: %s)", (committed) => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    for (const commit of [false, committed]) {
+      rig.join(producer, 0);
+      rig.end(producer, commit, false);
+      rig.confirm(producer);
+    }
+    rig.join(producer, 0, 1);
+    rig.ask("abortTransaction", { transactionalId: "tx" });
+    rig.confirm(producer, 1);
+    expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([ABORTED, committed ? COMMITTED : ABORTED, ONGOING]);
+  });
+
   test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {
     const rig = new Rig();
     const producer = rig.begin();

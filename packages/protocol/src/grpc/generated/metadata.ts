@@ -2051,9 +2051,11 @@ export interface MarkersRecord {
   committed: boolean;
   transactionalId: string;
   partitions: TopicPartitions[];
+  /** If the end raised the epoch: the transaction's number in the old epoch, unless it was the first. Since metadata.version 15. */
+  fencedNumber: number | undefined;
 }
 export const MarkersRecord: MessageType<MarkersRecord> = messageType<MarkersRecord>({
-  empty: () => ({ producerId: 0, producerEpoch: 0, number: 0, committed: false, transactionalId: "", partitions: [] }),
+  empty: () => ({ producerId: 0, producerEpoch: 0, number: 0, committed: false, transactionalId: "", partitions: [], fencedNumber: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("MarkersRecord");
@@ -2076,12 +2078,16 @@ export const MarkersRecord: MessageType<MarkersRecord> = messageType<MarkersReco
         case 50:
           r.push(m.partitions, r.message(TopicPartitions, "MarkersRecord.partitions"), "MarkersRecord.partitions");
           break;
+        case 56:
+          m.fencedNumber = r.uint32("MarkersRecord.fencedNumber");
+          break;
         default:
           r.skip(tag, "MarkersRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.fencedNumber !== undefined) w.uint32(m.fencedNumber, "MarkersRecord.fencedNumber").tag(56);
     w.messages(m.partitions, TopicPartitions, 50, "MarkersRecord.partitions");
     if (m.transactionalId !== "") w.string(m.transactionalId).tag(42);
     if (m.committed) w.bool(m.committed).tag(32);
