@@ -145,6 +145,7 @@ test.each(["stopped", "killed"] as const)(
     expect(await ottla(["recover", "--data-dir", dataDir, "--accept-loss"])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("given up"),
+      stderr: expect.stringContaining("A transaction"),
     });
 
     await withNode(async (_, node) => {

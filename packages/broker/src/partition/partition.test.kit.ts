@@ -51,6 +51,7 @@ export interface RigOptions {
   readonly overrides?: Readonly<Record<string, string>>;
   readonly config?: Partial<NodeConfig>;
   readonly record?: Partial<pb.PartitionRecord>;
+  readonly logger?: PartitionEnvironment["logger"];
 }
 
 /** One partition on a simulated machine, led by this node unless the record says otherwise. */
@@ -79,7 +80,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     codecs: host.codecs,
     timeouts,
     directory,
-    logger: silentLogger,
+    logger: options.logger ?? silentLogger,
     producerExpirationMs: config.producerIdExpirationMs,
     lagMaxMs: config.replicaLagTimeMaxMs,
     peers: nobody,

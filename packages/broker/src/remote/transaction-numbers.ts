@@ -1,7 +1,7 @@
 import { batches, type pb } from "@ottla/protocol";
 import type { BlobReader, DownloadedExtent } from "@ottla/remote";
+import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
 import type { Replica } from "../partition/replica.ts";
-import { reportUnknownNumber } from "../transactions/unknown-number.ts";
 import { findPreviousMarkers, type PreviousMarker } from "./previous-markers.ts";
 
 /**
@@ -69,7 +69,8 @@ export class TransactionNumbers {
     if (this.#searched === undefined) {
       const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
       const { markers, unknown } = await findPreviousMarkers(this.#read, { ...this.#chain, open });
-      for (const transaction of unknown) reportUnknownNumber(environment.logger, name, transaction);
+      for (const transaction of unknown)
+        reportDoubtfulOutcome(environment.logger, name, transaction, "the records that tell which transaction it is are gone");
       this.#searched = markers;
     }
     return this.#searched.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number;

@@ -63,9 +63,11 @@ export class ExtentAppender {
   /** Offsets without batches are deleted, or were given up by an operator.
    * @param lastEpoch that of the last of them, by which a leader recognizes its remote log; -1 if it does not matter */
   async #skipTo(until: number, lastEpoch: number): Promise<void> {
-    const { log } = this.#options;
+    const { log, producers } = this.#options;
     if (log.sizeBytes === 0) return await this.reset(until);
     const epochs = lastEpoch > log.lastBatchEpoch ? [{ epoch: lastEpoch, startOffset: until - 1 }] : [];
-    await log.skipTo({ from: log.endOffset, until, epochs, accepted: true });
+    const gap = { from: log.endOffset, until, epochs, accepted: true };
+    await log.skipTo(gap);
+    producers.onGap(gap);
   }
 }

@@ -5,6 +5,8 @@ import { resetLog } from "../partition/follower/realign.ts";
 import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
 
+const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+
 /** A new leader that finds a transaction open in its log, and controllers that say how it ended.
  * @param answer what they do when they are asked for the n-th time */
 async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.TransactionState>): Promise<Rig> {
@@ -28,7 +30,7 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
 test("a missing end marker is written, also if the controllers can tell the outcome only after an upgrade", async () => {
   const rig = await newLeader(async (_, n) => {
     if (n < 3) throw new ProtocolError("UNSUPPORTED_VERSION", "This controller does not know the command");
-    return pb.TransactionState.COMMITTED;
+    return COMMITTED;
   });
   expect(rig.partition.lastStableOffset).toBe(0);
   await rig.host.clock.advance(60_000);
@@ -37,10 +39,10 @@ test("a missing end marker is written, also if the controllers can tell the outc
 
 test("a batch that a producer writes while the controllers are asked does not become part of its last transaction", async () => {
   const rig = await newLeader(async ({ partition, host }, n) => {
-    if (n > 1) return pb.TransactionState.ONGOING;
+    if (n > 1) return ONGOING;
     const batch = batchOf(host, { producerId: transactional.producerId, sequence: 1, isTransactional: true });
     partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs() });
-    return pb.TransactionState.ABORTED;
+    return ABORTED;
   });
   await rig.host.clock.advance(60_000);
   expect([rig.partition.log.endOffset, rig.partition.producers.openSince(transactional.producerId)]).toEqual([2, 0]);
@@ -54,24 +56,34 @@ async function electedFollower(goOn: (leader: Rig) => Promise<Rig>) {
   await endTransaction(first, 1, true);
   await beginTransaction(first, 2);
   await endTransaction(first, 2, false);
-  const { partition, run } = await goOn(first);
+  const leader = await goOn(first);
   const rig = await openRig();
   const { replica } = rig.partition.requireLeader();
-  const snapshot = { offset: 2, bytes: partition.requireLeader().replica.producers.snapshotAt(2) };
+  const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
   await rig.run(resetLog(replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, { leader: 2, epoch: 3, topicId: new Uint8Array(16) }));
-  for (const { header, bytes } of batches(Buffer.concat((await run(partition.read(2, 3, 1024))).parts))) {
-    replica.log.replicate(bytes, header);
-    replica.producers.replay(header, bytes, 0);
+  await replicate(leader, rig, 3);
+  return await elect(rig, () => ABORTED);
+}
+
+async function replicate(leader: Rig, follower: Rig, until: number): Promise<void> {
+  const { log, producers } = follower.partition.requireLeader().replica;
+  const { parts } = await leader.run(leader.partition.read(log.endOffset, until, 1024));
+  for (const { header, bytes } of batches(Buffer.concat(parts))) {
+    log.replicate(bytes, header);
+    producers.replay(header, bytes, 0);
   }
+}
+
+async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.TransactionState) {
   rig.partition.lead(recordOf({ leaderEpoch: 4 }));
   await rig.host.clock.runUntil(() => rig.partition.leader !== null);
-  const asked: pb.OpenTransaction[] = [];
+  let asked: readonly pb.OpenTransaction[] | undefined;
   const errors: unknown[] = [];
   const markers = new LostMarkers({
     clock: rig.host.clock,
     logger: { ...silentLogger, error: (_: unknown, message?: string) => errors.push(message) },
     partitions: { get: () => rig.partition },
-    findOutcomes: async ({ transactions }) => (asked.push(...transactions), { outcomes: [pb.TransactionState.ABORTED] }),
+    findOutcomes: async ({ transactions }) => ((asked ??= transactions), { outcomes: transactions.map(outcomeOf) }),
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
   await rig.host.clock.advance(1_000);
@@ -79,7 +91,7 @@ async function electedFollower(goOn: (leader: Rig) => Promise<Rig>) {
 }
 
 test("a follower that began after the previous marker asks about the right transaction", async () => {
-  expect(await electedFollower(async (leader) => leader)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+  expect(await electedFollower(async (leader) => leader)).toMatchObject({ asked: [{ lastEnded: 1 }] });
 });
 
 async function restarted(leader: Rig): Promise<Rig> {
@@ -89,7 +101,7 @@ async function restarted(leader: Rig): Promise<Rig> {
 }
 
 test("so does one whose leader had restarted while the transaction was undecided", async () => {
-  expect(await electedFollower(restarted)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+  expect(await electedFollower(restarted)).toMatchObject({ asked: [{ lastEnded: 1 }] });
 });
 
 test("a follower that was too far behind to learn the number reports the transaction", async () => {
@@ -112,5 +124,48 @@ test("a restarted leader does not give a later transaction's number to the follo
     return await restarted(leader);
   });
   expect(asked).toMatchObject([{ lastEnded: 0 }]);
+  expect(errors).toHaveLength(1);
+});
+
+test.each([COMMITTED, ABORTED])(
+  "a lost marker is an error, even if nothing shows that the number is wrong (outcome %i)",
+  async (outcome) => {
+    const [leader, follower] = [await openRig(), await openRig()];
+    // The producer's first batch in this partition, which follows an empty marker of transaction 6.
+    const batch = batchOf(leader.host, { ...transactional, isTransactional: true });
+    await leader.run(
+      leader.partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: leader.host.clock.wallMs(), transaction: 7 }).acknowledged,
+    );
+    await follower.run(follower.partition.requireLeader().replica.log.resetTo(1));
+    await replicate(leader, follower, 2);
+    const { errors } = await elect(follower, () => outcome);
+    expect(errors).toEqual([expect.stringContaining("producer 5 at offset 1 of partition 0 of topic orders may get another outcome")]);
+  },
+);
+
+test("a transaction that is still open is no error", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  expect((await elect(rig, () => ONGOING)).errors).toEqual([]);
+});
+
+test.each([false, true])("a follower that had forgotten an idle producer lets it commit (first batch deleted: %s)", async (isDeleted) => {
+  const [leader, follower] = [await openRig(), await openRig()];
+  await beginTransaction(leader, 1);
+  await endTransaction(leader, 1, false);
+  await beginTransaction(leader, 2);
+  await replicate(leader, follower, 2);
+  const { producers } = follower.partition.requireLeader().replica;
+  producers.expire(1);
+  await replicate(leader, follower, 3);
+  if (isDeleted) {
+    await follower.run(
+      follower.partition.produce(batchOf(follower.host), { acks: -1, timeoutMs: 1_000, nowMs: follower.host.clock.wallMs() }).acknowledged,
+    );
+    await follower.run(follower.partition.deleteRecords(3, 1_000));
+  }
+  const { errors } = await elect(follower, ({ lastEnded }) => (lastEnded === 0 ? ABORTED : ONGOING));
+  await endTransaction(follower, 2, true);
+  expect(producers.abortedWithin(2, 9)).toEqual([]);
   expect(errors).toHaveLength(1);
 });

@@ -2,8 +2,9 @@ import { type Clock, delay, type Logger } from "@ottla/host";
 import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
+import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
-import { isNumberUnknown, reportUnknownNumber } from "./unknown-number.ts";
+import { isNumberUnknown } from "./unknown-number.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
@@ -12,6 +13,8 @@ const ASK_AGAIN_MS = 1_000;
  * is replicated, the next leader writes it again.
  */
 const COMMIT_WITHIN_MS = 10_000;
+/** As `lastEnded`, this asks about a producer's latest transaction, whatever its number. */
+const ALL_EARLIER = 2 ** 31 - 1;
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -56,13 +59,12 @@ export class LostMarkers {
   /** Asks the controllers how the open transactions have ended, and writes the missing end markers.
    * @returns false if the controllers must be asked again */
   async #askAndWrite(leader: Leader): Promise<boolean> {
-    const { logger, findOutcomes } = this.#options;
-    const { topicId, index, name } = leader.replica;
+    const { logger } = this.#options;
+    const { name } = leader.replica;
     const open = this.#openTransactions(leader);
     if (open.length === 0) return true;
     try {
-      const { outcomes } = await findOutcomes({ topicId: uuidToBytes(topicId), partition: index, transactions: open });
-      return this.#write(leader, open, outcomes);
+      return this.#write(leader, open, await this.#findOutcomes(leader, open));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       logger.debug({ err: error }, `Cannot find out yet whether ${name} has lost end markers of transactions; trying again`);
@@ -70,6 +72,27 @@ export class LostMarkers {
       if (error.error === "UNSUPPORTED_VERSION") leader.inheritedTransactions.unblockProducers();
       return false;
     }
+  }
+
+  /** @returns the state of each transaction, in the same order */
+  async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<pb.TransactionState[]> {
+    const { logger, findOutcomes } = this.#options;
+    const { ONGOING } = pb.TransactionState;
+    const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
+    const { outcomes } = await findOutcomes({ ...place, transactions: open });
+    for (const [at, transaction] of open.entries()) {
+      const { producerId } = transaction;
+      if (outcomes[at] === ONGOING || !(await isNumberUnknown(replica, producerId))) continue;
+      // The answer was for the first transaction of the epoch. But replicas forget idle producers at different times, so one that has lost
+      // nothing can lack the number too, and then its transaction is the latest.
+      const firstOffset = replica.producers.openSince(producerId);
+      const latest = await findOutcomes({ ...place, transactions: [{ ...transaction, lastEnded: ALL_EARLIER }] });
+      if (latest.outcomes[0] !== ONGOING) continue;
+      outcomes[at] = ONGOING;
+      const why = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
+      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset }, why);
+    }
+    return outcomes;
   }
 
   /** The transactions that a leader has found open in its log; none when it no longer leads. */
@@ -101,13 +124,11 @@ export class LostMarkers {
       }
       const committed = outcomes[at] === pb.TransactionState.COMMITTED;
       const firstOffset = producers.openSince(producerId);
-      void isNumberUnknown(leader.replica, producerId).then((is) => is && reportUnknownNumber(logger, name, { producerId, firstOffset }));
       // A producer's transactions are numbered within its epoch, so the open one follows the last one that ended in this log.
       void leader.endTransaction({ producerId, producerEpoch, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-      logger.warn(
-        { partition: name, producerId, committed },
-        `The log of ${name} had lost the end marker of a transaction of producer ${producerId}, which was ${committed ? "committed" : "aborted"}; writing it again`,
-      );
+      // Always an error: the log may have lost the number or records too, and the controllers report a forgotten commit as an abort.
+      const why = `the log had lost its end marker, and perhaps some of its records; it is ${committed ? "committed" : "aborted"} here`;
+      reportDoubtfulOutcome(logger, name, { producerId, firstOffset }, why);
     }
     return isComplete;
   }

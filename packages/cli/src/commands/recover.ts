@@ -53,7 +53,11 @@ async function recover(options: Options, context: CommandContext): Promise<void>
       columns: [{ title: "LOG" }, { title: "FROM", align: "right" }, { title: "UNTIL", align: "right" }, { title: "FILE" }, { title: "" }],
       row: ({ log, from, until, file }) => [log, from, until, file, options.acceptLoss ? "given up" : "damaged"],
     });
-    if (found.length > 0 && !options.acceptLoss)
+    if (found.length === 0) return;
+    terminal.error(
+      "A transaction with records at these offsets is incomplete without them, and one that ended there may get another outcome\n",
+    );
+    if (!options.acceptLoss)
       terminal.error("Reading these offsets is an error until they are restored from a copy, or given up with --accept-loss\n");
   } finally {
     await lock.release();

@@ -65,6 +65,7 @@ export async function resetLog(
 export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Following): Promise<void> {
   const { log, environment, name } = replica;
   await log.skipTo(gap);
+  replica.producers.onGap(gap);
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
     `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which no replica has any more; reading them fails`,

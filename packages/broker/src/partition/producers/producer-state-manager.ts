@@ -1,6 +1,7 @@
 import type { Limiter, Logger } from "@ottla/host";
-import type { Log } from "@ottla/log";
+import type { Gap, Log } from "@ottla/log";
 import type { BatchHeader, pb } from "@ottla/protocol";
+import { reportOpenAtGap } from "./doubtful-outcome.ts";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
 import type { ProducerSnapshotFiles } from "./producer-snapshot-files.ts";
 import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from "./producers.ts";
@@ -161,6 +162,11 @@ export class ProducerStateManager {
   replay(header: BatchHeader, batch: Uint8Array, nowMs: number): void {
     this.#producers.replay(header, batch, nowMs);
     this.#countUnsaved(header);
+  }
+
+  /** Call this when the log has skipped offsets. */
+  onGap(gap: Gap): void {
+    reportOpenAtGap(this.#logger, `log ${this.#log.name}`, this.#producers.transactions, gap);
   }
 
   /** Takes note of end markers that the log lacks. No replay could find them, so this resolves once a snapshot has them. */
