@@ -28,8 +28,8 @@ export async function findLastEnded(
     for await (const { header, bytes } of log.batches(endOffset)) {
       const marker = header.isControl && wanted.has(header.producerId) ? readEndMarker(header, bytes) : null;
       if (marker === null) continue;
-      // A marker that begins a new epoch has number 0. It ends the last transaction of the old one, which needs no number to be told apart.
-      found.set(header.producerId, Math.max(0, marker.number - 1));
+      // A marker that begins a new epoch has number 0. A commit then ends the old epoch's only transaction, but an abort may end any.
+      if (marker.number > 0 || marker.committed) found.set(header.producerId, Math.max(0, marker.number - 1));
       wanted.delete(header.producerId);
       if (wanted.size === 0) break;
     }

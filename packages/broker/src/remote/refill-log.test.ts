@@ -85,6 +85,14 @@ describe.each([
   });
 });
 
+test("a transaction that was fenced before the upload keeps its number", async () => {
+  const source = await withThirdTransaction({ tiered: true });
+  const goal = source.goal(true);
+  await endTransaction(source, 0, false, 1);
+  await source.round(true, goal);
+  expect((await refill(source)).open).toMatchObject(third);
+});
+
 test("a log that has an open transaction's first batch, but not its number, gets the number", async () => {
   const source = await withThirdTransaction({ deletesMarkers: true });
   await source.upload();
@@ -147,10 +155,12 @@ test("the numbers of many producers take one snapshot", async () => {
   source.state.tiered = true;
   const producerIds = Array.from({ length: 20 }, (_, at) => at);
   const leader = source.partition.requireLeader();
+  for (const producerId of producerIds) await source.produce(batchOf(source.host, { producerId, isTransactional: true }), producerId + 1);
   for (const producerId of producerIds)
     await source.run(leader.endTransaction({ producerId, producerEpoch: 0, number: producerId + 1, committed: true }, 1_000, 0));
   await source.upload();
-  for (const producerId of producerIds) await source.produce(batchOf(source.host, { producerId, isTransactional: true }), producerId + 2);
+  for (const producerId of producerIds)
+    await source.produce(batchOf(source.host, { producerId, sequence: 1, isTransactional: true }), producerId + 2);
   await source.upload();
   const host = memoryHost();
   const { open, replica } = await refill(source, { host });

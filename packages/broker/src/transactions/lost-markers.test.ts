@@ -65,6 +65,11 @@ async function electedFollower(goOn: (leader: Rig) => Promise<Rig>) {
   return await elect(rig, () => ABORTED);
 }
 
+async function produceFirstBatch({ partition, host, run }: Rig, transaction: number): Promise<void> {
+  const batch = batchOf(host, { ...transactional, isTransactional: true });
+  await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction }).acknowledged);
+}
+
 async function replicate(leader: Rig, follower: Rig, until: number): Promise<void> {
   const { log, producers } = follower.partition.requireLeader().replica;
   const { parts } = await leader.run(leader.partition.read(log.endOffset, until, 1024));
@@ -123,7 +128,7 @@ test("a restarted leader does not give a later transaction's number to the follo
     await endTransaction(leader, 3, true);
     return await restarted(leader);
   });
-  expect(asked).toMatchObject([{ lastEnded: 0 }]);
+  expect(asked?.[0]).toMatchObject({ lastEnded: 0 });
   expect(errors).toHaveLength(1);
 });
 
@@ -132,10 +137,7 @@ test.each([COMMITTED, ABORTED])(
   async (outcome) => {
     const [leader, follower] = [await openRig(), await openRig()];
     // The producer's first batch in this partition, which follows an empty marker of transaction 6.
-    const batch = batchOf(leader.host, { ...transactional, isTransactional: true });
-    await leader.run(
-      leader.partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: leader.host.clock.wallMs(), transaction: 7 }).acknowledged,
-    );
+    await produceFirstBatch(leader, 7);
     await follower.run(follower.partition.requireLeader().replica.log.resetTo(1));
     await replicate(leader, follower, 2);
     const { errors } = await elect(follower, () => outcome);
@@ -168,4 +170,34 @@ test.each([false, true])("a follower that had forgotten an idle producer lets it
   await endTransaction(follower, 2, true);
   expect(producers.abortedWithin(2, 9)).toEqual([]);
   expect(errors).toHaveLength(1);
+});
+
+test("a follower that had forgotten a producer without records learns its number again", async () => {
+  const [leader, follower] = [await openRig(), await openRig()];
+  await endTransaction(leader, 1, false);
+  await replicate(leader, follower, 1);
+  follower.partition.requireLeader().replica.producers.expire(1);
+  await produceFirstBatch(leader, 2);
+  await replicate(leader, follower, leader.partition.highWatermark);
+  expect(await elect(follower, () => ONGOING)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+});
+
+test("a transaction without a number does not get the commit of the epoch's first", async () => {
+  const [leader, follower] = [await openRig(), await openRig()];
+  await beginTransaction(leader, 1);
+  await endTransaction(leader, 1, true);
+  await beginTransaction(leader, 2);
+  await follower.run(follower.partition.requireLeader().replica.log.resetTo(2));
+  await replicate(leader, follower, 3);
+  const { errors } = await elect(follower, ({ lastEnded }) => (lastEnded === 0 ? COMMITTED : ABORTED));
+  expect(follower.partition.producers.abortedWithin(2, 3)).toHaveLength(1);
+  expect(errors).toHaveLength(1);
+});
+
+test("a first transaction keeps its outcome when its first batch is deleted", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  await rig.run(rig.partition.deleteRecords(1, 1_000));
+  await elect(rig, ({ lastEnded }) => (lastEnded === 0 ? ABORTED : ONGOING));
+  expect(rig.partition.producers.abortedWithin(0, 2)).toHaveLength(1);
 });

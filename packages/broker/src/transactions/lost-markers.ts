@@ -77,22 +77,22 @@ export class LostMarkers {
   /** @returns the state of each transaction, in the same order */
   async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<pb.TransactionState[]> {
     const { logger, findOutcomes } = this.#options;
-    const { ONGOING } = pb.TransactionState;
-    const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
-    const { outcomes } = await findOutcomes({ ...place, transactions: open });
-    for (const [at, transaction] of open.entries()) {
-      const { producerId } = transaction;
-      if (outcomes[at] === ONGOING || !(await isNumberUnknown(replica, producerId))) continue;
-      // The answer was for the first transaction of the epoch. But replicas forget idle producers at different times, so one that has lost
-      // nothing can lack the number too, and then its transaction is the latest.
-      const firstOffset = replica.producers.openSince(producerId);
-      const latest = await findOutcomes({ ...place, transactions: [{ ...transaction, lastEnded: ALL_EARLIER }] });
-      if (latest.outcomes[0] !== ONGOING) continue;
-      outcomes[at] = ONGOING;
+    const { ONGOING, ABORTED } = pb.TransactionState;
+    // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
+    // that has lost nothing can lack the number, and then its transaction is the latest. So ask about that too.
+    const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
+    const asLatest = open.flatMap((transaction, at) => (isUnknown[at] === true ? { ...transaction, lastEnded: ALL_EARLIER } : []));
+    const transactions = [...open, ...asLatest];
+    const { outcomes } = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
+    const latest = new Map(asLatest.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
+    return open.map(({ producerId }, at) => {
+      const outcome = outcomes[at] ?? ABORTED;
+      if (outcome === ONGOING || !latest.has(producerId)) return outcome;
+      if (latest.get(producerId) !== ONGOING) return ABORTED;
       const why = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
-      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset }, why);
-    }
-    return outcomes;
+      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset: replica.producers.openSince(producerId) }, why);
+      return ONGOING;
+    });
   }
 
   /** The transactions that a leader has found open in its log; none when it no longer leads. */

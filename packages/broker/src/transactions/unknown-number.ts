@@ -6,7 +6,10 @@ import type { Replica } from "../partition/replica.ts";
  */
 export async function isNumberUnknown({ log, producers }: Replica, producerId: number): Promise<boolean> {
   const firstOffset = producers.openSince(producerId);
-  if (producers.hasEnded(producerId) || firstOffset === -1) return false;
+  const state = producers.get(producerId);
+  if (state === undefined || state.ended !== null || firstOffset === -1) return false;
+  const remembered = state.batches.find(({ baseOffset }) => baseOffset === firstOffset);
+  if (remembered !== undefined) return remembered.baseSequence !== 0;
   if (firstOffset < log.startOffset) return true;
   // A log that cannot be read is reported by its own reader.
   const first = await log

@@ -14,7 +14,9 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
   const { transactions: known, markers } = entry.state;
   const outcomeOf = (open: pb.OpenTransaction): pb.TransactionState => {
     const pending = markers.get(open.producerId);
-    const record = beforeFencing(known.ofProducer(open.producerId), pending);
+    // Fencing in the last epoch changes the producer id too.
+    const record =
+      pending?.fencedNumber === undefined ? known.ofProducer(open.producerId) : beforeFencing(known.get(pending.transactionalId), pending);
     const isOngoing = record?.state === ONGOING && record.producerEpoch === open.producerEpoch;
     // The marker of a later epoch's transaction must not decide this one.
     const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
@@ -33,8 +35,8 @@ function epochOfTransaction({ producerEpoch, number }: pb.MarkersRecord): number
 }
 
 /** The record with the epoch and the number of its latest transaction, if the pending marker has replaced them. */
-function beforeFencing(record: pb.TransactionRecord | undefined, pending: pb.MarkersRecord | undefined): pb.TransactionRecord | undefined {
-  if (record === undefined || pending?.fencedNumber === undefined) return record;
+function beforeFencing(record: pb.TransactionRecord | undefined, pending: pb.MarkersRecord): pb.TransactionRecord | undefined {
+  if (record === undefined || pending.fencedNumber === undefined) return record;
   return { ...record, producerEpoch: epochOfTransaction(pending), number: pending.fencedNumber };
 }
 

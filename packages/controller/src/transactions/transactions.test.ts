@@ -420,9 +420,15 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
   });
 
-  test.each([true, false])("is not the abort that fences its producer in a later one (committed: %s)", (committed) => {
+  test.each([
+    [true, 0],
+    [false, 0],
+    [true, 32_766],
+  ])("is not the abort that fences its producer in a later one (committed: %s, epoch %i)", (committed, producerEpoch) => {
     const rig = new Rig();
-    const producer = rig.begin();
+    const producer = { ...rig.begin(), producerEpoch };
+    const value = { ...rig.decisions.state.transactions.get("tx")!, producerEpoch };
+    rig.decisions.entry((entry) => entry.write({ case: "transaction", value }));
     for (const commit of [false, committed]) {
       rig.join(producer, 0);
       rig.end(producer, commit, false);

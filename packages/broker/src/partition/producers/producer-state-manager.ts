@@ -134,9 +134,8 @@ export class ProducerStateManager {
     return this.#producers.isLastOfProducer(header);
   }
 
-  /** Whether an end marker of the producer's current epoch is known. */
-  hasEnded(producerId: number): boolean {
-    return (this.#producers.get(producerId)?.ended ?? null) !== null;
+  get(producerId: number): Readonly<ProducerState> | undefined {
+    return this.#producers.get(producerId);
   }
 
   /** The first offset of a producer's open transaction, or -1: see `Transactions.openSince`. */

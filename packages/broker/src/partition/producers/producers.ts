@@ -223,7 +223,8 @@ export class Producers {
     const state = this.#states.get(producerId);
     const isNewEpoch = state?.epoch !== producerEpoch;
     if (isNewEpoch && this.transactions.openSince(producerId) >= 0) return true;
-    const lastEnded = isNewEpoch ? 0 : (state.ended?.number ?? 0);
+    // Before the first batch the marker is repeated: sequence 0 would not show a follower that it has forgotten the producer.
+    const lastEnded = isNewEpoch || state.batches.length === 0 ? 0 : (state.ended?.number ?? 0);
     return transaction !== null && lastEnded < transaction - 1;
   }
 
