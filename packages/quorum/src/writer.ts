@@ -105,7 +105,8 @@ export class Writer {
    */
   #append(): void {
     for (const pending of this.#pending) {
-      if (this.#blocked !== null) return;
+      // A failed log rejects a truncation at once. Trying again would keep `checkProgress` from ever reopening it.
+      if (this.#blocked !== null || this.#options.log.failure !== null) return;
       if (pending.appended) continue;
       const { truncateFrom } = pending;
       if (truncateFrom !== null && truncateFrom <= this.#options.log.lastIndex) {
