@@ -49,6 +49,12 @@ export class MemoryNetwork implements Network {
     this.registry = registry;
   }
 
+  /** Whether a session is still open here although the process at its other end is gone.
+   * @internal */
+  get hasHalfOpenSessions(): boolean {
+    return [...this.#links].some((link) => link.remoteEnd(this).machine.#closedReason !== null);
+  }
+
   /** Injects a fault into the traffic from this machine to `toHost`, or by default to all machines. Pass `{}` to clear the fault. */
   setFault(fault: NetworkFault, toHost = "*"): void {
     this.#faults.set(toHost, fault);

@@ -35,6 +35,11 @@ export class Links {
     return this.#cuts;
   }
 
+  /** Whether a machine has yet to notice that a peer died without resetting their connection. */
+  get hasHalfOpenSessions(): boolean {
+    return this.#machines.some(({ host }) => host.network.hasHalfOpenSessions);
+  }
+
   isCut(from: string, to: string): boolean {
     return this.#cuts.has(direction(from, to)) || this.#permanentCuts.has(direction(from, to));
   }

@@ -3,7 +3,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Fault } from "../faults/fault.ts";
 import type { CommittedMetadata } from "../invariants/decisions.ts";
 import { Violation } from "../invariants/violation.ts";
-import { KAFKA_EXTRA_SILENCE_MS, targetsOf, type RecoveryTarget } from "./targets.ts";
+import { targetsOf, type RecoveryTarget } from "./targets.ts";
 
 /** A measured duration in virtual time, and its limit. */
 export interface RecoveryTime {
@@ -55,7 +55,6 @@ export class Liveness {
   /** How many times a fault has begun or ended. Each of these ends the measurement of the fault before. */
   #faultChanges = 0;
   #activeFaults = 0;
-  #lastFaultEndedMs = Number.NEGATIVE_INFINITY;
   /** The partitions to which clients have sent. */
   readonly #sentTo = new Set<string>();
   /** The sends in flight, oldest first. */
@@ -102,8 +101,8 @@ export class Liveness {
     // Sends are not measured if there is no partition to time, or if the oldest send has already waited longer than the limit: its client
     // is then still backing off from the previous fault.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);
-    // A Kafka client may also still hold a connection that the previous fault has silenced.
-    const canTimeSends = timed.size > 0 && !(isKafka && this.#clock.monotonicMs() - this.#lastFaultEndedMs < KAFKA_EXTRA_SILENCE_MS);
+    // Nor while a send could wait on a connection that the previous fault has silenced.
+    const canTimeSends = timed.size > 0 && !this.#cluster.links.hasHalfOpenSessions;
     const measurable = targets.filter(({ what, limitMs }) => what !== "longest send" || (canTimeSends && waitedMs <= limitMs));
     if (measurable.length === 0) return;
     const faultChanges = this.#faultChanges;
@@ -133,7 +132,6 @@ export class Liveness {
 
   faultEnds(): void {
     this.#countFaultChange(-1);
-    this.#lastFaultEndedMs = this.#clock.monotonicMs();
   }
 
   #countFaultChange(by: 1 | -1): void {

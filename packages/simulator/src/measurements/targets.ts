@@ -13,7 +13,7 @@ export interface RecoveryTarget {
 }
 
 /** On the Kafka transport, a client waits this much longer before it suspects a silent broker, because that may be far away. */
-export const KAFKA_EXTRA_SILENCE_MS = 3_000;
+const KAFKA_EXTRA_SILENCE_MS = 3_000;
 
 /**
  * Returns the targets for a single fault in a healthy cluster.
