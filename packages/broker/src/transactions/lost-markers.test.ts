@@ -20,7 +20,7 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
     partitions: { get: () => rig.partition },
     findOutcomes: async ({ transactions }) => {
       expect(transactions).toMatchObject([{ ...transactional, lastEnded: 0 }]);
-      return { outcomes: [await answer(rig, ++asked)] };
+      return { outcomes: [await answer(rig, ++asked)], doubtfulProducerIds: [] };
     },
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
@@ -79,7 +79,7 @@ async function replicate(leader: Rig, follower: Rig, until: number): Promise<voi
   }
 }
 
-async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.TransactionState) {
+async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.TransactionState, doubtfulProducerIds: number[] = []) {
   rig.partition.lead(recordOf({ leaderEpoch: 4 }));
   await rig.host.clock.runUntil(() => rig.partition.leader !== null);
   let asked: readonly pb.OpenTransaction[] | undefined;
@@ -88,7 +88,7 @@ async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.Trans
     clock: rig.host.clock,
     logger: { ...silentLogger, error: (_: unknown, message?: string) => errors.push(message) },
     partitions: { get: () => rig.partition },
-    findOutcomes: async ({ transactions }) => ((asked ??= transactions), { outcomes: transactions.map(outcomeOf) }),
+    findOutcomes: async ({ transactions }) => ((asked ??= transactions), { outcomes: transactions.map(outcomeOf), doubtfulProducerIds }),
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
   await rig.host.clock.advance(1_000);
@@ -149,6 +149,13 @@ test("a transaction that is still open is no error", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   expect((await elect(rig, () => ONGOING)).errors).toEqual([]);
+});
+
+test("but it is one if the controllers cannot tell it from a later transaction that they abort", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  const { errors } = await elect(rig, () => ONGOING, [transactional.producerId]);
+  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*ottla feature upgrade/)]);
 });
 
 test.each([false, true])("a follower that had forgotten an idle producer lets it commit (first batch deleted: %s)", async (isDeleted) => {

@@ -15,6 +15,9 @@ const ASK_AGAIN_MS = 1_000;
 const COMMIT_WITHIN_MS = 10_000;
 /** As `lastEnded`, this asks about a producer's latest transaction, whatever its number. */
 const ALL_EARLIER = 2 ** 31 - 1;
+const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
+const ABORT_WITHOUT_NUMBER =
+  "it gets the abort of the producer's latest, whose number is unknown until `ottla feature upgrade`; that is right unless the partition has lost records";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -83,14 +86,17 @@ export class LostMarkers {
     const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
     const asLatest = open.flatMap((transaction, at) => (isUnknown[at] === true ? { ...transaction, lastEnded: ALL_EARLIER } : []));
     const transactions = [...open, ...asLatest];
-    const { outcomes } = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
+    const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
+    const { outcomes, doubtfulProducerIds } = await findOutcomes({ ...place, transactions });
+    const report = (producerId: number, why: string): void =>
+      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset: replica.producers.openSince(producerId) }, why);
+    for (const producerId of new Set(doubtfulProducerIds)) report(producerId, ABORT_WITHOUT_NUMBER);
     const latest = new Map(asLatest.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
     return open.map(({ producerId }, at) => {
       const outcome = outcomes[at] ?? ABORTED;
       if (outcome === ONGOING || !latest.has(producerId)) return outcome;
       if (latest.get(producerId) !== ONGOING) return ABORTED;
-      const why = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
-      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset: replica.producers.openSince(producerId) }, why);
+      report(producerId, NUMBER_UNKNOWN);
       return ONGOING;
     });
   }

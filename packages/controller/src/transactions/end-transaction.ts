@@ -96,7 +96,7 @@ export function endTransactionOf(
   if (partitions.length > 0) {
     // `number` counts the transactions within one producer epoch, so it is 0 when the epoch is raised.
     const marker = o.raiseEpoch ? { producerEpoch: producerEpoch + 1, number: 0 } : { producerEpoch, number };
-    const keepsNumber = o.raiseEpoch && number > 1 && metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_FENCED_NUMBERS;
+    const keepsNumber = o.raiseEpoch && metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_FENCED_NUMBERS;
     const fencedNumber = keepsNumber ? number : undefined;
     entry.write({ case: "markers", value: { producerId, ...marker, fencedNumber, committed: o.commit, transactionalId, partitions } });
   }

@@ -26,7 +26,14 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     if (includesPartition(openIn) && !(record && isEarlier(record, open))) return ONGOING;
     return record && isCommitted(record, open) ? COMMITTED : ABORTED;
   };
-  return { outcomes: transactions.map(outcomeOf) };
+  const outcomes = transactions.map(outcomeOf);
+  const doubtful = transactions.filter(({ producerId }, at) => outcomes[at] === ONGOING && isUnnumberedAbort(markers.get(producerId)));
+  return { outcomes, doubtfulProducerIds: doubtful.map(({ producerId }) => producerId) };
+}
+
+/** Below metadata.version 15, a marker that fences its producer does not say which of the epoch's transactions it aborts. */
+function isUnnumberedAbort(marker: pb.MarkersRecord | undefined): boolean {
+  return marker?.number === 0 && !marker.committed && marker.fencedNumber === undefined;
 }
 
 /** A marker with the number 0 has raised the epoch. */

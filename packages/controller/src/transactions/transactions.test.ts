@@ -13,8 +13,8 @@ type ReplyOf<K extends Kind> = Extract<pb.CommandReply["reply"], { case: K }>["v
 class Rig {
   readonly decisions: Decisions;
 
-  constructor(config: ConstructorParameters<typeof Decisions>[0] = {}) {
-    this.decisions = new Decisions(config);
+  constructor(...options: ConstructorParameters<typeof Decisions>) {
+    this.decisions = new Decisions(...options);
     this.decisions.broker(1, 1);
     this.decisions.create({ name: "t", partitions: 3 }, { name: "u", partitions: 1 });
   }
@@ -438,6 +438,27 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     rig.ask("abortTransaction", { transactionalId: "tx" });
     rig.confirm(producer, 1);
     expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([ABORTED, committed ? COMMITTED : ABORTED, ONGOING]);
+  });
+
+  test.each([
+    { level: 14, commit: false, isDoubtful: true },
+    { level: 14, commit: true, isDoubtful: false },
+    { level: 15, commit: false, isDoubtful: false },
+  ])("is in doubt only if a pending abort lacks its number (level $level, commit: $commit)", ({ level, commit, isDoubtful }) => {
+    const rig = new Rig({}, level);
+    const producer = rig.begin();
+    const { producerId, producerEpoch } = producer;
+    rig.join(producer, 0, 1);
+    rig.end(producer, commit, true);
+    rig.confirm(producer, 1);
+    const ask = (partition: number): unknown =>
+      rig.ask("findOutcomes", {
+        topicId: rig.decisions.topicId("t"),
+        partition,
+        transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
+      });
+    expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isDoubtful ? [producerId] : [] });
+    expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [] });
   });
 
   test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {

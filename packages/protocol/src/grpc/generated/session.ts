@@ -2606,9 +2606,11 @@ export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTra
 export interface FindOutcomesReply {
   /** The outcome of each transaction in the command, in the same order: COMMITTED, ABORTED, or ONGOING while the partition has yet to learn it. */
   outcomes: TransactionState[];
+  /** The producers whose pending abort has no `fenced_number`. It may be meant for a later transaction than the one that is ONGOING here. */
+  doubtfulProducerIds: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({
-  empty: () => ({ outcomes: [] }),
+  empty: () => ({ outcomes: [], doubtfulProducerIds: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FindOutcomesReply");
@@ -2619,12 +2621,19 @@ export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<Fin
         case 10:
           r.packed(m.outcomes, "FindOutcomesReply.outcomes", (packed, item) => packed.int32(item));
           break;
+        case 16:
+          r.push(m.doubtfulProducerIds, r.uint64("FindOutcomesReply.doubtfulProducerIds"), "FindOutcomesReply.doubtfulProducerIds");
+          break;
+        case 18:
+          r.packed(m.doubtfulProducerIds, "FindOutcomesReply.doubtfulProducerIds", (packed, item) => packed.uint64(item));
+          break;
         default:
           r.skip(tag, "FindOutcomesReply");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.doubtfulProducerIds, (packed, value, item) => packed.uint64(value, item), 18, "FindOutcomesReply.doubtfulProducerIds");
     w.packed(m.outcomes, (packed, value, item) => packed.int32(value, item), 10, "FindOutcomesReply.outcomes");
   },
 });
