@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import type { Edit } from "../support/edited-source.ts";
+import { parseOptions } from "../support/parse-options.ts";
 import { wholeNumber } from "../support/whole-number.ts";
 import { bundleProgram } from "../support/bundle-program.ts";
 import { LEAKS } from "./leaks.ts";
@@ -23,13 +23,11 @@ const SHORT_STORE_WATCH: Edit = {
   broken: "MAX_WATCH_MS = 3_000",
 };
 
-const { values } = parseArgs({
-  options: {
-    minutes: { type: "string", default: "120" },
-    days: { type: "string" },
-    sabotage: { type: "string", multiple: true, default: [] },
-    judge: { type: "string" },
-  },
+const values = parseOptions(USAGE, {
+  minutes: { type: "string", default: "120" },
+  days: { type: "string" },
+  sabotage: { type: "string", multiple: true, default: [] },
+  judge: { type: "string" },
 });
 const minutes = wholeNumber("minutes", values.minutes, USAGE);
 const days = values.days === undefined ? null : wholeNumber("days", values.days, USAGE);
