@@ -155,7 +155,17 @@ test("but it is one if the controllers cannot tell it from a later transaction t
   const rig = await openRig();
   await beginTransaction(rig, 1);
   const { errors } = await elect(rig, () => ONGOING, [transactional.producerId]);
-  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*ottla feature upgrade/)]);
+  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*metadata.version/)]);
+});
+
+test("the error names the first offset, even if the transaction ends before the response arrives", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  const endMeanwhile = () => {
+    void rig.partition.requireLeader(4).endTransaction({ ...transactional, number: 1, committed: false }, 1_000, rig.host.clock.wallMs());
+    return ONGOING;
+  };
+  expect((await elect(rig, endMeanwhile, [transactional.producerId])).errors).toEqual([expect.stringContaining("at offset 0 of")]);
 });
 
 test.each([false, true])("a follower that had forgotten an idle producer lets it commit (first batch deleted: %s)", async (isDeleted) => {

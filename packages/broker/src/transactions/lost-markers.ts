@@ -17,7 +17,7 @@ const COMMIT_WITHIN_MS = 10_000;
 const ALL_EARLIER = 2 ** 31 - 1;
 const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
 const ABORT_WITHOUT_NUMBER =
-  "it gets the abort of the producer's latest, whose number is unknown until `ottla feature upgrade`; that is right unless the partition has lost records";
+  "it gets the abort of the producer's latest, whose number is unknown because metadata.version was below 15; that is right unless the partition has lost records";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -81,6 +81,8 @@ export class LostMarkers {
   async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<pb.TransactionState[]> {
     const { logger, findOutcomes } = this.#options;
     const { ONGOING, ABORTED } = pb.TransactionState;
+    // A transaction may end before the response arrives.
+    const starts = open.map(({ producerId }) => ({ producerId, firstOffset: replica.producers.openSince(producerId) }));
     // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
     // that has lost nothing can lack the number, and then its transaction is the latest. So ask about that too.
     const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
@@ -88,15 +90,14 @@ export class LostMarkers {
     const transactions = [...open, ...asLatest];
     const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
     const { outcomes, doubtfulProducerIds } = await findOutcomes({ ...place, transactions });
-    const report = (producerId: number, why: string): void =>
-      reportDoubtfulOutcome(logger, replica.name, { producerId, firstOffset: replica.producers.openSince(producerId) }, why);
-    for (const producerId of new Set(doubtfulProducerIds)) report(producerId, ABORT_WITHOUT_NUMBER);
     const latest = new Map(asLatest.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
-    return open.map(({ producerId }, at) => {
+    return starts.map((start, at) => {
+      const { producerId } = start;
+      if (doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, ABORT_WITHOUT_NUMBER);
       const outcome = outcomes[at] ?? ABORTED;
       if (outcome === ONGOING || !latest.has(producerId)) return outcome;
       if (latest.get(producerId) !== ONGOING) return ABORTED;
-      report(producerId, NUMBER_UNKNOWN);
+      reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
       return ONGOING;
     });
   }

@@ -2051,7 +2051,7 @@ export interface MarkersRecord {
   committed: boolean;
   transactionalId: string;
   partitions: TopicPartitions[];
-  /** If the end raised the epoch: the transaction's number in the old epoch. It may be absent for the first. Since metadata.version 15. */
+  /** If the end raised the epoch: the transaction's number in the old epoch. Since metadata.version 15; some builds omit a 1. */
   fencedNumber: number | undefined;
 }
 export const MarkersRecord: MessageType<MarkersRecord> = messageType<MarkersRecord>({
