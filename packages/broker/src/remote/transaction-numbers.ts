@@ -65,7 +65,9 @@ export class TransactionNumbers {
   async #search(producerId: number, producerEpoch: number): Promise<number | undefined> {
     const { log, name, producers, environment } = this.#replica;
     const logStart = Math.max(log.startOffset, this.#startOffset);
-    if (logStart === 0 || producers.endMarkerOffset({ producerId, producerEpoch, number: 0 }) >= logStart) return undefined;
+    const state = producers.get(producerId);
+    const hasMarker = state !== undefined && state.epoch >= producerEpoch && (state.ended?.offset ?? -1) >= logStart;
+    if (logStart === 0 || hasMarker) return undefined;
     if (this.#searched === undefined) {
       const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
       const { markers, unknown } = await findPreviousMarkers(this.#read, { ...this.#chain, open });

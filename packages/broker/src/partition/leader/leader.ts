@@ -257,8 +257,8 @@ export class Leader {
     // The transaction's records were rejected, and a marker would take an offset that belongs to the source (M1).
     if (isMirror(settings)) return Promise.resolve(null);
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
-    const markerOffset = producers.endMarkerOffset(marker);
-    if (markerOffset >= 0) return this.#acknowledgements.waitForResent(markerOffset + 1, -1, timeoutMs, highWatermark);
+    const endedAt = producers.endedAtOffset(marker);
+    if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }

@@ -143,12 +143,16 @@ export class ProducerStateManager {
     return this.#producers.transactions.openSince(producerId);
   }
 
-  /** The offset of the end marker of this transaction, or of a later one of the same producer; -1 if there is none. */
-  endMarkerOffset({ producerId, producerEpoch, number }: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">): number {
+  /**
+   * The offset of this transaction's end marker, or of anything later of the same producer; -1 if there is none. A broker's metadata may
+   * lag, so a marker can arrive when its producer has long continued. Writing it then would end the wrong transaction.
+   */
+  endedAtOffset({ producerId, producerEpoch, number }: Pick<pb.MarkersRecord, "producerId" | "producerEpoch" | "number">): number {
     const state = this.#producers.get(producerId);
-    // Transactions are ordered by producer epoch, then by number.
-    if (state === undefined || state.ended === null || state.epoch < producerEpoch) return -1;
-    return state.epoch > producerEpoch || state.ended.number >= number ? state.ended.offset : -1;
+    if (state === undefined || state.epoch < producerEpoch) return -1;
+    // Transactions are ordered by producer epoch, then by number. A marker with the number 0 precedes all batches of its epoch.
+    if (state.epoch === producerEpoch && (state.ended?.number ?? 0) < number) return -1;
+    return state.ended?.offset ?? state.batches[0]?.baseOffset ?? -1;
   }
 
   /** Updates the state after a batch was appended. */

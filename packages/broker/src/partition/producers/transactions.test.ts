@@ -30,3 +30,24 @@ test("records of a transaction whose end marker was lost do not become part of t
   expect(rig.partition.producers.abortedWithin(0, 4)).toMatchObject([{ producerId, firstOffset: 0, endOffset: 1 }]);
   expect(rig.partition.lastStableOffset).toBe(4);
 });
+
+test.each([
+  { producerEpoch: 1, number: 0 },
+  { producerEpoch: 1, number: 3 },
+  { producerEpoch: 2, number: 0 },
+])(
+  "a late end marker does not end a later epoch's transaction (epoch $producerEpoch, number $number)",
+  async ({ producerEpoch, number }) => {
+    for (const committed of [true, false]) {
+      const rig = await openRig();
+      const batch = batchOf(rig.host, { producerId: transactional.producerId, epoch: 2, sequence: 0, isTransactional: true });
+      await rig.run(
+        rig.partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: rig.host.clock.wallMs(), transaction: 1 }).acknowledged,
+      );
+      await endTransaction(rig, number, !committed, producerEpoch);
+      expect([rig.partition.log.endOffset, rig.partition.lastStableOffset]).toEqual([1, 0]);
+      await endTransaction(rig, 0, committed, 3);
+      expect([rig.partition.lastStableOffset, rig.partition.producers.abortedWithin(0, 2).length]).toEqual([2, committed ? 0 : 1]);
+    }
+  },
+);
