@@ -105,6 +105,14 @@ test("a body that is compressed twice may not expand without limit", async () =>
   expect(answer).toMatchObject({ status: 400, written: 0, message: expect.stringContaining("expands") });
 });
 
+test("nor may a table whose records repeat a long column name", async () => {
+  const table = (rows: number): string => `${"n".repeat(100_000)}\n${"1\n".repeat(rows)}`;
+  const check = (rows: number) => post("topics/orders/records?dry-run", table(rows), { "content-type": "text/csv" });
+  // 16 MiB and 1,100 times the body have room for 1,296 records of 100,008 bytes.
+  expect(await check(1296)).toMatchObject({ status: 200, valid: 1296 });
+  expect(await check(1297)).toMatchObject({ status: 400, valid: 1296, message: expect.stringContaining("repeats the column names") });
+});
+
 test.each<[string, string, number, (count: number) => unknown]>([
   ["repeats", "describeConfigs", limits.repeatedItems, (count) => ({ resources: times(count + 1, () => ({ type: 2, name: "orders" })) })],
   ["repeats", "admin/describeTopics", limits.repeatedItems, (count) => [times(count + 1, () => "orders")]],

@@ -7,6 +7,7 @@ import type { CostTarget } from "./target.ts";
 const CHUNK_BYTES = 64 << 10;
 /** Later records would only repeat the same work. */
 const MAX_RECORDS = 20_000;
+const MAX_TOTAL_BYTES = 256 << 20;
 
 export const jsonSeeds: readonly string[] = [
   '[1,{},[[2]],"a\\n",{"k#":{"a":null}}, -1.5e3 ]',
@@ -69,7 +70,12 @@ async function readAll(name: InputFormat["format"], input: Buffer): Promise<void
     partition: undefined,
     encoding: undefined,
     lines: LineRanges.parse("--lines", `1-${MAX_RECORDS}`),
-    guard: { maxRecordBytes: 16 << 20, admit: () => {} },
+    guard: {
+      maxRecordBytes: 16 << 20,
+      admit: (totalBytes) => {
+        if (totalBytes > MAX_TOTAL_BYTES) throw new InputError(`The input expands to more than ${MAX_TOTAL_BYTES} bytes`);
+      },
+    },
   };
   const chunks = Array.from({ length: Math.ceil(input.length / CHUNK_BYTES) }, (_, at) =>
     input.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES),

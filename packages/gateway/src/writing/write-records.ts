@@ -86,7 +86,7 @@ export async function writeRecords(
   const { encoding, isDryRun } = writeOptionsOf(query);
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
-  const format = { ...chosen, encodes: encoder !== null, guard: guardOf(request, client) };
+  const format = { ...chosen, encodes: encoder !== null, guard: guardOf(request, client, chosen) };
   const source = { name: "the request", ...(await sourceBytesOf(body, format, bodyMemory)) };
   const hints: string[] = [];
   const addHint = (text: string): void => {
@@ -149,7 +149,8 @@ export async function writeRecords(
 }
 
 /** The limits on what parsing the body may cost. Call it in the turn in which reading begins, so that it sees every byte arrive. */
-function guardOf(request: IncomingMessage, { bodyMemory, maxMessageBytes }: ConnectedClient): InputGuard {
+function guardOf(request: IncomingMessage, { bodyMemory, maxMessageBytes }: ConnectedClient, { format }: InputFormat): InputGuard {
+  const fix = format === "csv" ? "each record repeats the column names, so shorten them, or compress less" : "compress it once, with gzip";
   let receivedBytes = 0;
   request.on("data", (chunk: Buffer) => (receivedBytes += chunk.length));
   return {
@@ -158,7 +159,7 @@ function guardOf(request: IncomingMessage, { bodyMemory, maxMessageBytes }: Conn
     admit: (totalBytes, heldBytes) => {
       if (totalBytes > FREE_EXPANSION_BYTES + MAX_EXPANSION * receivedBytes)
         throw new InputError(
-          `The request expands from ${receivedBytes} to more than ${totalBytes} bytes, but may grow only ${MAX_EXPANSION} times; compress it once, with gzip`,
+          `The request expands from ${receivedBytes} to more than ${totalBytes} bytes, but may grow only ${MAX_EXPANSION} times; ${fix}`,
         );
       bodyMemory.reserve(heldBytes);
     },
