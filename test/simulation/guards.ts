@@ -56,6 +56,7 @@ const CLUSTER_GUARDS = [
   "I2",
   "I3",
   "T1",
+  "write-late-markers",
   "end-any-transaction",
   "join-any-transaction",
   "commit-offsets-without-the-lease",

@@ -268,6 +268,14 @@ export const sabotages = {
       broken: "const error = producerEpoch % 8 === 7 ? null : await this.#append(marker, topicId, partition);",
     },
   ],
+  /** A leader recognizes an outdated end marker only by a later marker, not by the batches of a later epoch. */
+  "write-late-markers": [
+    {
+      file: "packages/broker/src/partition/producers/producer-state-manager.ts",
+      intact: "return state.ended?.offset ?? state.batches[0]?.baseOffset ?? -1;",
+      broken: "return state.ended?.offset ?? -1;",
+    },
+  ],
   /** Consumers with `read_committed` are not told which transactions were aborted. */
   "forget-aborted": [
     {
@@ -397,6 +405,7 @@ export const sabotageMembers: Partial<Record<keyof typeof sabotages, number>> = 
 /** How many programs that process records exactly once are needed to notice. */
 export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>> = {
   T1: 2,
+  "write-late-markers": 2,
   "end-any-transaction": 1,
   "join-any-transaction": 1,
   "commit-offsets-without-the-lease": 1,

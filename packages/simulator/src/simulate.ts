@@ -1,6 +1,7 @@
 import { delay, memoryHost, type MemoryHost, SeededRandom } from "@ottla/host";
 import { Cluster } from "./cluster/cluster.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
+import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
 import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
@@ -125,6 +126,7 @@ class Simulation {
     ));
     const clocksAgree = scenario.faults.every(({ kind }) => kind !== "clock jump");
     const supervisor = new Supervisor(() => this.#cluster, clock, trace);
+    const lateMarkers = new LateMarkers(() => this.#cluster);
     const cluster = (this.#cluster = new Cluster({
       driver: this.#driver,
       seed: random.below(2 ** 32),
@@ -143,7 +145,10 @@ class Simulation {
         broker.inspect().shareGroups.observeLocks = ({ topicId, index, leaderEpoch }) =>
           invariants.lockObserver(`${topicId}-${index}`, leaderEpoch, () => clock.monotonicMs(), clocksAgree);
       },
-      onReplayed: (nodeId, index, term, records) => invariants.onReplayed(nodeId, index, term, records),
+      onReplayed(nodeId, index, term, records) {
+        invariants.onReplayed(nodeId, index, term, records);
+        lateMarkers.onReplayed(index, records);
+      },
       onEnded: (nodeId, error) => supervisor.nodeEnded(nodeId, error),
     }));
     for (const machine of cluster.allMachines)
