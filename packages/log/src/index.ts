@@ -1,7 +1,7 @@
 // The storage of partition logs on disk: segments, indexes, recovery and compaction.
 
 export type { CompactionResult, CompactionOptions } from "./compaction/compact.ts";
-export type { CompactableRange } from "./compaction/compactable.ts";
+export type { CompactableLimits, CompactableRange } from "./compaction/compactable.ts";
 export type { Producers as CompactionProducers } from "./compaction/compact-batch.ts";
 export { CompactionStoppedError, Pace } from "./compaction/pace.ts";
 export { LogDirectory } from "./directory/log-directory.ts";

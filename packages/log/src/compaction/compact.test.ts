@@ -73,9 +73,9 @@ test("records that may still be undecided, new ones and the active segment are l
   const keyed = await filled(100, 5);
   const { log } = keyed;
   const nowMs = keyed.rig.host.clock.wallMs();
-  expect(log.compactable({ upTo: 50, minLagMs: 0, nowMs }).until).toBeLessThanOrEqual(50);
-  expect(log.compactable({ upTo: 100, minLagMs: nowMs - 500, nowMs }).until).toBe(0);
-  expect(log.compactable({ upTo: 100, minLagMs: 0, nowMs })).toMatchObject({ from: 0, cleanBytes: 0 });
+  expect(log.compactable({ upTo: 50, minLagMs: 0, deleteRetentionMs: 0, nowMs }).until).toBeLessThanOrEqual(50);
+  expect(log.compactable({ upTo: 100, minLagMs: nowMs - 500, deleteRetentionMs: 0, nowMs }).until).toBe(0);
+  expect(log.compactable({ upTo: 100, minLagMs: 0, deleteRetentionMs: 0, nowMs })).toMatchObject({ from: 0, cleanBytes: 0 });
   await keyed.compact({ upTo: 50 });
   const records = await keyed.records();
   expect(records.filter(({ offset }) => offset >= 50)).toHaveLength(50);

@@ -17,7 +17,6 @@ import { SupersededOffsets } from "./superseded-offsets.ts";
 const SUPERSEDED_PART = 1 / 16;
 
 export interface CompactionOptions extends CompactableLimits {
-  readonly deleteRetentionMs: number;
   /**
    * The memory for the map from each key to its last offset. If the map fills up, the log is compacted only up to the offset reached by
    * then.
@@ -61,6 +60,10 @@ export class Compaction {
   #tombstonesRemovedTo = 0;
   /** The offset up to which this run compacts the log, exclusive. The first pass determines it. */
   #until = 0;
+  /** How many tombstones and transaction markers were kept because they may not be removed yet. */
+  #keptTombstones = 0;
+  /** An estimate of their space in the new segments. */
+  #tombstoneBytes = 0;
   #readBytes = 0;
   #stopped = false;
 
@@ -104,9 +107,10 @@ export class Compaction {
       codecs,
       pace,
       tryRemoveTombstone: (offset) => {
-        if (offset >= expiredBelowOffset || !this.#options.mayRemoveTombstone(offset)) return false;
-        this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
-        return true;
+        const isRemoved = offset < expiredBelowOffset && this.#options.mayRemoveTombstone(offset);
+        if (isRemoved) this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
+        else this.#keptTombstones++;
+        return isRemoved;
       },
     };
     // The second pass rewrites the segments, also those below `from`: newer records may have superseded some of theirs.
@@ -125,7 +129,7 @@ export class Compaction {
     }
     if (spaceError !== null) throw spaceError;
     const timeMs = core.resources.clock.wallMs();
-    await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, () => this.#isValid);
+    await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, this.#tombstoneBytes, () => this.#isValid);
     const formerBytes = rewritten.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     return { from, until: this.#until, readBytes: this.#readBytes, formerBytes, bytes };
   }
@@ -209,10 +213,18 @@ export class Compaction {
         const next = source.next();
         const batch = next instanceof Promise ? await next : next;
         if (batch === null) return changed;
+        const tombstonesBefore = this.#keptTombstones;
         const kept = await compactBatch(batch, rules);
         changed ||= kept !== batch.bytes;
         if (kept === null) await output.omitBatch(batch.header);
-        else await output.add(kept, kept === batch.bytes ? batch.header : readBatchHeader(kept));
+        else {
+          const header = kept === batch.bytes ? batch.header : readBatchHeader(kept);
+          const bytesBefore = output.sizeBytes;
+          await output.add(kept, header);
+          // The growth includes an empty batch before this one, which goes with it. All records of a batch are taken to be equally large.
+          const tombstones = this.#keptTombstones - tombstonesBefore;
+          if (tombstones > 0) this.#tombstoneBytes += Math.ceil(((output.sizeBytes - bytesBefore) * tombstones) / header.recordCount);
+        }
         if (source.position - pacedPosition < PACE_EVERY_BYTES) continue;
         if (this.#core.closed || this.#core.failure !== null || !this.#isValid) throw new CompactionStoppedError();
         if (output.sizeBytes > spareBytes) throw new LackOfSpaceError(this.#core, spareBytes);

@@ -1,7 +1,7 @@
 import type { LogCore } from "../log/core.ts";
 import { newestMs } from "../log/maintenance.ts";
 import type { Segment } from "../segment/segment.ts";
-import { compactedTo } from "./compaction-state.ts";
+import { compactedTo, expiredTombstoneBytes } from "./compaction-state.ts";
 
 /** The part of a log that can be compacted now. */
 export interface CompactableRange {
@@ -10,6 +10,10 @@ export interface CompactableRange {
   /** Exclusive; not above `from` if there is nothing to do. */
   readonly until: number;
   readonly cleanBytes: number;
+  /**
+   * Includes expired tombstones and transaction markers. If they counted as clean, each compaction would wait for more of them than the
+   * one before, and the log would grow under a steady load.
+   */
   readonly dirtyBytes: number;
   /** The wall-clock time of the first append to the dirty part; Infinity if there is none. */
   readonly oldestMs: number;
@@ -20,6 +24,7 @@ export interface CompactableLimits {
   readonly upTo: number;
   /** Segments with records younger than this are not compacted. */
   readonly minLagMs: number;
+  readonly deleteRetentionMs: number;
   readonly nowMs: number;
 }
 
@@ -29,11 +34,14 @@ export function findCompactableRange(core: LogCore, limits: CompactableLimits): 
   const closed = closedSegments(core, limits);
   const dirty = closed.filter(({ endOffset }) => endOffset > from);
   const sum = (segments: readonly Segment[]): number => segments.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0);
+  const compactedBytes = sum(closed) - sum(dirty);
+  // Retention or a truncation may have removed some of them since they were counted.
+  const expiredBytes = Math.min(compactedBytes, expiredTombstoneBytes(core.compaction, limits.nowMs, limits.deleteRetentionMs));
   return {
     from: Math.max(from, core.startOffset),
     until: closed.at(-1)?.endOffset ?? 0,
-    cleanBytes: sum(closed) - sum(dirty),
-    dirtyBytes: sum(dirty),
+    cleanBytes: compactedBytes - expiredBytes,
+    dirtyBytes: sum(dirty) + expiredBytes,
     oldestMs: dirty[0]?.createdMs ?? Infinity,
   };
 }

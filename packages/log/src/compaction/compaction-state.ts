@@ -11,6 +11,8 @@ export interface CompactionState {
   readonly cleanings: readonly Cleaning[];
   /** Below this offset tombstones and transaction markers may be missing. */
   readonly tombstonesRemovedTo: number;
+  /** An estimate of the space that the last compaction left to tombstones and transaction markers, which their expiry will free. */
+  readonly tombstoneBytes: number;
   /** Below this offset a batch may have fewer records than offsets, because compaction has removed some. */
   readonly sparseTo: number;
   /**
@@ -20,7 +22,7 @@ export interface CompactionState {
   readonly swap: { readonly base: number; readonly endOffset: number } | null;
 }
 
-export const neverCompacted: CompactionState = { cleanings: [], tombstonesRemovedTo: 0, sparseTo: 0, swap: null };
+export const neverCompacted: CompactionState = { cleanings: [], tombstonesRemovedTo: 0, tombstoneBytes: 0, sparseTo: 0, swap: null };
 
 /** The maximum length of {@link CompactionState.cleanings}. */
 const MAX_CLEANINGS = 32;
@@ -45,6 +47,11 @@ export function withCleaning(state: CompactionState, cleaning: Cleaning): Compac
 /** The offset below which tombstones may be removed: those that were compacted for the first time at least `retentionMs` ago. */
 export function tombstoneExpiryOffset({ cleanings }: CompactionState, nowMs: number, retentionMs: number): number {
   return cleanings.findLast(({ timeMs }) => timeMs + retentionMs <= nowMs)?.offset ?? 0;
+}
+
+/** The space of tombstones and transaction markers, once a compaction may remove all of them; 0 until then. */
+export function expiredTombstoneBytes(state: CompactionState, nowMs: number, retentionMs: number): number {
+  return tombstoneExpiryOffset(state, nowMs, retentionMs) === compactedTo(state) ? state.tombstoneBytes : 0;
 }
 
 /** The state after the log was truncated at `endOffset`. The records that are appended there next were never compacted. */

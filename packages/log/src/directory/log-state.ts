@@ -56,7 +56,9 @@ export function encodeState(name: string, state: LogState): Uint8Array {
   fields.u8(state.relaxedDurability ? 1 : 0);
   // The rest is optional, and a record ends with the last part that it needs.
   if (state.compaction !== neverCompacted || state.journalId !== 0) encodeCompaction(fields, state.compaction);
-  if (state.journalId !== 0) fields.i64(state.journalId);
+  const { tombstoneBytes } = state.compaction;
+  if (state.journalId !== 0 || tombstoneBytes !== 0) fields.i64(state.journalId);
+  if (tombstoneBytes !== 0) fields.i64(tombstoneBytes);
   return fields.toBytes();
 }
 
@@ -76,7 +78,7 @@ function decodeCompaction(fields: FieldReader): CompactionState {
   const sparseTo = fields.i64();
   const swap = { base: fields.i64(), endOffset: fields.i64() };
   const cleanings = Array.from({ length: fields.count(CLEANING_BYTES) }, () => ({ offset: fields.i64(), timeMs: fields.i64() }));
-  return { cleanings, tombstonesRemovedTo, sparseTo, swap: swap.base < 0 ? null : swap };
+  return { cleanings, tombstonesRemovedTo, tombstoneBytes: 0, sparseTo, swap: swap.base < 0 ? null : swap };
 }
 
 export function encodeRemoved(name: string): Uint8Array {
@@ -112,8 +114,9 @@ export function decodeState(record: Uint8Array): { name: string; state: LogState
     status: damageStatusOf(fields.u8()),
   }));
   const relaxedDurability = fields.u8() === 1;
-  const compaction = fields.left > 0 ? decodeCompaction(fields) : neverCompacted;
+  let compaction = fields.left > 0 ? decodeCompaction(fields) : neverCompacted;
   const journalId = fields.left > 0 ? fields.i64() : 0;
+  if (fields.left > 0) compaction = { ...compaction, tombstoneBytes: fields.i64() };
   return { name, state: { startOffset, recoveryPoint: point, epochs, segments, damage, relaxedDurability, compaction, journalId } };
 }
 

@@ -121,7 +121,7 @@ export const logSettings = {
     default: 0.5,
     min: 0,
     max: 1,
-    doc: "The fraction of a log, from 0 to 1, that must have been written since its last compaction before it is compacted again. A low value saves space but costs more I/O.",
+    doc: "The fraction of a log, from 0 to 1, that must have been written since its last compaction before it is compacted again. Expired tombstones count toward it. A low value saves space but costs more I/O.",
   }),
   logCleanerMinCompactionLagMs: long({
     default: 0,

@@ -47,10 +47,10 @@ test("a topic with cleanup.policy=compact is compacted, and Kafka's clients get 
 });
 
 /** Produces a transaction of one record, and ends it. */
-async function transact(rig: Rig, number: number, key: string, committed: boolean): Promise<void> {
+async function transact(rig: Rig, number: number, key: string, committed: boolean, valueBytes = 60): Promise<void> {
   const { partition, host } = rig;
   const nowMs = host.clock.wallMs();
-  const batch = encodeBatchSync([{ key: text(key), value: text(`${number}`.padEnd(60, ".")), timestamp: nowMs }], {
+  const batch = encodeBatchSync([{ key: text(key), value: text(`${number}`.padEnd(valueBytes, ".")), timestamp: nowMs }], {
     ...transactional,
     baseSequence: number - 1,
     isTransactional: true,
@@ -123,4 +123,50 @@ test("when a topic is no longer compacted, a running compaction stops and the ol
   partition.configure("orders", { ...partition.settings, cleanupPolicy: ["delete"] }, partition.metrics);
   expect(await rig.run(running)).toBe("CompactionStoppedError");
   expect(await plainKeys(rig)).toHaveLength(100);
+});
+
+const LIVE_BYTES = 10_000;
+
+function put({ partition, host }: Rig, key: string, value: string | null): void {
+  const nowMs = host.clock.wallMs();
+  const batch = encodeBatchSync([{ key: text(key), value: value === null ? null : text(value), timestamp: nowMs }]);
+  partition.produce(batch, { acks: 1, timeoutMs: 1_000, nowMs });
+}
+
+test.each([
+  ["tombstones", async (rig: Rig, number: number) => put(rig, `gone-${number}`, null)],
+  ["end markers", (rig: Rig, number: number) => transact(rig, number, "k", true, 1)],
+])("a steady flow of %s does not make a compacted log grow, even across restarts", async (_, write) => {
+  let rig = await openRig(undefined, { overrides: compacted });
+  for (let key = 0; key < 10; key++) put(rig, `live-${key}`, ".".repeat(LIVE_BYTES / 10));
+  let largestBytes = 0;
+  for (let number = 1; number <= 1_000; number++) {
+    await write(rig, number);
+    await rig.run(rig.partition.log.flush());
+    await rig.host.clock.advance(200);
+    largestBytes = Math.max(largestBytes, rig.partition.log.sizeBytes);
+    if (rig.partition.dirtyRatio(rig.host.clock.wallMs()) === null) continue;
+    await compact(rig);
+    await rig.close();
+    rig.host.crash({ keep: "all" });
+    rig = await openRig(rig.host.restart(), { overrides: compacted });
+  }
+  expect(largestBytes).toBeLessThan(4 * LIVE_BYTES);
+});
+
+test("tombstones do not cause a compaction before they expire", async () => {
+  const rig = await openRig(undefined, { overrides: { ...compacted, "delete.retention.ms": "60000" } });
+  const deleteKeys = async (from: number, until: number): Promise<void> => {
+    for (let key = from; key < until; key++) put(rig, `gone-${key}`, null);
+    await rig.run(rig.partition.log.flush());
+    await rig.host.clock.advance(200);
+  };
+  await deleteKeys(0, 200);
+  await compact(rig);
+  await deleteKeys(200, 240);
+  expect(rig.partition.dirtyRatio(rig.host.clock.wallMs())).toBeNull();
+  await rig.host.clock.advance(60_000);
+  expect(rig.partition.dirtyRatio(rig.host.clock.wallMs())).toBe(1);
+  await compact(rig);
+  expect(await plainKeys(rig)).not.toContain("gone-0");
 });

@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/host";
-import type { CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
+import type { CompactableLimits, CompactionResult, CompactionOptions, CompactionProducers } from "@ottla/log";
 import type { TopicSettings } from "@ottla/settings";
 import type { Leader } from "../leader/leader.ts";
 import type { Replica } from "../replica.ts";
@@ -12,7 +12,8 @@ export function isCompacted({ cleanupPolicy }: Pick<TopicSettings, "cleanupPolic
 /**
  * Whether the log needs compaction, by Kafka's rules: its dirty ratio has reached min.cleanable.dirty.ratio, or a record has waited for
  * longer than max.compaction.lag.ms.
- * @returns the dirty ratio, which is the part of the log that was not compacted yet, from 0 to 1; null if the log needs no compaction
+ * @returns the dirty ratio, which is the part of the log that was not compacted yet or has expired, from 0 to 1; null if the log needs
+ *   no compaction
  */
 export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: number): number | null {
   const { minCleanableDirtyRatio, maxCompactionLagMs } = replica.settings;
@@ -23,10 +24,10 @@ export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: numbe
 }
 
 /** Compaction stops at the last stable offset, and spares records that are younger than min.compaction.lag.ms. */
-function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number): Pick<CompactionOptions, "upTo" | "minLagMs" | "nowMs"> {
+function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number): CompactableLimits {
   const { producers, highWatermark, settings, environment } = replica;
   const upTo = Math.min(producers.stableOffset(highWatermark), environment.backup?.compactableTo(replica, leader) ?? Infinity);
-  return { upTo, minLagMs: settings.minCompactionLagMs, nowMs };
+  return { upTo, minLagMs: settings.minCompactionLagMs, deleteRetentionMs: settings.deleteRetentionMs, nowMs };
 }
 
 /** The memory and I/O rate that a compaction may use, and the codecs for reading compressed batches. */
@@ -45,7 +46,7 @@ export function compactLog(
   nowMs: number,
   resources: CompactionResources,
 ): Promise<CompactionResult | null> {
-  const { log, producers, settings } = replica;
+  const { log, producers } = replica;
   const producerFacts: CompactionProducers = {
     isAborted: (header) => producers.isAborted(header),
     // A producer's last batch is kept, even if it is emptied, because replicas learn the producer's sequence number from it.
@@ -54,7 +55,6 @@ export function compactLog(
   return log.compact({
     ...compactionLimits(replica, leader(), nowMs),
     ...resources,
-    deleteRetentionMs: settings.deleteRetentionMs,
     producers: producerFacts,
     // A tombstone may be removed only after every connected follower has it: a follower may still have the record that the tombstone
     // deletes.
