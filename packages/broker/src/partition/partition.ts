@@ -100,7 +100,10 @@ export class Partition {
   }
 
   /** A read-only view of the producers' state. Only the leader and follower roles change the state. */
-  get producers(): Pick<ProducerStateManager, "entries" | "beginsTransaction" | "abortedWithin" | "isAborted" | "openSince"> {
+  get producers(): Pick<
+    ProducerStateManager,
+    "entries" | "get" | "endedAtOffset" | "beginsTransaction" | "abortedWithin" | "isAborted" | "openSince"
+  > {
     return this.#replica.producers;
   }
 

@@ -67,6 +67,11 @@ async function abort(
     // The controllers do not know this transaction, so only this partition needs an end marker.
     const partitions = [{ topicId: uuidToBytes(topicId), partitions: [index] }];
     const marker = { ...producer, number: producer.number + 1, committed: false, transactionalId: "", partitions };
+    // The leader would skip the marker of a transaction that has ended, and the open one would still hang.
+    if (partition.producers.endedAtOffset(marker) >= 0) {
+      const isSameEpoch = partition.producers.get(producer.producerId)?.epoch === producer.producerEpoch;
+      return isSameEpoch ? "TRANSACTION_COORDINATOR_FENCED" : "INVALID_PRODUCER_EPOCH";
+    }
     const error = await leader.endTransaction(marker, MARKER_TIMEOUT_MS, components.clock.wallMs());
     return error === null ? "NONE" : error.error;
   } catch (cause) {
