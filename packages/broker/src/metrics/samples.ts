@@ -82,7 +82,7 @@ function compactionSamples({ compactions, readBytes, freedBytes, maxDirtyRatio }
   return [
     gauge(
       "kafka_log_logcleanermanager_max_dirty_percent",
-      "Largest dirty (not yet compacted) part of a log that needs compaction, in percent",
+      "Largest dirty (not yet compacted, or expired) part of a log that needs compaction, in percent",
       100 * maxDirtyRatio,
     ),
     counter("ottla_broker_compactions_total", "Compactions of logs", compactions),

@@ -173,3 +173,22 @@ test("a compaction leaves appends the space that they need, and begins with segm
   expect(log.sizeBytes).toBeLessThan(32 * MiB);
   await keyed.check();
 });
+
+test("expired tombstones count as dirty, after a restart too, unless they have been held back", async () => {
+  const keyed = new KeyedLog();
+  await keyed.open();
+  let keys = 0;
+  const deleteKeys = async (): Promise<void> => {
+    for (let count = 0; count < 30; count++) await keyed.append([[`k${keys++}`, null]]);
+    await keyed.flush();
+  };
+  const cleanBytes = (deleteRetentionMs: number): number =>
+    keyed.log.compactable({ upTo: keys, minLagMs: 0, deleteRetentionMs, nowMs: keyed.rig.host.clock.wallMs() }).cleanBytes;
+  await deleteKeys();
+  const first = await keyed.compact();
+  await keyed.stop();
+  expect([cleanBytes(60_000), cleanBytes(0)]).toEqual([first?.bytes, 0]);
+  await deleteKeys();
+  await keyed.compact({ deleteRetentionMs: 0, mayRemoveTombstone: () => false });
+  expect(cleanBytes(0)).toBe(first?.bytes);
+});

@@ -60,7 +60,10 @@ export class Compaction {
   #tombstonesRemovedTo = 0;
   /** The offset up to which this run compacts the log, exclusive. The first pass determines it. */
   #until = 0;
-  /** How many tombstones and transaction markers were kept because they may not be removed yet. */
+  /**
+   * How many tombstones and transaction markers were kept because they have not expired. Those that wait for a follower do not count:
+   * while it is stuck, they would cause one useless compaction after another.
+   */
   #keptTombstones = 0;
   /** An estimate of their space in the new segments. */
   #tombstoneBytes = 0;
@@ -107,10 +110,10 @@ export class Compaction {
       codecs,
       pace,
       tryRemoveTombstone: (offset) => {
-        const isRemoved = offset < expiredBelowOffset && this.#options.mayRemoveTombstone(offset);
-        if (isRemoved) this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
-        else this.#keptTombstones++;
-        return isRemoved;
+        if (offset >= expiredBelowOffset) this.#keptTombstones++;
+        if (offset >= expiredBelowOffset || !this.#options.mayRemoveTombstone(offset)) return false;
+        this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
+        return true;
       },
     };
     // The second pass rewrites the segments, also those below `from`: newer records may have superseded some of theirs.
@@ -246,6 +249,8 @@ export class Compaction {
       () => ({
         ...core.compaction,
         tombstonesRemovedTo: Math.max(core.compaction.tombstonesRemovedTo, this.#tombstonesRemovedTo),
+        // Unknown until this compaction has finished, which it may never do.
+        tombstoneBytes: 0,
         // `sparseTo` is the offset below which a batch may have fewer records than offsets. That now includes the batches of the new
         // segment.
         sparseTo: Math.max(core.compaction.sparseTo, segment.endOffset),
