@@ -47,10 +47,16 @@ export async function runIdle(command: string, { folder, logPath, timeoutMs, sig
   });
   signal?.addEventListener("abort", stop);
   if (signal?.aborted === true) stop();
+  const [busyBeforeMs, startedMs] = [busyMs(), performance.now()];
   await once(child, "exit");
   clearInterval(timeout);
   signal?.removeEventListener("abort", stop);
   signalGroup(group, "SIGKILL");
+  if (child.exitCode !== 0) {
+    // A starved run of real processes misses its own deadlines, which looks like a fault.
+    const percent = Math.round((100 * (busyMs() - busyBeforeMs)) / (cpus().length * (performance.now() - startedMs)));
+    appendFileSync(logPath, `\nOther work used ${percent}% of the processor time during this run\n`);
+  }
   const isStopped = signal?.aborted === true && child.exitCode !== 1;
   return { end: child.exitCode === 0 ? "passed" : isStopped ? "stopped" : "failed", output: readFileSync(logPath, "utf8") };
 }
