@@ -105,12 +105,34 @@ test("a body that is compressed twice may not expand without limit", async () =>
   expect(answer).toMatchObject({ status: 400, written: 0, message: expect.stringContaining("expands") });
 });
 
-test("nor may a table whose records repeat a long column name", async () => {
-  const table = (rows: number): string => `${"n".repeat(100_000)}\n${"1\n".repeat(rows)}`;
-  const check = (rows: number) => post("topics/orders/records?dry-run", table(rows), { "content-type": "text/csv" });
-  // 16 MiB and 1,100 times the body have room for 1,296 records of 100,008 bytes.
-  expect(await check(1296)).toMatchObject({ status: 200, valid: 1296 });
-  expect(await check(1297)).toMatchObject({ status: 400, valid: 1296, message: expect.stringContaining("repeats the column names") });
+// The records may have 16 MiB and 1,200 times the size of these uncompressed bodies.
+test.each([
+  ["a column name", "", "text/csv", `${"n".repeat(10_000)}\n`, 3782],
+  ["a column name that is not ASCII", "", "text/csv", `${"名".repeat(10_000)}\n`, 1911],
+  ["a header", `&header=h=${"v".repeat(9_997)}`, "text/plain", "", 2207],
+])("nor may records that repeat %s", async (_, query, type, head, most) => {
+  const check = (rows: number) => post(`topics/orders/records?dry-run${query}`, head + "1\n".repeat(rows), { "content-type": type });
+  expect(await check(most)).toMatchObject({ status: 200, valid: most });
+  expect(await check(most + 1)).toMatchObject({ status: 400, valid: most, message: expect.stringContaining("each record repeats") });
+});
+
+test("nor may records that a schema fills with a long default", async () => {
+  const schema = { type: "record", name: "Padded", fields: [{ name: "pad", type: "string", default: "x".repeat(100_000) }] };
+  await ottla.admin().createTopic({ name: "padded" });
+  const registered = await fetch(`${node.schemaRegistry}/subjects/padded-value/versions`, {
+    method: "POST",
+    headers: { ...as("admin"), "content-type": "application/json" },
+    body: JSON.stringify({ schema: JSON.stringify(schema) }),
+  });
+  expect(registered.status).toBe(200);
+  const answer = await post("topics/padded/records?dry-run&encode&format=json-values", "{}\n".repeat(300));
+  expect(answer).toMatchObject({ status: 400, message: expect.stringContaining("each record repeats") });
+});
+
+test("a table of zeros with ordinary column names may be compressed", async () => {
+  const table = `${times(300, (at) => `product_category_name_is_item_${at}`).join()}\n${`${times(300, () => 0).join()}\n`.repeat(4000)}`;
+  const answer = await post("topics/orders/records?dry-run", gzipSync(table), { "content-type": "text/csv", "content-encoding": "gzip" });
+  expect(answer).toMatchObject({ status: 200, valid: 4000 });
 });
 
 test.each<[string, string, number, (count: number) => unknown]>([

@@ -35,6 +35,8 @@ export const limits = {
   jsonDepth: 1000,
   /** The columns of a CSV row. A spreadsheet has at most 16,384, and a record of 1 MiB holds about this many. */
   csvColumns: 100_000,
+  /** The characters of a column's name. V8 hashes strings beyond 16,383 by their length alone, so looking them up takes quadratic time. */
+  csvColumnNameLength: 10_000,
   /** The conditions in all `where` parameters of one request. */
   whereConditions: 100,
   /** The levels of a member in a condition, and how deeply parentheses may be nested. Each level scans a record's JSON again. */

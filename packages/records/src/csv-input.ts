@@ -125,6 +125,11 @@ function rowParser(
   const skipHeader = advice`leave out the header with ${option("lines", `${headerLine + 1}-`)}`;
   if (header.length > limits.csvColumns) throw tooManyColumnsError(option("columns"));
   const columns = header.map((name) => name.trim());
+  const tooLong = columns.findIndex(({ length }) => length > limits.csvColumnNameLength);
+  if (tooLong >= 0)
+    throw new InputError(
+      advice`${nameOf(source)} has a name of ${columns[tooLong]?.length ?? 0} characters for column ${tooLong + 1}, but at most ${limits.csvColumnNameLength} are allowed; shorten it, or name all columns with ${option("columns")} and ${skipHeader}`,
+    );
   const named = columns.filter((column) => column !== "");
   // Three or more columns with at most one name are not a header, but the title above a table: spreadsheets pad a title with empty cells.
   if (columns.length > 2 && named.length < 2)

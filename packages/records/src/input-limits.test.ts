@@ -20,6 +20,7 @@ test.each<[string, InputFormat, number, (count: number) => string]>([
   ["nested objects", json, limits.jsonDepth, (count) => `${'{"a":'.repeat(count)}1${"}".repeat(count)}`],
   ["nested lists", json, limits.jsonDepth, (count) => "[".repeat(count) + "]".repeat(count)],
   ["columns", csv, limits.csvColumns, (count) => `${times(count, (at) => `c${at}`)}\n${times(count, () => "1")}\n`],
+  ["characters of a column name", csv, 10_000, (count) => `${"n".repeat(count)}\n1\n`],
   ["bytes of a line", guarded(plain), 1000, (count) => "x".repeat(count)],
   ["bytes of an item of a list", guarded(json), 1000, (count) => `["${"x".repeat(count - 2)}"]`],
   ["bytes of a row", guarded(csv), 1000, (count) => `a\n${"x".repeat(count)}\n`],

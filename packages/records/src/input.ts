@@ -36,8 +36,8 @@ export interface InputFormat {
 export interface InputGuard {
   /** The longest text of one record. */
   readonly maxRecordBytes: number;
-  /** Called before each piece of decompressed text is parsed, and with each record of a table. Throws to reject the input.
-   * @param totalBytes the length of the text so far, or of those records
+  /** Called before each piece of decompressed text is parsed. Throws to reject the input.
+   * @param totalBytes the length of the text so far
    * @param heldBytes about how much memory the record or list takes whose end has not been found */
   admit(totalBytes: number, heldBytes: number): void;
 }
@@ -128,7 +128,6 @@ export async function* inputRecords(
       if (format.lines.isPast(line)) break reading;
       const parsed = format.lines.has(line) ? entry.parse() : null;
       if (parsed === null) continue;
-      meter.countValue(parsed.value);
       const input = { line, sharesLine: entry.sharesLine === true, record: toOutgoingRecord(parsed, format, source, entry) };
       if (format.encodes !== true) yield input;
       else

@@ -13,7 +13,6 @@ export class Meter extends Pacer {
   readonly #countsCells: boolean;
   /** The length of the text since the last entry. */
   #heldBytes = 0;
-  #valueBytes = 0;
 
   constructor({ guard, format }: InputFormat) {
     super();
@@ -42,12 +41,5 @@ export class Meter extends Pacer {
   countEntry(): boolean {
     this.#heldBytes = 0;
     return this.isDue;
-  }
-
-  /** Called with the value of each record. That of a CSV row repeats the column names, so it can be far longer than its text. */
-  countValue(value: string | Uint8Array | null): void {
-    if (!this.#countsCells) return;
-    this.#valueBytes += value?.length ?? 0;
-    this.#guard?.admit(this.#valueBytes, 0);
   }
 }

@@ -7,6 +7,7 @@ import type { CostTarget } from "./target.ts";
 const CHUNK_BYTES = 64 << 10;
 /** Later records would only repeat the same work. */
 const MAX_RECORDS = 20_000;
+/** Each record of a table repeats the column names. The gateway limits their total size, and is not part of this target. */
 const MAX_TOTAL_BYTES = 256 << 20;
 
 export const jsonSeeds: readonly string[] = [
@@ -70,18 +71,16 @@ async function readAll(name: InputFormat["format"], input: Buffer): Promise<void
     partition: undefined,
     encoding: undefined,
     lines: LineRanges.parse("--lines", `1-${MAX_RECORDS}`),
-    guard: {
-      maxRecordBytes: 16 << 20,
-      admit: (totalBytes) => {
-        if (totalBytes > MAX_TOTAL_BYTES) throw new InputError(`The input expands to more than ${MAX_TOTAL_BYTES} bytes`);
-      },
-    },
+    guard: { maxRecordBytes: 16 << 20, admit: () => {} },
   };
   const chunks = Array.from({ length: Math.ceil(input.length / CHUNK_BYTES) }, (_, at) =>
     input.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES),
   );
   const source = { name: "input", bytes: Readable.from(chunks) };
+  let totalBytes = 0;
   // The producer would encode each value, which joins the pieces of a string.
-  for await (const { record } of inputRecords([source], format, new AbortController().signal, () => {}))
-    Buffer.byteLength(record.value ?? "");
+  for await (const { record } of inputRecords([source], format, new AbortController().signal, () => {})) {
+    totalBytes += Buffer.byteLength(record.value ?? "");
+    if (totalBytes > MAX_TOTAL_BYTES) return;
+  }
 }

@@ -5,6 +5,7 @@ import { deserialize, serialize } from "node:v8";
 import type { OutgoingRecord } from "@ottla/client";
 import type { Session } from "@ottla/host";
 import type { InputRecord, RecordEncoder } from "@ottla/records";
+import { sizeOf } from "./record-size.ts";
 
 const RECORDS_PER_FRAME = 500;
 /** In either direction: the defaults of a schema can make a small record large. */
@@ -85,9 +86,4 @@ async function* inBatches(inputs: AsyncIterable<InputRecord>): AsyncGenerator<In
     // Not awaited: it waits for the record that has been asked for, which may never come.
     void iterator.return?.().catch(failed);
   }
-}
-
-function sizeOf({ key, value, headers }: OutgoingRecord): number {
-  const pairs = (headers ?? []) as readonly (readonly [string, string | Uint8Array | null])[];
-  return pairs.reduce((sum, [name, content]) => sum + 1 + name.length + (content?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
 }

@@ -6,7 +6,6 @@ import {
   InFlight,
   InputError,
   type InputFormat,
-  type InputGuard,
   inputRecords,
   JsonSyntaxError,
   type SourceBytes,
@@ -17,18 +16,13 @@ import type { BodyMemory } from "../http/body-budget.ts";
 import type { ConnectedClient } from "../callers.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
 import { type Failure, failureOf, urlWording } from "../http/reply.ts";
+import { ExpansionGuard } from "./expansion-guard.ts";
 import { formatOf, writeOptionsOf } from "./write-format.ts";
 
 /** The largest CSV table that is buffered whole to detect its numeric columns. */
 const MAX_WHOLE_BYTES = 16 << 20;
 /** A buffered table is parsed in pieces of this size, between which other requests can run. */
 const PIECE_BYTES = 64 << 10;
-/**
- * A body may expand to this size, plus MAX_EXPANSION times its own. One pass of gzip never expands that much; Brotli, and gzip within gzip,
- * can.
- */
-const FREE_EXPANSION_BYTES = 16 << 20;
-const MAX_EXPANSION = 1100;
 /** The maximum number of hints about the input in one response. */
 const MAX_HINTS = 10;
 
@@ -86,7 +80,8 @@ export async function writeRecords(
   const { encoding, isDryRun } = writeOptionsOf(query);
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
-  const format = { ...chosen, encodes: encoder !== null, guard: guardOf(request, client, chosen) };
+  const guard = new ExpansionGuard(request, client);
+  const format = { ...chosen, encodes: encoder !== null, guard };
   const source = { name: "the request", ...(await sourceBytesOf(body, format, bodyMemory)) };
   const hints: string[] = [];
   const addHint = (text: string): void => {
@@ -102,8 +97,10 @@ export async function writeRecords(
   let valid = 0;
   try {
     const inputs = inputRecords([source], format, AbortSignal.any([signal, failed.signal]), addHint, urlWording);
-    for await (const input of encoder?.encodeAll(inputs) ?? inputs) {
+    const countRecord = guard.recordCounter();
+    for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
       const { line, record } = input;
+      countRecord(record);
       valid++;
       if (isDryRun) continue;
       await inFlight.waitForRoom(bodyMemory.requests);
@@ -146,24 +143,6 @@ export async function writeRecords(
     // leaves single quotes in the body. Otherwise curl may have joined lines.
     return `. ${reason.kind === "quoting" ? QUOTE_JSON_ADVICE : SEND_FILE_ADVICE}`;
   }
-}
-
-/** The limits on what parsing the body may cost. Call it in the turn in which reading begins, so that it sees every byte arrive. */
-function guardOf(request: IncomingMessage, { bodyMemory, maxMessageBytes }: ConnectedClient, { format }: InputFormat): InputGuard {
-  const fix = format === "csv" ? "each record repeats the column names, so shorten them, or compress less" : "compress it once, with gzip";
-  let receivedBytes = 0;
-  request.on("data", (chunk: Buffer) => (receivedBytes += chunk.length));
-  return {
-    // Escapes, base64 and indentation make the text of a record longer than the record.
-    maxRecordBytes: 2 * maxMessageBytes,
-    admit: (totalBytes, heldBytes) => {
-      if (totalBytes > FREE_EXPANSION_BYTES + MAX_EXPANSION * receivedBytes)
-        throw new InputError(
-          `The request expands from ${receivedBytes} to more than ${totalBytes} bytes, but may grow only ${MAX_EXPANSION} times; ${fix}`,
-        );
-      bodyMemory.reserve(heldBytes);
-    },
-  };
 }
 
 /** Buffers the body if it has to be read twice. */
