@@ -132,7 +132,7 @@ export class Compaction {
     }
     if (spaceError !== null) throw spaceError;
     const timeMs = core.resources.clock.wallMs();
-    await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, this.#tombstoneBytes, () => this.#isValid);
+    await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, deleteRetentionMs, this.#tombstoneBytes, () => this.#isValid);
     const formerBytes = rewritten.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     return { from, until: this.#until, readBytes: this.#readBytes, formerBytes, bytes };
   }

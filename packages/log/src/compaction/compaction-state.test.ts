@@ -8,14 +8,14 @@ test("a tombstone expires when the first cleaning that covered it is long enough
     [25, 2_000],
     [40, 3_000],
   ] as const)
-    state = withCleaning(state, { offset, timeMs });
+    state = withCleaning(state, { offset, timeMs }, Infinity);
   expect(compactedTo(state)).toBe(40);
   expect([900, 1_500, 2_600, 9_000].map((nowMs) => tombstoneExpiryOffset(state, nowMs, 500))).toEqual([0, 10, 25, 40]);
 });
 
 test("the list of cleanings stays short, and no tombstone expires too early for it", () => {
   let state = neverCompacted;
-  for (let n = 1; n <= 500; n++) state = withCleaning(state, { offset: 10 * n, timeMs: 1_000 * n });
+  for (let n = 1; n <= 500; n++) state = withCleaning(state, { offset: 10 * n, timeMs: 1_000 * n }, Infinity);
   expect(state.cleanings).toHaveLength(32);
   expect(compactedTo(state)).toBe(5_000);
   for (let nowMs = 0; nowMs < 600_000; nowMs += 777) {
@@ -25,11 +25,23 @@ test("the list of cleanings stays short, and no tombstone expires too early for 
   expect(tombstoneExpiryOffset(state, 550_000, 50_000)).toBe(5_000);
 });
 
+test("tombstones of an old log expire as promptly as those of a new one", () => {
+  const retentionMs = 100_000;
+  let state = neverCompacted;
+  for (let n = 1; n <= 5_000; n++) {
+    state = withCleaning(state, { offset: n, timeMs: 1_000 * n }, retentionMs);
+    const expired = tombstoneExpiryOffset(state, 1_000 * n, retentionMs);
+    expect(expired).toBeLessThanOrEqual(Math.max(0, n - 100));
+    expect(expired).toBeGreaterThanOrEqual(n - 110);
+  }
+});
+
 test("a truncated log forgets what was done behind its new end", () => {
-  const state = withCleaning(withCleaning({ ...neverCompacted, tombstonesRemovedTo: 9, sparseTo: 30 }, { offset: 10, timeMs: 1 }), {
-    offset: 30,
-    timeMs: 2,
-  });
+  const state = withCleaning(
+    withCleaning({ ...neverCompacted, tombstonesRemovedTo: 9, sparseTo: 30 }, { offset: 10, timeMs: 1 }, Infinity),
+    { offset: 30, timeMs: 2 },
+    Infinity,
+  );
   expect(truncateCompactionState(state, 30)).toBe(state);
   expect(truncateCompactionState(state, 20)).toMatchObject({
     cleanings: [

@@ -32,13 +32,16 @@ export function compactedTo({ cleanings }: CompactionState): number {
   return cleanings.at(-1)?.offset ?? 0;
 }
 
-/** Adds a cleaning. When there are too many, the two that are closest in time are merged, which keeps some tombstones a little longer. */
-export function withCleaning(state: CompactionState, cleaning: Cleaning): CompactionState {
-  const cleanings = [...state.cleanings.filter(({ offset }) => offset < cleaning.offset), cleaning];
+/** Adds a cleaning. When there are too many, the one that leaves the shortest gap is dropped, which keeps its tombstones a little longer. */
+export function withCleaning(state: CompactionState, cleaning: Cleaning, retentionMs: number): CompactionState {
+  // The last expired cleaning stands for all earlier ones. If they stayed, the gaps would widen with the log's age, and it would keep its
+  // tombstones ever longer.
+  const expiredTo = tombstoneExpiryOffset(state, cleaning.timeMs, retentionMs);
+  const cleanings = [...state.cleanings.filter(({ offset }) => offset >= expiredTo && offset < cleaning.offset), cleaning];
   if (cleanings.length > MAX_CLEANINGS) {
-    const gapMs = (at: number): number => (cleanings[at + 1]?.timeMs ?? Infinity) - (cleanings[at]?.timeMs ?? 0);
-    let closest = 0;
-    for (let at = 1; at < cleanings.length - 1; at++) if (gapMs(at) < gapMs(closest)) closest = at;
+    const gapMs = (at: number): number => (cleanings[at + 1]?.timeMs ?? Infinity) - (cleanings[at - 1]?.timeMs ?? 0);
+    let closest = 1;
+    for (let at = 2; at < cleanings.length - 1; at++) if (gapMs(at) < gapMs(closest)) closest = at;
     cleanings.splice(closest, 1);
   }
   return { ...state, cleanings };

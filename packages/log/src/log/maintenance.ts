@@ -73,11 +73,11 @@ export class LogMaintenance {
 
   /** Records one finished compaction (`cleaning`) in the saved state: everything below `cleaning.offset` is compacted.
    * @param isValid as in {@link swapSegments} */
-  recordCompaction(cleaning: Cleaning, tombstoneBytes: number, isValid: () => boolean): Promise<void> {
+  recordCompaction(cleaning: Cleaning, retentionMs: number, tombstoneBytes: number, isValid: () => boolean): Promise<void> {
     return this.#core.exclusive(async () => {
       const core = this.#core;
       if (core.failure !== null || !isValid()) return;
-      core.compaction = { ...withCleaning(core.compaction, cleaning), tombstoneBytes };
+      core.compaction = { ...withCleaning(core.compaction, cleaning, retentionMs), tombstoneBytes };
       await core.saveState();
     });
   }
