@@ -26,6 +26,8 @@ interface FetchingMember {
   readonly connection: AbortSignal;
   /** Aborted when the member leaves the group, or its program is blocked. */
   left: AbortController;
+  /** A connection can outlast many members, and its listeners would keep them all in memory. */
+  stopWatching(): void;
 }
 
 /**
@@ -104,10 +106,8 @@ export class ShareGroups {
     // without this broker being told, so its share partitions must check with the controllers.
     if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
       for (const share of this.#open.values()) if (share.group === group) share.requestResetCheck();
-    const fetching = { connection, left: new AbortController() };
-    this.#members.set(key, fetching);
+    known?.stopWatching();
     const onEnd = (): void => {
-      if (this.#members.get(key) !== fetching) return;
       this.#forget(group, member);
       // Only a connection that was reset means that the process has died. A timeout may be caused by a paused process or by the network.
       const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
@@ -115,6 +115,8 @@ export class ShareGroups {
       for (const share of this.#open.values()) if (share.group === group) share.releaseMember(member);
     };
     connection.addEventListener("abort", onEnd, { once: true });
+    const fetching = { connection, left: new AbortController(), stopWatching: () => connection.removeEventListener("abort", onEnd) };
+    this.#members.set(key, fetching);
     return fetching.left.signal;
   }
 
@@ -213,7 +215,9 @@ export class ShareGroups {
   }
 
   #forget(group: string, member: string): void {
-    this.#members.delete(memberKey(group, member));
+    const key = memberKey(group, member);
+    this.#members.get(key)?.stopWatching();
+    this.#members.delete(key);
     if (this.#lastFetch.get(group)?.member === member) this.#lastFetch.delete(group);
   }
 
