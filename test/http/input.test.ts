@@ -116,16 +116,32 @@ test.each([
   expect(await check(most + 1)).toMatchObject({ status: 400, valid: most, message: expect.stringContaining("each record repeats") });
 });
 
-test("nor may records that a schema fills with a long default", async () => {
-  const schema = { type: "record", name: "Padded", fields: [{ name: "pad", type: "string", default: "x".repeat(100_000) }] };
-  await ottla.admin().createTopic({ name: "padded" });
-  const registered = await fetch(`${node.schemaRegistry}/subjects/padded-value/versions`, {
+const longNames = [..."abcdefghij"].map((letter) => letter.repeat(500));
+
+test.each([
+  [
+    "fills with a long default",
+    "padded",
+    [{ name: "pad", type: "string", default: "x".repeat(100_000) }],
+    "json-values",
+    "{}\n".repeat(300),
+  ],
+  [
+    "shrinks only after parsing them",
+    "shrunk",
+    longNames.map((name) => ({ name, type: "int" })),
+    "csv",
+    `${longNames.join()}\n${"1,1,1,1,1,1,1,1,1,1\n".repeat(10_000)}`,
+  ],
+])("nor may records that a schema %s", async (_, topic, fields, format, text) => {
+  await ottla.admin().createTopic({ name: topic });
+  const registered = await fetch(`${node.schemaRegistry}/subjects/${topic}-value/versions`, {
     method: "POST",
     headers: { ...as("admin"), "content-type": "application/json" },
-    body: JSON.stringify({ schema: JSON.stringify(schema) }),
+    body: JSON.stringify({ schema: JSON.stringify({ type: "record", name: "Row", fields }) }),
   });
   expect(registered.status).toBe(200);
-  const answer = await post("topics/padded/records?dry-run&encode&format=json-values", "{}\n".repeat(300));
+  const answer = await post(`topics/${topic}/records?dry-run&encode&format=${format}`, gzipSync(text), { "content-encoding": "gzip" });
   expect(answer).toMatchObject({ status: 400, message: expect.stringContaining("each record repeats") });
 });
 
