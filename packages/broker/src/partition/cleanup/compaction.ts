@@ -10,8 +10,8 @@ export function isCompacted({ cleanupPolicy }: Pick<TopicSettings, "cleanupPolic
 }
 
 /**
- * Whether the log needs compaction, by Kafka's rules: its dirty ratio has reached min.cleanable.dirty.ratio, or a record has waited for
- * longer than max.compaction.lag.ms.
+ * Whether the log needs compaction: its dirty ratio has reached min.cleanable.dirty.ratio, or a record has waited for longer than
+ * max.compaction.lag.ms. Unlike in Kafka, expired tombstones count as dirty, so that they cannot pile up and delay their own removal.
  * @returns the dirty ratio, which is the part of the log that was not compacted yet or has expired, from 0 to 1; null if the log needs
  *   no compaction
  */
