@@ -116,7 +116,7 @@ test.each([
   expect(await check(most + 1)).toMatchObject({ status: 400, valid: most, message: expect.stringContaining("each record repeats") });
 });
 
-const longNames = Array.from({ length: 10 }, (_, at) => `${"n".repeat(499)}${at}`);
+const longNames = times(10, (at) => `${"n".repeat(499)}${at}`);
 
 test.each([
   [
