@@ -105,6 +105,38 @@ test("compaction removes aborted records and keeps committed ones, and forgets t
   expect(rig.partition.requireReadable(-1).lastStableOffset).toBe(82);
 });
 
+test.each([true, false])(
+  "a replica that is added after compaction needs no marker that was given up (committed: %s)",
+  async (committed) => {
+    const damaged = await openRig(undefined, { overrides: compacted });
+    await transact(damaged, 1, "first", committed);
+    const markerEnd = damaged.partition.log.sizeBytes;
+    await transact(damaged, 2, "second", !committed);
+    for (let number = 3; number <= 20; number++) await transact(damaged, number, "filler", false);
+    await damaged.close();
+    const host = damaged.host.restart();
+    host.disk.flipBit(`${damaged.partition.log.directory}/00000000000000000000.log`, markerEnd - 1);
+    const leader = await openRig(host, { overrides: compacted });
+    await expect(plainKeys(leader)).rejects.toThrow("damaged");
+    expect(await leader.run(leader.partition.log.acceptLoss())).toMatchObject([{ from: 1, until: 2 }]);
+    await host.clock.advance(10);
+    await compact(leader);
+
+    const added = await openRig(undefined, { overrides: compacted });
+    const { log, producers } = added.partition.requireLeader().replica;
+    while (log.endOffset < 40) {
+      const { parts } = await leader.run(leader.partition.log.read({ from: log.endOffset, until: 40, maxBytes: 1 << 20 }));
+      for (const { header, bytes } of batches(Buffer.concat(parts))) {
+        log.replicate(bytes, header);
+        producers.replay(header, bytes, 0);
+      }
+    }
+    await added.run(log.flush());
+    expect(await plainKeys(added)).toEqual([committed ? "first" : "second"]);
+    expect(producers.abortedWithin(0, 4)).toEqual([]);
+  },
+);
+
 test("when a topic is no longer compacted, a running compaction stops and the old records stay", async () => {
   const rig = await openRig(undefined, { overrides: { ...compacted, "segment.bytes": "200000" } });
   const { partition, host } = rig;
