@@ -72,7 +72,7 @@ export class TransactionNumbers {
       const open = this.#chain.open.filter(({ lastEnded }) => lastEnded === undefined);
       const { markers, unknown } = await findPreviousMarkers(this.#read, { ...this.#chain, open });
       for (const transaction of unknown)
-        reportDoubtfulOutcome(environment.logger, name, transaction, "the records that tell which transaction it is are gone");
+        reportDoubtfulOutcome(environment.logger, name, transaction, "its number is unknown, because the records before it are gone");
       this.#searched = markers;
     }
     return this.#searched.find((each) => each.producerId === producerId && each.producerEpoch === producerEpoch)?.number;

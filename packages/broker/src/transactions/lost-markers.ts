@@ -1,4 +1,5 @@
 import { type Clock, delay, type Logger } from "@ottla/host";
+import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
@@ -13,8 +14,6 @@ const ASK_AGAIN_MS = 1_000;
  * is replicated, the next leader writes it again.
  */
 const COMMIT_WITHIN_MS = 10_000;
-/** As `lastEnded`, this asks about a producer's latest transaction, whatever its number. */
-const ALL_EARLIER = 2 ** 31 - 1;
 const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
 const ABORT_WITHOUT_NUMBER =
   "it gets the abort of the producer's latest, whose number is unknown because metadata.version was below 15; that is right unless the partition has lost records";
@@ -84,21 +83,23 @@ export class LostMarkers {
     // A transaction may end before the response arrives.
     const starts = open.map(({ producerId }) => ({ producerId, firstOffset: replica.producers.openSince(producerId) }));
     // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
-    // that has lost nothing can lack the number, and then its transaction is the latest. So ask about that too.
+    // that has lost nothing can lack the number, and then its transaction is the latest. So ask again without a number.
     const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
-    const asLatest = open.flatMap((transaction, at) => (isUnknown[at] === true ? { ...transaction, lastEnded: ALL_EARLIER } : []));
-    const transactions = [...open, ...asLatest];
+    const unnumbered = open.flatMap((transaction, at) =>
+      isUnknown[at] === true ? { ...transaction, lastEnded: UNKNOWN_TRANSACTION_NUMBER } : [],
+    );
+    const transactions = [...open, ...unnumbered];
     const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
     const { outcomes, doubtfulProducerIds } = await findOutcomes({ ...place, transactions });
-    const latest = new Map(asLatest.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
+    const withoutNumber = new Map(unnumbered.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
     return starts.map((start, at) => {
       const { producerId } = start;
       if (doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, ABORT_WITHOUT_NUMBER);
       const outcome = outcomes[at] ?? ABORTED;
-      if (outcome === ONGOING || !latest.has(producerId)) return outcome;
-      if (latest.get(producerId) !== ONGOING) return ABORTED;
-      reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
-      return ONGOING;
+      if (outcome === ONGOING || !withoutNumber.has(producerId)) return outcome;
+      const anyOutcome = withoutNumber.get(producerId) ?? ABORTED;
+      if (anyOutcome === ONGOING) reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
+      return anyOutcome;
     });
   }
 

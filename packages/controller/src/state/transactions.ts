@@ -7,6 +7,8 @@ export class Transactions {
   readonly #byId = new Map<string, pb.TransactionRecord>();
   /** The transactional id of each producer id. */
   readonly #producers = new Map<number, string>();
+  /** The same for each producer id whose epochs are used up, while a record has it as `formerProducerId`. */
+  readonly #formerProducers = new Map<number, string>();
   readonly #open = new Set<string>();
   #changes = 0;
 
@@ -16,6 +18,11 @@ export class Transactions {
 
   ofProducer(producerId: number): pb.TransactionRecord | undefined {
     const id = this.#producers.get(producerId);
+    return id === undefined ? undefined : this.#byId.get(id);
+  }
+
+  ofFormerProducer(producerId: number): pb.TransactionRecord | undefined {
+    const id = this.#formerProducers.get(producerId);
     return id === undefined ? undefined : this.#byId.get(id);
   }
 
@@ -46,9 +53,15 @@ export class Transactions {
     setOrDelete(this.#byId, transactionalId, after);
     if (before) this.#producers.delete(before.producerId);
     if (after) this.#producers.set(after.producerId, transactionalId);
+    if (before && hasChangedId(before)) this.#formerProducers.delete(before.formerProducerId);
+    if (after && hasChangedId(after)) this.#formerProducers.set(after.formerProducerId, transactionalId);
     if (after?.state === pb.TransactionState.ONGOING) this.#open.add(transactionalId);
     else this.#open.delete(transactionalId);
   }
+}
+
+function hasChangedId({ producerId, formerProducerId, formerProducerEpoch }: pb.TransactionRecord): boolean {
+  return formerProducerEpoch >= 0 && formerProducerId !== producerId;
 }
 
 const transactionKey = (transactionalId: string): FactKey => `e/transaction/${transactionalId}`;

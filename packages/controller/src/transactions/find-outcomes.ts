@@ -1,8 +1,10 @@
+import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
+import { committedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
 
-const { NO_TRANSACTION, ONGOING, COMMITTING, COMMITTED, ABORTED } = pb.TransactionState;
+const { NO_TRANSACTION, ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
 
 /**
  * Returns the outcomes of transactions that are still open in a partition's log. The partition's leader asks when its log may have lost
@@ -14,17 +16,16 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
   const { transactions: known, markers } = entry.state;
   const outcomeOf = (open: pb.OpenTransaction): pb.TransactionState => {
     const pending = markers.get(open.producerId);
-    // Fencing in the last epoch changes the producer id too.
-    const record =
-      pending?.fencedNumber === undefined ? known.ofProducer(open.producerId) : beforeFencing(known.get(pending.transactionalId), pending);
-    const isOngoing = record?.state === ONGOING && record.producerEpoch === open.producerEpoch;
+    const record = known.ofProducer(open.producerId) ?? known.ofFormerProducer(open.producerId);
+    const latest = record && latestTransaction(record, pending);
+    const isOngoing = record?.state === ONGOING && isSameEpoch(record, open);
     // The marker of a later epoch's transaction must not decide this one.
     const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
-    if (includesPartition(openIn) && !(record && isEarlier(record, open))) return ONGOING;
-    return record && isCommitted(record, open) ? COMMITTED : ABORTED;
+    if (includesPartition(openIn) && !(latest && isEarlier(record, latest, open))) return ONGOING;
+    return latest && isCommitted(record, latest, open) ? COMMITTED : ABORTED;
   };
   const outcomes = transactions.map(outcomeOf);
   const doubtful = transactions.filter(({ producerId }, at) => outcomes[at] === ONGOING && isUnnumberedAbort(markers.get(producerId)));
@@ -41,10 +42,8 @@ function epochOfTransaction({ producerEpoch, number }: pb.MarkersRecord): number
   return number === 0 ? producerEpoch - 1 : producerEpoch;
 }
 
-/** The record with the epoch and the number of its latest transaction, if the pending marker has replaced them. */
-function beforeFencing(record: pb.TransactionRecord | undefined, pending: pb.MarkersRecord): pb.TransactionRecord | undefined {
-  if (record === undefined || pending.fencedNumber === undefined) return record;
-  return { ...record, producerEpoch: epochOfTransaction(pending), number: pending.fencedNumber };
+function isSameEpoch(one: Omit<NumberedTransaction, "number">, other: pb.OpenTransaction): boolean {
+  return one.producerId === other.producerId && one.producerEpoch === other.producerEpoch;
 }
 
 /**
@@ -55,22 +54,16 @@ function beforeFencing(record: pb.TransactionRecord | undefined, pending: pb.Mar
  * the previous transaction, is set only then. At lower versions, `lastEnded` also lags when the partition merely took no part in some
  * transactions.
  */
-function isEarlier({ producerEpoch, number, formerState }: pb.TransactionRecord, open: pb.OpenTransaction): boolean {
-  return formerState !== NO_TRANSACTION && producerEpoch === open.producerEpoch && open.lastEnded + 1 < number;
+function isEarlier({ formerState }: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
+  return formerState !== NO_TRANSACTION && isSameEpoch(latest, open) && open.lastEnded + 1 < latest.number;
 }
 
-/**
- * Whether the transaction that is open in the log was committed. The state has the outcomes of only the producer's latest two transactions.
- */
-function isCommitted(record: pb.TransactionRecord, { producerEpoch, lastEnded }: pb.OpenTransaction): boolean {
-  const { state, number, formerState, formerProducerEpoch } = record;
-  const isCurrentEpoch = record.producerEpoch === producerEpoch;
-  // A commit bumps the epoch only for producers that bump it after every transaction, and so have one transaction per epoch. A past epoch
-  // with several transactions was therefore ended by an abort.
-  if (!isCurrentEpoch && (formerProducerEpoch !== producerEpoch || lastEnded > 0)) return false;
-  // How many transactions the producer has begun after the open one.
-  const laterTransactionCount = isCurrentEpoch ? number - lastEnded - 1 : number;
-  return laterTransactionCount === 0
-    ? state === COMMITTING || state === COMMITTED
-    : laterTransactionCount === 1 && formerState === COMMITTED;
+/** Whether the state proves that the transaction which is open in the log was committed. */
+function isCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
+  const committed = committedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
+  if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return committed.some(({ number }) => number === open.lastEnded + 1);
+  // It can be any transaction of its epoch, except an ongoing one, which does not include the partition. An epoch before the latest
+  // transaction's is known to be committed only if it had a single one.
+  const candidateCount = isSameEpoch(latest, open) ? latest.number - (record.state === ONGOING ? 1 : 0) : 1;
+  return candidateCount > 0 && committed.length === candidateCount;
 }

@@ -2573,7 +2573,8 @@ export const FindOutcomesCommand: MessageType<FindOutcomesCommand> = messageType
 export interface OpenTransaction {
   producerId: number;
   producerEpoch: number;
-  /** The number of the producer's last transaction in this epoch whose end is in the log; 0 for none. */
+  /** The number of the producer's last transaction in this epoch whose end is in the log; 0 for none.
+   * 2^31 - 1 if it is unknown: the reply is ONGOING if the latest is open here, and COMMITTED only if all that it can be were committed. */
   lastEnded: number;
 }
 export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTransaction>({

@@ -1,0 +1,232 @@
+import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
+import { pb } from "@ottla/protocol";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { Rig } from "./transactions.test.kit.ts";
+
+const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+
+function outcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProducer, lastEnded = 0, partition = 0): unknown {
+  const transactions = [{ producerId, producerEpoch, lastEnded }];
+  const reply = rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition, transactions });
+  return typeof reply === "string" ? reply : reply.outcomes[0];
+}
+
+/** A new producer that has already reached this epoch. */
+function beginIn(rig: Rig, producerEpoch: number): pb.TransactionalProducer {
+  const producer = { ...rig.begin(), producerEpoch };
+  const value = { ...rig.decisions.state.transactions.get("tx")!, producerEpoch };
+  rig.decisions.entry((entry) => entry.write({ case: "transaction", value }));
+  return producer;
+}
+
+/** A whole transaction in partition 0.
+ * @returns the producer for the next one */
+function transact(rig: Rig, producer: pb.TransactionalProducer, commit: boolean, raiseEpoch: boolean): pb.TransactionalProducer {
+  rig.join(producer, 0);
+  const next = rig.end(producer, commit, raiseEpoch);
+  if (typeof next === "string") throw new Error(next);
+  rig.confirm(producer);
+  return next;
+}
+
+describe("how a transaction ended that a partition finds open in its log", () => {
+  test.each([true, false])("is known until the producer has ended the next one and goes on (epoch raised: %s)", (raiseEpoch) => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0, 1);
+    expect(outcome(rig, producer)).toBe(ONGOING);
+    const next = rig.end(producer, true, raiseEpoch);
+    expect(outcome(rig, producer)).toBe(ONGOING);
+    rig.confirm(producer, 0);
+    expect([outcome(rig, producer), outcome(rig, producer, 0, 1)]).toEqual([COMMITTED, ONGOING]);
+    rig.confirm(producer);
+    expect(outcome(rig, producer)).toBe(COMMITTED);
+    if (typeof next === "string") throw new Error(next);
+    rig.join(next, 0);
+    expect(outcome(rig, producer)).toBe(COMMITTED);
+    const last = rig.end(next, false, raiseEpoch);
+    if (typeof last === "string") throw new Error(last);
+    rig.confirm(next);
+    rig.join(last, 1);
+    expect(outcome(rig, producer)).toBe(ABORTED);
+  });
+
+  test("is not the outcome of the producer's next one, also while the partition is to be told of that", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0);
+    rig.end(producer, false, false);
+    rig.confirm(producer);
+    rig.join(producer, 0);
+    expect([outcome(rig, producer), outcome(rig, producer, 1)]).toEqual([ABORTED, ONGOING]);
+    rig.end(producer, true, false);
+    expect([outcome(rig, producer), outcome(rig, producer, 1)]).toEqual([ABORTED, ONGOING]);
+  });
+
+  test("is not the outcome of one in a later epoch, while the partition is to be told of that", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0);
+    const next = rig.end(producer, false, true);
+    if (typeof next === "string") throw new Error(next);
+    rig.confirm(producer);
+    rig.join(next, 0);
+    rig.end(next, true, true);
+    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
+  });
+
+  test("is not the outcome of one that the producer's next instance commits", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 0);
+    rig.end(producer, false, false);
+    rig.confirm(producer);
+    const next = rig.begin();
+    rig.join(next, 0);
+    rig.end(next, true, false);
+    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
+  });
+
+  test.each([
+    [true, 0],
+    [false, 0],
+    [true, 32_766],
+  ])("is not the abort that fences its producer in a later one (committed: %s, epoch %i)", (committed, producerEpoch) => {
+    const rig = new Rig();
+    const producer = beginIn(rig, producerEpoch);
+    for (const commit of [false, committed]) {
+      rig.join(producer, 0);
+      rig.end(producer, commit, false);
+      rig.confirm(producer);
+    }
+    rig.join(producer, 0, 1);
+    rig.ask("abortTransaction", { transactionalId: "tx" });
+    rig.confirm(producer, 1);
+    expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([ABORTED, committed ? COMMITTED : ABORTED, ONGOING]);
+  });
+
+  test.each([
+    { level: 14, commit: false, isDoubtful: true },
+    { level: 14, commit: true, isDoubtful: false },
+    { level: 15, commit: false, isDoubtful: false },
+  ])("is in doubt only if a pending abort lacks its number (level $level, commit: $commit)", ({ level, commit, isDoubtful }) => {
+    const rig = new Rig({}, level);
+    const producer = rig.begin();
+    const { producerId, producerEpoch } = producer;
+    rig.join(producer, 0, 1);
+    rig.end(producer, commit, true);
+    rig.confirm(producer, 1);
+    const ask = (partition: number): unknown =>
+      rig.ask("findOutcomes", {
+        topicId: rig.decisions.topicId("t"),
+        partition,
+        transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
+      });
+    expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isDoubtful ? [producerId] : [] });
+    expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [] });
+  });
+
+  test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    rig.join(producer, 1);
+    rig.end(producer, true, false);
+    rig.confirm(producer);
+    rig.join(producer, 0);
+    const { transactions } = rig.decisions.state;
+    const before = { ...transactions.get("tx")!, formerState: pb.TransactionState.NO_TRANSACTION };
+    rig.decisions.entry((entry) => entry.write({ case: "transaction", value: before }));
+    expect(outcome(rig, producer)).toBe(ONGOING);
+  });
+
+  test("is an abort where it was aborted, where nothing is known of the producer, and where an earlier one may be meant", () => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    for (const commit of [false, true]) {
+      rig.join(producer, 0);
+      rig.end(producer, commit, false);
+      rig.confirm(producer);
+      expect(outcome(rig, producer)).toBe(ABORTED);
+    }
+    expect(outcome(rig, producer, 1)).toBe(COMMITTED);
+    expect(outcome(rig, { ...producer, producerId: 999 })).toBe(ABORTED);
+  });
+});
+
+test("a commit that raised the epoch is still known when the next transaction has committed too", () => {
+  const rig = new Rig();
+  const producer = rig.begin();
+  transact(rig, transact(rig, producer, true, true), true, true);
+  expect([outcome(rig, producer), outcome(rig, producer, UNKNOWN_TRANSACTION_NUMBER)]).toEqual([COMMITTED, COMMITTED]);
+});
+
+test("so is one that used up the epochs of its producer id, while the next transaction is open", () => {
+  const rig = new Rig();
+  const producer = beginIn(rig, 32_766);
+  const next = transact(rig, producer, true, true);
+  expect(next.producerId).not.toBe(producer.producerId);
+  expect(outcome(rig, producer)).toBe(COMMITTED);
+  rig.join(next, 0);
+  expect([outcome(rig, producer), outcome(rig, next), outcome(rig, { ...producer, producerEpoch: 0 })]).toEqual([
+    COMMITTED,
+    ONGOING,
+    ABORTED,
+  ]);
+});
+
+test.each([
+  { commits: [true], opensIn: null, expected: COMMITTED },
+  { commits: [true, true], opensIn: null, expected: COMMITTED },
+  { commits: [true], opensIn: 1, expected: COMMITTED },
+  { commits: [true], opensIn: 0, expected: ONGOING },
+  { commits: [], opensIn: 1, expected: ABORTED },
+  { commits: [true, false], opensIn: null, expected: ABORTED },
+  { commits: [false, true], opensIn: null, expected: ABORTED },
+  { commits: [false, true, true], opensIn: null, expected: ABORTED },
+])(
+  "a transaction without a number is committed if all that it can be were ($commits, next in $opensIn)",
+  ({ commits, opensIn, expected }) => {
+    const rig = new Rig();
+    const producer = rig.begin();
+    for (const commit of commits) transact(rig, producer, commit, false);
+    if (opensIn !== null) rig.join(producer, opensIn);
+    expect(outcome(rig, producer, UNKNOWN_TRANSACTION_NUMBER)).toBe(expected);
+  },
+);
+
+test("whatever a producer does, a transaction that was not committed is never reported as committed", () => {
+  const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
+  const history = fc.array(step, { maxLength: 10, size: "max" });
+  const property = fc.property(fc.constantFrom(0, 32_764), fc.constantFrom(14, 15), fc.boolean(), history, (epoch, level, isV2, steps) => {
+    const rig = new Rig({}, level);
+    let [producer, raiseEpoch] = [beginIn(rig, epoch), isV2];
+    const uncommitted: { producer: pb.TransactionalProducer; number: number }[] = [];
+    const check = (): void => {
+      for (const each of uncommitted)
+        for (const lastEnded of [each.number - 1, UNKNOWN_TRANSACTION_NUMBER])
+          expect(outcome(rig, each.producer, lastEnded)).not.toBe(COMMITTED);
+    };
+    for (const each of steps) {
+      let next: pb.TransactionalProducer | string;
+      if (each === "restart with v1" || each === "restart with v2") {
+        raiseEpoch = each === "restart with v2";
+        next = rig.begin("tx", producer);
+      } else if (each === "abort nothing") next = raiseEpoch ? rig.end(producer, false) : producer;
+      else {
+        const number = Number(rig.join(producer, 0, 1));
+        if (each !== "commit") uncommitted.push({ producer, number });
+        check();
+        next = rig.end(producer, each === "commit", raiseEpoch || each === "fence");
+        rig.confirm(producer, 0);
+        check();
+        rig.confirm(producer);
+        expect(outcome(rig, producer, number - 1)).toBe(each === "commit" ? COMMITTED : ABORTED);
+      }
+      if (typeof next === "string") throw new Error(next);
+      producer = next;
+      check();
+    }
+  });
+  fc.assert(property, { numRuns: 200 });
+});
