@@ -15,8 +15,8 @@ const ASK_AGAIN_MS = 1_000;
  */
 const COMMIT_WITHIN_MS = 10_000;
 const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
-const ABORT_WITHOUT_NUMBER =
-  "it gets the abort of the producer's latest, whose number is unknown because metadata.version was below 15; that is right unless the partition has lost records";
+const LEVEL_TOO_LOW =
+  "it counts as the producer's latest, because metadata.version was too low to tell them apart; that is right unless the partition has lost records";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -94,7 +94,7 @@ export class LostMarkers {
     const withoutNumber = new Map(unnumbered.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
     return starts.map((start, at) => {
       const { producerId } = start;
-      if (doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, ABORT_WITHOUT_NUMBER);
+      if (doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, LEVEL_TOO_LOW);
       const outcome = outcomes[at] ?? ABORTED;
       if (outcome === ONGOING || !withoutNumber.has(producerId)) return outcome;
       const anyOutcome = withoutNumber.get(producerId) ?? ABORTED;

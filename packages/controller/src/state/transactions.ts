@@ -7,7 +7,7 @@ export class Transactions {
   readonly #byId = new Map<string, pb.TransactionRecord>();
   /** The transactional id of each producer id. */
   readonly #producers = new Map<number, string>();
-  /** The same for each producer id whose epochs are used up, while a record has it as `formerProducerId`. */
+  /** The same for each `formerProducerId` that a new id has replaced, usually because its epochs were used up. */
   readonly #formerProducers = new Map<number, string>();
   readonly #open = new Set<string>();
   #changes = 0;

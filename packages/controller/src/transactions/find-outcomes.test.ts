@@ -195,6 +195,26 @@ test.each([
   },
 );
 
+test("a pending marker decides which record counts, even if another producer names the same former id", () => {
+  const rig = new Rig();
+  const producer = beginIn(rig, 32_766);
+  transact(rig, producer, true, false);
+  rig.join(producer, 0);
+  rig.ask("abortTransaction", { transactionalId: "tx" });
+  rig.begin("other", producer);
+  expect(outcome(rig, producer)).toBe(COMMITTED);
+});
+
+test("below metadata.version 5, a transaction that may be an earlier one than the ongoing one is in doubt", () => {
+  const rig = new Rig({}, 4);
+  const producer = transact(rig, rig.begin(), false, false);
+  rig.join(producer, 0);
+  const ask = (lastEnded: number): unknown =>
+    rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions: [{ ...producer, lastEnded }] });
+  expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [producer.producerId] });
+  expect(ask(1)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [] });
+});
+
 test("whatever a producer does, a transaction that was not committed is never reported as committed", () => {
   const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
   const history = fc.array(step, { maxLength: 10, size: "max" });

@@ -14,9 +14,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
   const includesPartition = (partitions: readonly pb.TopicPartitions[]): boolean =>
     PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
   const { transactions: known, markers } = entry.state;
-  const outcomeOf = (open: pb.OpenTransaction): pb.TransactionState => {
-    const pending = markers.get(open.producerId);
-    const record = known.ofProducer(open.producerId) ?? known.ofFormerProducer(open.producerId);
+  const doubtfulProducerIds: number[] = [];
+  const outcomes = transactions.map((open) => {
+    const { producerId } = open;
+    const pending = markers.get(producerId);
+    const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
     const latest = record && latestTransaction(record, pending);
     const isOngoing = record?.state === ONGOING && isSameEpoch(record, open);
     // The marker of a later epoch's transaction must not decide this one.
@@ -24,12 +26,16 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
-    if (includesPartition(openIn) && !(latest && isEarlier(record, latest, open))) return ONGOING;
-    return latest && isCommitted(record, latest, open) ? COMMITTED : ABORTED;
-  };
-  const outcomes = transactions.map(outcomeOf);
-  const doubtful = transactions.filter(({ producerId }, at) => outcomes[at] === ONGOING && isUnnumberedAbort(markers.get(producerId)));
-  return { outcomes, doubtfulProducerIds: doubtful.map(({ producerId }) => producerId) };
+    const seemsEarlier = latest !== undefined && isSameEpoch(latest, open) && open.lastEnded + 1 < latest.number;
+    if (includesPartition(openIn) && !(seemsEarlier && areNumbersInLogs(record))) {
+      if (seemsEarlier || isUnnumberedAbort(pending)) doubtfulProducerIds.push(producerId);
+      return ONGOING;
+    }
+    if (record === undefined || latest === undefined) return ABORTED;
+    const isProven = open.lastEnded === UNKNOWN_TRANSACTION_NUMBER ? isEveryCandidateCommitted : isCommitted;
+    return isProven(record, latest, open) ? COMMITTED : ABORTED;
+  });
+  return { outcomes, doubtfulProducerIds };
 }
 
 /** Below metadata.version 15, a marker that fences its producer does not say which of the epoch's transactions it aborts. */
@@ -47,23 +53,22 @@ function isSameEpoch(one: Omit<NumberedTransaction, "number">, other: pb.OpenTra
 }
 
 /**
- * Whether the transaction that is open in the log is older than the producer's latest transaction, within the same epoch.
- *
- * A producer's transactions are numbered within an epoch: `number` is the latest, and `lastEnded` is the last one whose marker is in the
- * partition's log. Comparing them works only from the metadata.version at which logs record these numbers; `formerState`, the outcome of
- * the previous transaction, is set only then. At lower versions, `lastEnded` also lags when the partition merely took no part in some
- * transactions.
+ * Whether the logs had the number of the previous transaction when the latest began. That holds from the metadata.version at which
+ * `formerState` is set. At lower versions, `lastEnded` also lags when the partition merely took no part in some transactions.
  */
-function isEarlier({ formerState }: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
-  return formerState !== NO_TRANSACTION && isSameEpoch(latest, open) && open.lastEnded + 1 < latest.number;
+function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
+  return record?.formerState !== NO_TRANSACTION;
 }
 
-/** Whether the state proves that the transaction which is open in the log was committed. */
 function isCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
+  return committedTransactions(record, latest).some((each) => isSameEpoch(each, open) && each.number === open.lastEnded + 1);
+}
+
+/** For a transaction without a number. It can be any of its epoch, except an ongoing one, which does not include the partition. */
+function isEveryCandidateCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
   const committed = committedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
-  if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return committed.some(({ number }) => number === open.lastEnded + 1);
-  // It can be any transaction of its epoch, except an ongoing one, which does not include the partition. An epoch before the latest
-  // transaction's is known to be committed only if it had a single one.
-  const candidateCount = isSameEpoch(latest, open) ? latest.number - (record.state === ONGOING ? 1 : 0) : 1;
-  return candidateCount > 0 && committed.length === candidateCount;
+  // A commit in an earlier epoch is known only if it has ended that epoch, and so was its only transaction.
+  if (!isSameEpoch(latest, open)) return committed.length > 0;
+  const endedCount = record.state === ONGOING ? latest.number - 1 : latest.number;
+  return endedCount > 0 && committed.length === endedCount;
 }

@@ -1,5 +1,6 @@
 // What the record of a transactional id tells about past transactions: at most the outcomes of the latest two.
-// A commit raises the epoch only for producers that raise it after every transaction. So an epoch that a commit has ended had one transaction.
+// A commit raises the epoch only with transactions v2, and a client that changes to v2 first takes a new epoch (KIP-890). So an epoch that a
+// commit has ended had one transaction.
 
 import { pb } from "@ottla/protocol";
 

@@ -2607,7 +2607,7 @@ export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTra
 export interface FindOutcomesReply {
   /** The outcome of each transaction in the command, in the same order: COMMITTED, ABORTED, or ONGOING while the partition has yet to learn it. */
   outcomes: TransactionState[];
-  /** The producers whose pending abort has no `fenced_number`. It may be meant for a later transaction than the one that is ONGOING here. */
+  /** The producers whose ONGOING transaction may be an earlier one than their latest. Below metadata.version 5 or 15, a number is missing. */
   doubtfulProducerIds: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({
