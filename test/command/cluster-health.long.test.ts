@@ -55,10 +55,9 @@ test("a bootstrap entry that is not a listener for clients is named, with the se
   const brokers: { endpoints: { listener: string; port: number }[] }[] = JSON.parse((await cluster.run("broker list --json")).stdout);
   const nodeListener = `127.0.0.1:${brokers[0]?.endpoints.find(({ listener }) => listener === "NODE")?.port}`;
   const { http } = cluster.nodes.node(1);
-  const checked = await cluster.run("cluster check --json --timeout 1000", {
+  const checked = await cluster.run("cluster check --json", {
     env: { OTTLA_BOOTSTRAP: `${nodeListener},${http},127.0.0.1:1,${grpc}` },
   });
-  expect(checked).toMatchObject({ code: 1, stderr: "ottla: 3 of 10 addresses do not answer as they should\n" });
   const useClientListener = "name the node's listener for clients instead (grpc.listeners, 9093 by default)";
   expect(JSON.parse(checked.stdout).slice(0, 4)).toMatchObject([
     { problem: expect.stringContaining(`(grpc.listeners) is ${grpc}`), fix: useClientListener },
@@ -69,6 +68,7 @@ test("a bootstrap entry that is not a listener for clients is named, with the se
     },
     { problem: null },
   ]);
+  expect(checked).toMatchObject({ code: 1, stderr: "ottla: 3 of 10 addresses do not answer as they should\n" });
 });
 
 test("with --protocol grpc a listener for Kafka's clients is refused at once, with the port to use", async () => {
@@ -85,7 +85,7 @@ test("a node that advertises where nobody listens is found, with the setting to 
   const settings = { "grpc.listeners": grpc, "grpc.advertised.listeners": nowhere, "node.listeners": "127.0.0.1:0" };
   await using node = await NodeProcess.start({ dataDir: directory.path, settings });
   expect(node.hasEnded).toBe(false);
-  const checked = await ottla(["cluster", "check", "--json", "--timeout", "1000", "--bootstrap", grpc]);
+  const checked = await ottla(["cluster", "check", "--json", "--bootstrap", grpc]);
   expect(checked).toMatchObject({ code: 1, stderr: "ottla: 1 of 3 addresses do not answer as they should\n" });
   expect(JSON.parse(checked.stdout)).toMatchObject([
     { address: grpc, problem: null },
@@ -142,7 +142,7 @@ test("events are followed until SIGINT and show when a killed broker is fenced; 
   expect(status.stdout).toMatch(/orders-0 .* under-replicated/);
   expect(await cluster.json("cluster status")).toMatchObject({ healthy: false, fenced: [3], offline: 0 });
 
-  const check = await cluster.run("cluster check --timeout 1000");
+  const check = await cluster.run("cluster check");
   expect(check).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/broker 3, fenced +it is not running, or cut off.* start node 3\n/),
