@@ -130,7 +130,10 @@ suite() {
 # on_node VERSION COMMAND…
 on_node() {
   local folder="$PWD/node_modules/.cache/node-$1"
-  [ -x "$folder/node_modules/node/bin/node" ] || npm install --silent --ignore-scripts=false --prefix "$folder" "node@$1" || return
+  # npm can hang while it unpacks, and then ignores SIGTERM.
+  [ -x "$folder/node_modules/node/bin/node" ] ||
+    timeout --signal=KILL 10m npm install --silent --ignore-scripts=false --prefix "$folder" "node@$1" ||
+    { echo "npm could not install node@$1: exit code $? (137: it took over 10 minutes)" >&2 && return 1; }
   PATH="$folder/node_modules/node/bin:$PATH" "${@:2}"
 }
 
