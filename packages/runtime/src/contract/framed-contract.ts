@@ -259,7 +259,8 @@ export function framedContract(name: string, open: () => Setup): void {
       const [client, connection] = await fixture.pair();
       await client.send(withLengthPrefix(new Uint8Array(1000)));
       await settled();
-      void connection.send([new Uint8Array(300_000).fill(5)]);
+      // The client can have read the message, and the test have ended, before TLS reports the write. Then the send rejects.
+      connection.send([new Uint8Array(300_000).fill(5)]).catch(() => {});
       void client.send(withLengthPrefix(new Uint8Array(1000)));
       connection.close();
       connection.close();
