@@ -40,10 +40,10 @@ export class Cluster implements AsyncDisposable {
     return `compat-${process.pid}-${Date.now().toString(36)}-${topics}`;
   }
 
-  /** A topic with as many replicas as there are nodes. */
+  /** A topic with as many replicas as there are nodes. It keeps its records, since the tests' fixed timestamps are past the default retention. */
   async topic(partitions: number, configs: Readonly<Record<string, string>> = {}): Promise<string> {
     const name = this.freshName();
-    await able(this.#admin.createTopic)(name, partitions, configs);
+    await able(this.#admin.createTopic)(name, partitions, { "retention.ms": "-1", ...configs });
     // Another broker, or one that is busy, may hear of it a little later.
     await untilEqual(async () => (await this.describeTopic(name)).partitions.filter(({ leader }) => leader >= 0).length, partitions);
     return name;

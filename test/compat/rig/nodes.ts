@@ -28,8 +28,13 @@ export function nodesUnderTest(count: 1 | 3): NodesUnderTest {
   };
 }
 
-/** Whoever is killed is soon missed. */
-const settings = { "group.consumer.session.timeout.ms": "6000", "group.consumer.heartbeat.interval.ms": "1000" };
+const settings = {
+  // Whoever is killed is soon missed.
+  "group.consumer.session.timeout.ms": "6000",
+  "group.consumer.heartbeat.interval.ms": "1000",
+  // A test that reads expired records should fail often, not only when it meets the check of every five minutes.
+  "log.retention.check.interval.ms": "500",
+};
 
 async function ottlaNodes(nodes: 1 | 3): Promise<Nodes> {
   const directory = await mkdtemp(join(tmpdir(), "ottla-compat-"));
