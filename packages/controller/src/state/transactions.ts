@@ -2,12 +2,14 @@ import { type FactChange, type FactKey, type FactHandlers, setOrDelete } from "@
 import { pb } from "@ottla/protocol";
 import type { State } from "./state.ts";
 
+const { ONGOING, COMMITTING, COMMITTED } = pb.TransactionState;
+
 /** Transactional ids with their producers and latest transactions. */
 export class Transactions {
   readonly #byId = new Map<string, pb.TransactionRecord>();
   /** The transactional id of each producer id. */
   readonly #producers = new Map<number, string>();
-  /** The same for each `formerProducerId` that a new id has replaced, usually because its epochs were used up. */
+  /** The same for each `formerProducerId` whose epochs were used up, while its record may still prove a commit. */
   readonly #formerProducers = new Map<number, string>();
   readonly #open = new Set<string>();
   #changes = 0;
@@ -53,15 +55,17 @@ export class Transactions {
     setOrDelete(this.#byId, transactionalId, after);
     if (before) this.#producers.delete(before.producerId);
     if (after) this.#producers.set(after.producerId, transactionalId);
-    if (before && hasChangedId(before)) this.#formerProducers.delete(before.formerProducerId);
-    if (after && hasChangedId(after)) this.#formerProducers.set(after.formerProducerId, transactionalId);
-    if (after?.state === pb.TransactionState.ONGOING) this.#open.add(transactionalId);
+    if (before && hasCommitAndFormerId(before)) this.#formerProducers.delete(before.formerProducerId);
+    if (after && hasCommitAndFormerId(after)) this.#formerProducers.set(after.formerProducerId, transactionalId);
+    if (after?.state === ONGOING) this.#open.add(transactionalId);
     else this.#open.delete(transactionalId);
   }
 }
 
-function hasChangedId({ producerId, formerProducerId, formerProducerEpoch }: pb.TransactionRecord): boolean {
-  return formerProducerEpoch >= 0 && formerProducerId !== producerId;
+/** Until a first transaction ends, the former id is whatever the client has named, and may belong to another transactional id. */
+function hasCommitAndFormerId({ producerId, formerProducerId, formerProducerEpoch, state, formerState }: pb.TransactionRecord): boolean {
+  const hasCommit = state === COMMITTING || state === COMMITTED || formerState === COMMITTED;
+  return hasCommit && formerProducerEpoch >= 0 && formerProducerId !== producerId;
 }
 
 const transactionKey = (transactionalId: string): FactKey => `e/transaction/${transactionalId}`;

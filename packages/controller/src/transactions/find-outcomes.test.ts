@@ -205,6 +205,19 @@ test("a pending marker decides which record counts, even if another producer nam
   expect(outcome(rig, producer)).toBe(COMMITTED);
 });
 
+test.each([true, false])("a commit under a former id stays known if another producer names that id (named first: %s)", (isNamedFirst) => {
+  const rig = new Rig();
+  const producer = beginIn(rig, 32_766);
+  const early = isNamedFirst ? rig.begin("other", producer) : undefined;
+  transact(rig, producer, true, true);
+  const other = early ?? rig.begin("other", producer);
+  expect(outcome(rig, producer)).toBe(COMMITTED);
+  rig.join(other, 0);
+  expect(outcome(rig, producer)).toBe(COMMITTED);
+  rig.end(other, false);
+  expect(outcome(rig, producer)).toBe(COMMITTED);
+});
+
 test("below metadata.version 5, a transaction that may be an earlier one than the ongoing one is in doubt", () => {
   const rig = new Rig({}, 4);
   const producer = transact(rig, rig.begin(), false, false);
