@@ -1,4 +1,4 @@
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 /** What the URL's fragment says: `#/topics/orders/records?find=tea` has the path topics, orders, records, and the parameter find. */
 export interface Route {
@@ -22,7 +22,8 @@ function decodeSegment(segment: string): string {
 
 export function useRoute(): Route {
   const [route, setRoute] = useState(readRoute);
-  useEffect(() => {
+  // An ordinary effect runs only after the next paint, and would miss a change until then.
+  useLayoutEffect(() => {
     const changed = (): void => setRoute(readRoute());
     window.addEventListener("hashchange", changed);
     return () => window.removeEventListener("hashchange", changed);
