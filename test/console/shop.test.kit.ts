@@ -35,6 +35,8 @@ export function testEverydayWork(start: () => Promise<{ shop: Shop; url: string 
   };
   const open = async (section: "Topics" | "Groups", name: string): Promise<void> => {
     await page.getByRole("banner").getByRole("link", { name: section }).click();
+    // On a cluster that other tests use too, the name may not be on the list's first page.
+    await page.goto(`${url}#/${section.toLowerCase()}?find=${shop.named(name)}`);
     await page.getByRole("link", { name: shop.named(name), exact: true }).click();
   };
   const search = async (label: string, text: string): Promise<void> => {

@@ -25,7 +25,9 @@ export async function runCommand(args: readonly string[], env: Readonly<Record<s
   return { code, ...printed };
 }
 
-const UNKNOWN_VALUE = /(^|\s)-1\b|undefined|NaN|1969-/;
+const UNKNOWN_VALUE = /(^|\s)-1\b|undefined|NaN|1969-12-31/;
+/** A topic's id is random text, which may spell "NaN". */
+const TOPIC_ID = /(?<![\w-])[\w-]{22}(?![\w-])/g;
 
 export function commandScenarios(bootstrap: () => string): void {
   const attempt = (line: string): Promise<Result> => runCommand([...line.split(" "), "-b", bootstrap(), "--protocol", "kafka"]);
@@ -33,7 +35,7 @@ export function commandScenarios(bootstrap: () => string): void {
   const ottla = async (line: string): Promise<string> => {
     const { code, output, errors } = await attempt(line);
     expect({ line, code, errors }).toMatchObject({ line, code: 0 });
-    expect(output).not.toMatch(UNKNOWN_VALUE);
+    expect(output.replaceAll(TOPIC_ID, "ID")).not.toMatch(UNKNOWN_VALUE);
     return output.replaceAll(/^ +/gm, "").replaceAll(/ +/g, " ");
   };
   const unique = (prefix: string): string => `${prefix}-${randomBytes(4).toString("hex")}`;
