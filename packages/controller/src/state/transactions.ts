@@ -62,9 +62,14 @@ export class Transactions {
   }
 }
 
+export function isLatestCommitted({ state }: pb.TransactionRecord): boolean {
+  return state === COMMITTING || state === COMMITTED;
+}
+
 /** Until a first transaction ends, the former id is whatever the client has named, and may belong to another transactional id. */
-function hasCommitAndFormerId({ producerId, formerProducerId, formerProducerEpoch, state, formerState }: pb.TransactionRecord): boolean {
-  const hasCommit = state === COMMITTING || state === COMMITTED || formerState === COMMITTED;
+function hasCommitAndFormerId(record: pb.TransactionRecord): boolean {
+  const { producerId, formerProducerId, formerProducerEpoch, formerState } = record;
+  const hasCommit = isLatestCommitted(record) || formerState === COMMITTED;
   return hasCommit && formerProducerEpoch >= 0 && formerProducerId !== producerId;
 }
 

@@ -3,6 +3,7 @@ import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
+import { isLatestCommitted } from "../state/transactions.ts";
 import { throwStillEnding, checkTransactionalId, currentNumber, isEnding, isStaleNumber, transactionOf } from "./find-transaction.ts";
 import { identityOf, isFormerIdentity, nextProducerEpoch } from "./identity.ts";
 import { completePendingOffsets } from "./pending-offsets.ts";
@@ -116,8 +117,9 @@ export function endTransactionOf(
   return after;
 }
 
-function whyNotOpen({ state }: pb.TransactionRecord): string {
-  if (state === COMMITTING || state === COMMITTED) return "the last one was committed";
+function whyNotOpen(record: pb.TransactionRecord): string {
+  const { state } = record;
+  if (isLatestCommitted(record)) return "the last one was committed";
   if (state === ABORTING || state === ABORTED) return "the last one was aborted";
   return "the producer has not begun one";
 }

@@ -3,8 +3,9 @@
 // commit has ended had one transaction.
 
 import { pb } from "@ottla/protocol";
+import { isLatestCommitted } from "../state/transactions.ts";
 
-const { COMMITTING, COMMITTED } = pb.TransactionState;
+const { COMMITTED } = pb.TransactionState;
 
 export type NumberedTransaction = Pick<pb.TransactionRecord, "producerId" | "producerEpoch" | "number">;
 
@@ -30,10 +31,6 @@ function previousCommit(record: pb.TransactionRecord, latest: NumberedTransactio
   if (producerEpoch > 0) return { producerId, producerEpoch: producerEpoch - 1, number: 1 };
   // The commit has used up the epochs of another producer id. The record has that id until the next transaction ends.
   return record.formerProducerId === producerId ? undefined : { ...formerIdentity(record), number: 1 };
-}
-
-function isLatestCommitted({ state }: pb.TransactionRecord): boolean {
-  return state === COMMITTING || state === COMMITTED;
 }
 
 function formerIdentity({ formerProducerId, formerProducerEpoch }: pb.TransactionRecord): Omit<NumberedTransaction, "number"> {
