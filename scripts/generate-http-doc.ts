@@ -87,6 +87,10 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
   ],
   describeTransactions: ["transactions and who has them open", { onlyUnfinished: true }],
   abortTransaction: ["aborts an open transaction and fences its producer", { transactionalId: "billing" }],
+  resolveTransaction: [
+    "commits or aborts a transaction in doubt; asks the partition's leader (`?node=`)",
+    { topicId: "3q2+796tvu/erb7v3q2+7w==", partition: 0, firstOffset: 120, commit: true },
+  ],
   createAcls: ["adds ACLs; the numbers are Kafka's: resource type 2 is a topic, operation 3 is read", { acls: [acl] }],
   deleteAcls: ["deletes the ACLs that match a filter", { filters: [{ principal: "User:ann" }] }],
   describeAcls: ["the ACLs that match a filter", { filter: { resourceType: 2, resource: "orders" } }],

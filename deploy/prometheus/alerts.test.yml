@@ -17,6 +17,7 @@ tests:
       - { series: 'kafka_server_replicamanager_underminisrpartitioncount{instance="a:9094"}', values: 0x400 }
       - { series: 'kafka_server_replicamanager_underreplicatedpartitions{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_broker_damaged_ranges{instance="a:9094"}', values: 0x400 }
+      - { series: 'ottla_broker_transactions_in_doubt{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_broker_failed_logs{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_broker_free_bytes{instance="a:9094"}', values: 50e9x400 }
       - { series: 'ottla_broker_free_bytes_limit{instance="a:9094"}', values: 1e9x400 }
@@ -44,6 +45,7 @@ tests:
       - { series: 'kafka_server_replicamanager_underminisrpartitioncount{instance="b:9094"}', values: 1x400 }
       - { series: 'kafka_server_replicamanager_underreplicatedpartitions{instance="a:9094"}', values: 5x400 }
       - { series: 'ottla_broker_damaged_ranges{instance="a:9094"}', values: 1x400 }
+      - { series: 'ottla_broker_transactions_in_doubt{instance="a:9094"}', values: 1x400 }
       - { series: 'ottla_broker_failed_logs{instance="a:9094"}', values: 1x400 }
       - { series: 'ottla_broker_free_bytes{instance="a:9094"}', values: 1073741824x400 }
       - { series: 'ottla_broker_free_bytes_limit{instance="a:9094"}', values: 1073741824x400 }
@@ -62,7 +64,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 20 }]
+        exp_samples: [{ labels: "{}", value: 21 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m

@@ -58,6 +58,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} holds damaged records"
 
+      - alert: OttlaTransactionInDoubt
+        expr: ottla_broker_transactions_in_doubt > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has transactions in doubt, which stop read_committed consumers"
+
       - alert: OttlaLogFailed
         expr: ottla_broker_failed_logs > 0
         labels: { severity: critical }

@@ -66,6 +66,7 @@ test.each<[string, () => Promise<unknown>]>([
   ["rate", () => admin.reassignPartitions([{ topic: "orders", partition: 0, replicas: [1] }], { rate: 1_000 })],
   ["describeBackup", () => admin.describeBackup()],
   ["repairBackup", () => admin.repairBackup()],
+  ["resolveTransaction", () => admin.resolveTransaction({ topic: "orders", partition: 0, firstOffset: 0, outcome: "abort" })],
   ["takeOverBackup", () => admin.takeOverBackup()],
   ["acceptBackupLoss", () => admin.acceptBackupLoss({ topic: "t" })],
   ["drainBroker", () => admin.drainBroker(1)],

@@ -1,29 +1,34 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const IDS = [1, 2, 3];
 const place = { topic: "fragile", partition: 0 };
+const ALL = [0, 1, 2, 3, 4, 5, 6, 7];
 
-/**
- * Ends a transaction while its follower is stopped, and then elects that follower uncleanly.
- * @param o.deleted how many of its 8 batches are deleted first. Only the first batch shows which transaction it is
- * @param o.later how many transactions the producer commits to another topic before the election
- * @returns what a `read_committed` consumer gets
- */
-async function readAfterLosingTheMarker(o: { commit: boolean; deleted: number; later: number }): Promise<number[]> {
-  await using nodes = new SimulatedNodes();
+interface Story {
+  commit: boolean;
+  /** How many of the transaction's 8 batches are deleted first. Only the first batch shows which transaction it is. */
+  deleted?: number;
+  /** How many transactions the producer commits to another topic before the election. */
+  later: number;
+  configs?: Record<string, string>;
+}
+
+/** Ends a transaction while its follower is stopped, and then elects that follower uncleanly. */
+async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later, configs: own }: Story) {
   const { clock } = nodes;
   await nodes.start(IDS);
   const ottla = nodes.client(IDS.map((id) => `node-${id}:9093`));
+  const admin = ottla.admin();
   const configs = { "min.insync.replicas": "1" };
-  await clock.run(ottla.admin().createTopic({ name: place.topic, assignments: [[1, 2]], configs }));
-  await clock.run(ottla.admin().createTopic({ name: "other", assignments: [[3]], configs }));
+  await clock.run(admin.createTopic({ name: place.topic, assignments: [[1, 2]], configs: { ...configs, ...own } }));
+  await clock.run(admin.createTopic({ name: "other", assignments: [[3]], configs }));
   const producer = ottla.producer({ transactionalId: "p" });
   const transaction = producer.transaction(async (tx) => {
-    for (let n = 0; n < 8; n++) await tx.send(place.topic, { value: String(n) });
-    await ottla.admin().deleteRecords([{ ...place, before: o.deleted }]);
+    for (const n of ALL) await tx.send(place.topic, { value: String(n) });
+    await admin.deleteRecords([{ ...place, before: deleted }]);
     await nodes.running.get(2)?.close();
-    if (!o.commit) throw new Error("aborted");
+    if (!commit) throw new Error("aborted");
   });
   expect(
     await clock.run(
@@ -32,27 +37,96 @@ async function readAfterLosingTheMarker(o: { commit: boolean; deleted: number; l
         (error: Error) => error.message,
       ),
     ),
-  ).toBe(o.commit ? "committed" : "aborted");
-  for (let n = 0; n < o.later; n++) await clock.run(producer.transaction((tx) => tx.send("other", { value: "later" })));
+  ).toBe(commit ? "committed" : "aborted");
+  for (let n = 0; n < later; n++) await clock.run(producer.transaction((tx) => tx.send("other", { value: "later" })));
 
   nodes.kill(1);
   await nodes.stop(2);
   await nodes.start([2], IDS);
   await clock.advance(15_000);
-  await clock.run(ottla.admin().electLeaders([place], { unclean: true }));
-  await clock.advance(5_000);
-  expect(nodes.warnings).toContainEqual(expect.stringContaining("the log had lost its end marker"));
-  const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }], until: "end" });
-  const values: number[] = [];
-  await clock.run(consumer.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
-  await clock.run(consumer.close());
-  return values;
+  if (own === undefined) await clock.run(admin.electLeaders([place], { unclean: true }));
+  await clock.advance(15_000);
+  return {
+    ottla,
+    admin,
+    write: (value: number) => clock.run(producer.transaction((tx) => tx.send(place.topic, { value: String(value) }))),
+    resolve: (outcome: "commit" | "abort", firstOffset = 0) => clock.run(admin.resolveTransaction({ ...place, firstOffset, outcome })),
+    inDoubt: async () => (await clock.run(admin.describeLogDirs())).flatMap((one) => one.partitions.flatMap(({ inDoubt = [] }) => inDoubt)),
+    async read(isolation: "read_committed" | "read_uncommitted" = "read_committed") {
+      const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }], until: "end", isolation });
+      const values: number[] = [];
+      await clock.run(consumer.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
+      await clock.run(consumer.close());
+      return values;
+    },
+  };
 }
 
 test.each([
-  { commit: true, deleted: 1, later: 0, read: [1, 2, 3, 4, 5, 6, 7] },
-  { commit: true, deleted: 0, later: 1, read: [0, 1, 2, 3, 4, 5, 6, 7] },
+  { commit: true, deleted: 1, later: 0, read: ALL.slice(1) },
+  { commit: true, deleted: 0, later: 1, read: ALL },
   { commit: false, deleted: 1, later: 1, read: [] },
 ])("a transaction that has lost its marker keeps its outcome (commit: $commit, deleted: $deleted, later: $later)", async (each) => {
-  expect(await readAfterLosingTheMarker(each)).toEqual(each.read);
+  await using nodes = new SimulatedNodes();
+  const { read, inDoubt } = await loseTheMarker(nodes, each);
+  expect(nodes.warnings).toContainEqual(expect.stringContaining("the log had lost its end marker"));
+  expect([await read(), await inDoubt()]).toEqual([each.read, []]);
+});
+
+describe("a transaction whose outcome the controllers have forgotten too", () => {
+  const advice = /offset 0 of partition 0 of topic fragile is in doubt.*"ottla transaction resolve fragile 0 0"/;
+
+  test.each([true, false])("gets it from an operator, and its producer goes on (commit: %s)", async (commit) => {
+    await using nodes = new SimulatedNodes();
+    const { read, resolve, write, inDoubt } = await loseTheMarker(nodes, { commit, later: 3 });
+    expect(await read("read_uncommitted")).toEqual(ALL);
+    await resolve(commit ? "commit" : "abort");
+    await write(8);
+    expect([await read(), await inDoubt()]).toEqual([commit ? [...ALL, 8] : [8], []]);
+  });
+
+  test("is reported to the operator, to its producer and to consumers", async () => {
+    await using nodes = new SimulatedNodes();
+    const { ottla, admin, write } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    expect(nodes.warnings).toContainEqual(expect.stringMatching(advice));
+    expect((await nodes.clock.run(admin.describeHealth())).troubles).toContainEqual(expect.stringContaining("has a transaction in doubt"));
+    await expect(write(8)).rejects.toThrow(advice);
+    const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }] });
+    await expect(nodes.clock.run(consumer.run({ eachRecord: () => {} }))).rejects.toThrow(advice);
+  });
+
+  test("outlasts later transactions of its producer, those of others, and a restart", async () => {
+    await using nodes = new SimulatedNodes();
+    const { ottla, read, resolve, write, inDoubt } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    await expect(write(8)).rejects.toThrow(advice);
+    await nodes.clock.run(ottla.producer({ transactionalId: "q" }).transaction((tx) => tx.send(place.topic, { value: "9" })));
+    await nodes.stop(2);
+    await nodes.start([2], IDS);
+    await nodes.clock.advance(15_000);
+    expect(await inDoubt()).toMatchObject([{ firstOffset: 0 }]);
+    await resolve("commit");
+    expect(await read()).toEqual([...ALL, 9]);
+  });
+
+  test("is resolved only by its first offset, with a valid outcome, and once", async () => {
+    await using nodes = new SimulatedNodes();
+    const { read, resolve } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    await expect(resolve("abort", 1)).rejects.toThrow(/No transaction in doubt begins at offset 1 .* its oldest begins at offset 0/);
+    await expect(resolve("abort", -1)).rejects.toThrow(/firstOffset: -1/);
+    await expect(resolve("committed" as "commit")).rejects.toThrow(/must be "commit" or "abort"/);
+    await resolve("commit");
+    await expect(resolve("abort")).rejects.toMatchObject({ error: "INVALID_TXN_STATE" });
+    expect(await read()).toEqual(ALL);
+  });
+
+  test.each([
+    ["its records are deleted", { deleted: 8 }],
+    ["its topic gives up records to stay available", { configs: { "unclean.leader.election.enable": "true" } }],
+  ])("needs no operator if %s", async (_, story) => {
+    await using nodes = new SimulatedNodes();
+    const { read, write } = await loseTheMarker(nodes, { commit: true, later: 3, ...story });
+    expect(nodes.warnings).toContainEqual(expect.stringContaining("it is aborted here"));
+    await write(8);
+    expect(await read()).toEqual([8]);
+  });
 });

@@ -24,6 +24,7 @@ import {
   limitDescribedResources,
   limitRepeatedPartitions,
 } from "./operations/item-limits.ts";
+import { resolveTransaction } from "./operations/transactions/resolve-transaction.ts";
 import { importBatches } from "./operations/records/import-batches.ts";
 import { listOffsets } from "./operations/records/list-offsets.ts";
 import { describeLogDirs } from "./operations/cluster/log-dirs.ts";
@@ -90,6 +91,7 @@ const calls = {
   endTransaction: { needs: requiredRights.endTransaction, answer: endTransaction },
   describeTransactions: { needs: requiredRights.describeTransactions, answer: describeTransactions },
   abortTransaction: { needs: requiredRights.abortTransaction, answer: abortTransaction },
+  resolveTransaction: { needs: requiredRights.resolveTransaction, answer: resolveTransaction },
 
   consumerHeartbeat: { needs: requiredRights.consumerHeartbeat, answer: consumerHeartbeat },
   commitOffsets: { needs: requiredRights.commitOffsets, answer: commitOffsets },

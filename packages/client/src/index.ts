@@ -65,7 +65,7 @@ export type {
   PartitionDescription,
   TopicDescription,
 } from "./admin/topics/api.ts";
-export type { TransactionDescription, TransactionListing, TransactionState } from "./admin/transactions/api.ts";
+export type { TransactionDescription, TransactionListing, TransactionResolution, TransactionState } from "./admin/transactions/api.ts";
 export type {
   Assignable,
   Attempt,

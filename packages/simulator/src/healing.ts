@@ -1,4 +1,4 @@
-import type { Clock, SeededRandom } from "@ottla/host";
+import { type Clock, delay, type SeededRandom } from "@ottla/host";
 import type { Cluster } from "./cluster/cluster.ts";
 import { damageAllCopies, drawDamagedRange, type DamagedRange } from "./faults/damage-all-copies.ts";
 import type { Operator } from "./faults/operator.ts";
@@ -83,6 +83,20 @@ export class Healing {
     election?.cancel();
     trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
     this.timings.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
+    // In other runs no marker is lost, so a transaction in doubt breaks T3.
+    if (acknowledgesUnsynced) await this.#resolveInDoubt();
+  }
+
+  async #resolveInDoubt(): Promise<void> {
+    const { cluster, clock, operator } = this.#context;
+    const untilMs = clock.monotonicMs() + HEALED_WITHIN_MS;
+    while (clock.monotonicMs() < untilMs) {
+      const replicas = cluster.allMachines.flatMap(({ broker }) => broker?.inspect().replicas ?? []);
+      const inherited = replicas.flatMap(({ leader }) => leader?.inheritedTransactions ?? []);
+      if (inherited.some(({ hasInDoubt }) => hasInDoubt)) await operator.abortInDoubt();
+      else if (!inherited.some(({ isAwaitingReply }) => isAwaitingReply)) return;
+      await delay(clock, 100);
+    }
   }
 
   /** Damages a few batches of one partition in every replica while all are in sync. These records are lost, but no others may be.

@@ -306,6 +306,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     endTransaction: [{ producer, commit: true }],
     describeTransactions: [{ transactionalIds: [TRANSACTIONAL_ID], onlyUnfinished: false }, { uses: ["transactionalId"] }],
     abortTransaction: [{ transactionalId: TRANSACTIONAL_ID }],
+    resolveTransaction: [{ ...partition, firstOffset: 0, commit: false }],
     commitOffsets: [
       {
         group: GROUP,

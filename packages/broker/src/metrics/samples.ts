@@ -67,6 +67,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
       all.reduce((sum, { log }) => sum + log.unreadableRanges.length, 0),
     ),
     gauge(
+      "ottla_broker_transactions_in_doubt",
+      "Transactions that wait for an operator, because their outcome is lost",
+      all.reduce((sum, { leader }) => sum + (leader?.inheritedTransactions.inDoubt.length ?? 0), 0),
+    ),
+    gauge(
       "ottla_broker_journal_bytes",
       "Size of the write journal; near log.journal.bytes, segments are not synced fast enough",
       directory.journalBytes,

@@ -49,6 +49,11 @@ export class Cuts {
           this.giveUp(obstacle({ topicId: topic.id, index: partition }, reason));
           return;
         }
+        // A restore would have to guess the outcome.
+        if (leader.inheritedTransactions.hasInDoubt) {
+          this.giveUp(obstacle({ topicId: topic.id, index: partition }, "it has a transaction in doubt (see transaction list --in-doubt)"));
+          return;
+        }
         const { log, producers } = leader.replica;
         this.#cuts.set(leader, {
           topicId: topic.idBytes,

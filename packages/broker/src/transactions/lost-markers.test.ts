@@ -20,7 +20,7 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
     partitions: { get: () => rig.partition },
     findOutcomes: async ({ transactions }) => {
       expect(transactions).toMatchObject([{ ...transactional, lastEnded: 0 }]);
-      return { outcomes: [await answer(rig, ++asked)], doubtfulProducerIds: [] };
+      return { outcomes: [await answer(rig, ++asked)], doubtfulProducerIds: [], unknownIndexes: [] };
     },
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
@@ -88,7 +88,10 @@ async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.Trans
     clock: rig.host.clock,
     logger: { ...silentLogger, error: (_: unknown, message?: string) => errors.push(message) },
     partitions: { get: () => rig.partition },
-    findOutcomes: async ({ transactions }) => ((asked ??= transactions), { outcomes: transactions.map(outcomeOf), doubtfulProducerIds }),
+    findOutcomes: async ({ transactions }) => (
+      (asked ??= transactions),
+      { outcomes: transactions.map(outcomeOf), doubtfulProducerIds, unknownIndexes: [] }
+    ),
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
   await rig.host.clock.advance(1_000);

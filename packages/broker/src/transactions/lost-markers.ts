@@ -4,6 +4,7 @@ import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
+import { inDoubtError } from "../partition/producers/in-doubt.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
 import { isNumberUnknown } from "./unknown-number.ts";
 
@@ -17,6 +18,9 @@ const COMMIT_WITHIN_MS = 10_000;
 const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
 const LEVEL_TOO_LOW =
   "it counts as the producer's latest, because metadata.version was too low to tell them apart; that is right unless the partition has lost records";
+
+/** `unknown`: the transaction has ended, but the controllers cannot prove how. */
+type Outcome = "ongoing" | "committed" | "aborted" | "unknown";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -76,10 +80,9 @@ export class LostMarkers {
     }
   }
 
-  /** @returns the state of each transaction, in the same order */
-  async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<pb.TransactionState[]> {
+  /** @returns the outcome of each transaction, in the same order */
+  async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<Outcome[]> {
     const { logger, findOutcomes } = this.#options;
-    const { ONGOING, ABORTED } = pb.TransactionState;
     // A transaction may end before the response arrives.
     const starts = open.map(({ producerId }) => ({ producerId, firstOffset: replica.producers.openSince(producerId) }));
     // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
@@ -90,15 +93,16 @@ export class LostMarkers {
     );
     const transactions = [...open, ...unnumbered];
     const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
-    const { outcomes, doubtfulProducerIds } = await findOutcomes({ ...place, transactions });
+    const reply = await findOutcomes({ ...place, transactions });
+    const outcomes = outcomesOf(reply);
     const withoutNumber = new Map(unnumbered.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
     return starts.map((start, at) => {
       const { producerId } = start;
-      if (doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, LEVEL_TOO_LOW);
-      const outcome = outcomes[at] ?? ABORTED;
-      if (outcome === ONGOING || !withoutNumber.has(producerId)) return outcome;
-      const anyOutcome = withoutNumber.get(producerId) ?? ABORTED;
-      if (anyOutcome === ONGOING) reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
+      if (reply.doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, LEVEL_TOO_LOW);
+      const outcome = outcomes[at] ?? "unknown";
+      if (outcome === "ongoing" || !withoutNumber.has(producerId)) return outcome;
+      const anyOutcome = withoutNumber.get(producerId) ?? "unknown";
+      if (anyOutcome === "ongoing") reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
       return anyOutcome;
     });
   }
@@ -112,10 +116,10 @@ export class LostMarkers {
   }
 
   /** Writes the end markers of the transactions that have ended.
-   * @param outcomes the state of each transaction in `asked`, in the same order
+   * @param outcomes the outcome of each transaction in `asked`, in the same order
    * @returns false if the controllers must be asked again
    * @throws ProtocolError as `Partition.requireLeader` and {@link Leader.endTransaction} */
-  #write(leader: Leader, asked: readonly OpenTransaction[], outcomes: readonly pb.TransactionState[]): boolean {
+  #write(leader: Leader, asked: readonly OpenTransaction[], outcomes: readonly Outcome[]): boolean {
     const { partitions, clock, logger } = this.#options;
     const { topicId, index, name, producers } = leader.replica;
     partitions.get(topicId, index)?.requireLeader(leader.epoch);
@@ -124,20 +128,44 @@ export class LostMarkers {
     for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
       const stillOpen = open.get(producerId);
       // No marker is missing if one was written meanwhile, or if the transaction has not ended.
-      if (stillOpen === undefined || outcomes[at] === pb.TransactionState.ONGOING) continue;
+      if (stillOpen === undefined || outcomes[at] === "ongoing") continue;
       // The producer has appended a batch since the controllers were asked. That batch may belong to its next transaction, so ask again.
       if (stillOpen.lastOffset !== lastOffset) {
         isComplete = false;
         continue;
       }
-      const committed = outcomes[at] === pb.TransactionState.COMMITTED;
+      const committed = outcomes[at] === "committed";
       const firstOffset = producers.openSince(producerId);
+      if (outcomes[at] === "unknown" && needsOperator(leader, stillOpen)) {
+        leader.inheritedTransactions.markInDoubt({ producerId, firstOffset });
+        logger.error({ partition: name, producerId, firstOffset }, inDoubtError(leader.replica, { producerId, firstOffset }).message);
+        leader.replica.wakeReaders();
+        continue;
+      }
       // A producer's transactions are numbered within its epoch, so the open one follows the last one that ended in this log.
       void leader.endTransaction({ producerId, producerEpoch, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-      // Always an error: the log may have lost the number or records too, and the controllers report a forgotten commit as an abort.
+      // Always an error: the log may have lost the number or records too, and controllers of earlier builds report a forgotten commit as an abort.
       const why = `the log had lost its end marker, and perhaps some of its records; it is ${committed ? "committed" : "aborted"} here`;
       reportDoubtfulOutcome(logger, name, { producerId, firstOffset }, why);
     }
     return isComplete;
   }
+}
+
+function outcomesOf({ outcomes, unknownIndexes }: pb.FindOutcomesReply): Outcome[] {
+  const unknown = new Set(unknownIndexes);
+  return outcomes.map((state, at) => {
+    if (unknown.has(at)) return "unknown";
+    if (state === pb.TransactionState.ONGOING) return "ongoing";
+    return state === pb.TransactionState.COMMITTED ? "committed" : "aborted";
+  });
+}
+
+/**
+ * Whether a transaction with an unknown outcome must stay in doubt. It is aborted if none of its records is left, or if its topic gives up
+ * committed records to stay available.
+ */
+function needsOperator({ replica }: Leader, { lastOffset }: OpenTransaction): boolean {
+  const isDeleted = lastOffset !== -1 && lastOffset < replica.startOffset;
+  return !isDeleted && !replica.settings.uncleanLeaderElectionEnable;
 }

@@ -1,11 +1,12 @@
 import type { TransactionDescription, TransactionListing } from "@ottla/client";
 import { escapeControlCharacters } from "@ottla/protocol";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { printItems, showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
 import { partitionList } from "./group-describe.ts";
+import { listInDoubt, resolveCommand } from "./transaction-in-doubt.ts";
 
 const listColumns = `Columns:
   STATE     none: no transaction yet; ongoing: open; committing, aborting: decided, some partitions have no marker yet;
@@ -15,7 +16,7 @@ const listColumns = `Columns:
 
 export function transactionCommand(context: CommandContext): Command {
   const command = new Command("transaction").description("transactions: list the open ones with their age and partitions, or abort one");
-  for (const make of [listCommand, describeCommand, abortCommand]) command.addCommand(withClusterOptions(make(context)));
+  for (const make of [listCommand, describeCommand, abortCommand, resolveCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }
 
@@ -23,11 +24,15 @@ function listCommand(context: CommandContext): Command {
   return new Command("list")
     .description("the transactional ids of the cluster, and the state of the last transaction of each")
     .option("--open", "only those with an open transaction, the oldest first", false)
+    .addOption(
+      new Option("--in-doubt", "instead, the transactions that wait for ottla transaction resolve").default(false).conflicts("open"),
+    )
     .addHelpText("after", `\n${listColumns}`)
-    .action(async (options: ClusterFlags & { open: boolean }) => {
+    .action(async (options: ClusterFlags & { open: boolean; inDoubt: boolean }) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
+        if (options.inDoubt) return await listInDoubt(admin, context, cluster.json);
         const all = await admin.listTransactions({ signal: context.signal, unfinished: options.open });
         // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
         if (all.length === 0) await throwIfListIsHidden(admin, "transactionalId", context.signal);

@@ -81,7 +81,8 @@ import { hasHistory, type PartitionHistory } from "./topics/history.ts";
 import { deleteRecords, listPartitionOffsets } from "./topics/offsets.ts";
 import { resolvedTopic, withTopics } from "./topics/resolve.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics } from "./topics/topics.ts";
-import type { TransactionDescription, TransactionListing } from "./transactions/api.ts";
+import type { TransactionDescription, TransactionListing, TransactionResolution } from "./transactions/api.ts";
+import { resolveTransaction } from "./transactions/resolve-transaction.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
 /**
@@ -342,6 +343,12 @@ export class Admin {
    * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND; INVALID_TXN_STATE: it has no open transaction */
   async abortTransaction(transactionalId: string, options: CallOptions = {}): Promise<void> {
     await abortTransaction(this.#cluster, transactionalId, callLimits(options));
+  }
+
+  /** Commits or aborts a transaction in doubt in one partition. {@link describeLogDirs} lists them. This cannot be undone.
+   * @throws AdminError INVALID_TXN_STATE: no such transaction begins at that offset */
+  async resolveTransaction(resolution: TransactionResolution, options: CallOptions = {}): Promise<void> {
+    await resolveTransaction(this.#cluster, resolution, callLimits(options));
   }
 
   /**

@@ -12,6 +12,14 @@ function outcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProduc
   return typeof reply === "string" ? reply : reply.outcomes[0];
 }
 
+/** As a leader of this build takes the reply, which tells an abort from an unknown outcome. */
+function provenOutcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProducer, lastEnded: number): unknown {
+  const transactions = [{ producerId, producerEpoch, lastEnded }];
+  const reply = rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions });
+  if (typeof reply === "string") throw new Error(reply);
+  return reply.unknownIndexes.includes(0) ? "unknown" : reply.outcomes[0];
+}
+
 /** A new producer that has already reached this epoch. */
 function beginIn(rig: Rig, producerEpoch: number): pb.TransactionalProducer {
   const producer = { ...rig.begin(), producerEpoch };
@@ -123,8 +131,8 @@ describe("how a transaction ended that a partition finds open in its log", () =>
         partition,
         transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
       });
-    expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isDoubtful ? [producerId] : [] });
-    expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [] });
+    expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isDoubtful ? [producerId] : [], unknownIndexes: [] });
+    expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [], unknownIndexes: isDoubtful ? [0] : [] });
   });
 
   test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {
@@ -224,21 +232,32 @@ test("below metadata.version 5, a transaction that may be an earlier one than th
   rig.join(producer, 0);
   const ask = (lastEnded: number): unknown =>
     rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions: [{ ...producer, lastEnded }] });
-  expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [producer.producerId] });
-  expect(ask(1)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [] });
+  expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [producer.producerId], unknownIndexes: [] });
+  expect(ask(1)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [], unknownIndexes: [] });
 });
 
-test("whatever a producer does, a transaction that was not committed is never reported as committed", () => {
+test.each([true, false])("the outcome of a transaction is unknown once two more have begun (committed: %s)", (committed) => {
+  for (const raiseEpoch of [true, false]) {
+    const rig = new Rig();
+    const producer = rig.begin();
+    const next = transact(rig, transact(rig, producer, committed, raiseEpoch), true, raiseEpoch);
+    expect(provenOutcome(rig, producer, 0)).toBe(committed ? COMMITTED : ABORTED);
+    rig.join(next, 1);
+    expect([provenOutcome(rig, producer, 0), provenOutcome(rig, { ...producer, producerId: 999 }, 0)]).toEqual(["unknown", "unknown"]);
+  }
+});
+
+test("whatever a producer does, a transaction is never reported with the opposite outcome", () => {
   const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
   const history = fc.array(step, { maxLength: 10, size: "max" });
   const property = fc.property(fc.constantFrom(0, 32_764), fc.constantFrom(14, 15), fc.boolean(), history, (epoch, level, isV2, steps) => {
     const rig = new Rig({}, level);
     let [producer, raiseEpoch] = [beginIn(rig, epoch), isV2];
-    const uncommitted: { producer: pb.TransactionalProducer; number: number }[] = [];
+    const begun: { producer: pb.TransactionalProducer; number: number; opposite: pb.TransactionState }[] = [];
     const check = (): void => {
-      for (const each of uncommitted)
+      for (const each of begun)
         for (const lastEnded of [each.number - 1, UNKNOWN_TRANSACTION_NUMBER])
-          expect(outcome(rig, each.producer, lastEnded)).not.toBe(COMMITTED);
+          expect(provenOutcome(rig, each.producer, lastEnded)).not.toBe(each.opposite);
     };
     for (const each of steps) {
       let next: pb.TransactionalProducer | string;
@@ -248,13 +267,15 @@ test("whatever a producer does, a transaction that was not committed is never re
       } else if (each === "abort nothing") next = raiseEpoch ? rig.end(producer, false) : producer;
       else {
         const number = Number(rig.join(producer, 0, 1));
-        if (each !== "commit") uncommitted.push({ producer, number });
+        begun.push({ producer, number, opposite: each === "commit" ? ABORTED : COMMITTED });
         check();
         next = rig.end(producer, each === "commit", raiseEpoch || each === "fence");
         rig.confirm(producer, 0);
         check();
         rig.confirm(producer);
         expect(outcome(rig, producer, number - 1)).toBe(each === "commit" ? COMMITTED : ABORTED);
+        // A classic client does not learn the new epoch without initializing.
+        if (each === "fence" && !raiseEpoch) next = rig.begin();
       }
       if (typeof next === "string") throw new Error(next);
       producer = next;

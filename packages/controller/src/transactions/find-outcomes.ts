@@ -2,7 +2,7 @@ import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
-import { committedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
+import { endedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
 
 const { NO_TRANSACTION, ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
 
@@ -15,7 +15,8 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
   const { transactions: known, markers } = entry.state;
   const doubtfulProducerIds: number[] = [];
-  const outcomes = transactions.map((open) => {
+  const unknownIndexes: number[] = [];
+  const outcomes = transactions.map((open, index) => {
     const { producerId } = open;
     const pending = markers.get(producerId);
     const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
@@ -31,11 +32,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
       if (seemsEarlier || isUnnumberedAbort(pending)) doubtfulProducerIds.push(producerId);
       return ONGOING;
     }
-    if (record === undefined || latest === undefined) return ABORTED;
-    const isProven = open.lastEnded === UNKNOWN_TRANSACTION_NUMBER ? isEveryCandidateCommitted : isCommitted;
-    return isProven(record, latest, open) ? COMMITTED : ABORTED;
+    const committed = record && latest && wasCommitted(record, latest, open);
+    if (committed === undefined) unknownIndexes.push(index);
+    return committed === true ? COMMITTED : ABORTED;
   });
-  return { outcomes, doubtfulProducerIds };
+  return { outcomes, doubtfulProducerIds, unknownIndexes };
 }
 
 /** Below metadata.version 15, a marker that fences its producer does not say which of the epoch's transactions it aborts. */
@@ -60,15 +61,14 @@ function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
   return record?.formerState !== NO_TRANSACTION;
 }
 
-function isCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
-  return committedTransactions(record, latest).some((each) => isSameEpoch(each, open) && each.number === open.lastEnded + 1);
-}
-
-/** For a transaction without a number. It can be any of its epoch, except an ongoing one, which does not include the partition. */
-function isEveryCandidateCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean {
-  const committed = committedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
-  // A commit in an earlier epoch is known only if it has ended that epoch, and so was its only transaction.
-  if (!isSameEpoch(latest, open)) return committed.length > 0;
-  const endedCount = record.state === ONGOING ? latest.number - 1 : latest.number;
-  return endedCount > 0 && committed.length === endedCount;
+/** @returns undefined if the record proves neither outcome */
+function wasCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean | undefined {
+  const ended = endedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
+  if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return ended.find(({ number }) => number === open.lastEnded + 1)?.committed;
+  // Without a number it can be any transaction of its epoch, except an ongoing one, which does not include the partition. They must all be
+  // known and agree. An earlier epoch is known only if it had one transaction.
+  const endedInLatestEpoch = record.state === ONGOING ? latest.number - 1 : latest.number;
+  const candidates = isSameEpoch(latest, open) ? endedInLatestEpoch : 1;
+  const committed = ended[0]?.committed;
+  return ended.length === candidates && ended.every((each) => each.committed === committed) ? committed : undefined;
 }

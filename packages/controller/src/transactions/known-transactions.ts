@@ -1,13 +1,17 @@
 // What the record of a transactional id tells about past transactions: at most the outcomes of the latest two.
-// A commit raises the epoch only with transactions v2, and a client that changes to v2 first takes a new epoch (KIP-890). So an epoch that a
-// commit has ended had one transaction.
+// Only with transactions v2 does a producer go on in a raised epoch without initializing again, and a client that changes to v2 first takes
+// a new epoch (KIP-890). So such an epoch, and one that a commit has ended, had one transaction.
 
 import { pb } from "@ottla/protocol";
 import { isLatestCommitted } from "../state/transactions.ts";
 
-const { COMMITTED } = pb.TransactionState;
+const { COMMITTED, ABORTING, ABORTED } = pb.TransactionState;
 
 export type NumberedTransaction = Pick<pb.TransactionRecord, "producerId" | "producerEpoch" | "number">;
+
+export interface EndedTransaction extends NumberedTransaction {
+  readonly committed: boolean;
+}
 
 /** The transaction that `record.state` describes.
  * @param pending its marker, while partitions have yet to confirm it
@@ -18,18 +22,23 @@ export function latestTransaction(record: pb.TransactionRecord, pending: pb.Mark
   return number === undefined ? undefined : { ...formerIdentity(record), number };
 }
 
-/** Those of the latest two transactions that are known to be committed. */
-export function committedTransactions(record: pb.TransactionRecord, latest: NumberedTransaction): NumberedTransaction[] {
-  const previous = record.formerState === COMMITTED ? previousCommit(record, latest) : undefined;
-  return [previous, isLatestCommitted(record) ? latest : undefined].filter((each) => each !== undefined);
+/** Those of the latest two transactions whose outcome is known. */
+export function endedTransactions(record: pb.TransactionRecord, latest: NumberedTransaction): EndedTransaction[] {
+  const { state, formerState } = record;
+  const previous = formerState === COMMITTED || formerState === ABORTED ? previousTransaction(record, latest) : undefined;
+  const hasLatestEnded = isLatestCommitted(record) || state === ABORTING || state === ABORTED;
+  return [
+    ...(previous ? [{ ...previous, committed: formerState === COMMITTED }] : []),
+    ...(hasLatestEnded ? [{ ...latest, committed: isLatestCommitted(record) }] : []),
+  ];
 }
 
-/** The transaction before `latest`, given that it was committed. */
-function previousCommit(record: pb.TransactionRecord, latest: NumberedTransaction): NumberedTransaction | undefined {
+/** The transaction before `latest`, given that the producer has not initialized between them. */
+function previousTransaction(record: pb.TransactionRecord, latest: NumberedTransaction): NumberedTransaction | undefined {
   const { producerId, producerEpoch, number } = latest;
   if (number > 1) return { producerId, producerEpoch, number: number - 1 };
   if (producerEpoch > 0) return { producerId, producerEpoch: producerEpoch - 1, number: 1 };
-  // The commit has used up the epochs of another producer id. The record has that id until the next transaction ends.
+  // Its end has used up the epochs of another producer id. The record has that id until the next transaction ends.
   return record.formerProducerId === producerId ? undefined : { ...formerIdentity(record), number: 1 };
 }
 

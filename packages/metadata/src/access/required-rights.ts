@@ -65,6 +65,7 @@ export const requiredRights = {
   endTransaction: { transactionalId: "write", apis: ["EndTxn"] },
   describeTransactions: { transactionalId: "describe", topic: "describe", apis: ["DescribeTransactions", "ListTransactions"] },
   abortTransaction: { cluster: "alter", clusterAlternative: "clusterAction", apis: ["WriteTxnMarkers"] },
+  resolveTransaction: { cluster: "alter" },
 
   connect: { apis: ["ApiVersions", "SaslHandshake", "SaslAuthenticate"] },
   describeCluster: { apis: ["DescribeCluster"] },

@@ -144,6 +144,17 @@ export class Operator {
     });
   }
 
+  /** Aborts the transactions that are in doubt. Used when records may be lost anyway. */
+  async abortInDoubt(): Promise<void> {
+    while (this.#busy) await delay(this.#context.clock, 500);
+    await this.#perform("abort the transactions in doubt", async (ottla) => {
+      for (const { partitions } of await ottla.admin().describeLogDirs())
+        for (const { topic, partition, inDoubt = [] } of partitions)
+          for (const { firstOffset } of inDoubt)
+            if (topic !== null) await ottla.admin().resolveTransaction({ topic, partition, firstOffset, outcome: "abort" });
+    });
+  }
+
   /** Reassigns a random partition to at most three of the nodes `members`, in random order.
    * @param first a node that becomes the first replica, in place of one of the members */
   async #move(ottla: Ottla, members: readonly number[], first?: number): Promise<void> {

@@ -21,8 +21,7 @@ export async function loseReplicas({ world, site, workload }: Stage): Promise<vo
 
   world.trace.note(`nodes ${replicas.join(", ")} lose their ${loses}`);
   for (const { name, record, remote } of site.partitions)
-    if (record.replicas.every((nodeId) => replicas.includes(nodeId)))
-      workload.records.mayLose(name, { from: remote?.upload?.endOffset ?? 0, until: Infinity });
+    if (record.replicas.every((nodeId) => replicas.includes(nodeId))) workload.records.mayLoseEnd(name, remote?.upload?.endOffset ?? 0);
   for (const machine of victims) machine.kill();
   await world.pause(random.below(3_000));
   await site.start(async (host, machine) => {

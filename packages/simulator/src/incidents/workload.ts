@@ -95,8 +95,10 @@ export class Workload {
   async checkAll(site: Site, invariant: string): Promise<void> {
     for (const place of places)
       await this.#world.until(invariant, async () => {
+        await this.#resolveInDoubt(site, place);
         const { read, failure } = await this.#read(site, place, invariant);
         const missing = this.records.firstMissing(nameOf(place), read);
+        if (site.leaderOf(nameOf(place))?.leader?.inheritedTransactions.hasInDoubt) return `${nameOf(place)} has a transaction in doubt`;
         if (missing === undefined) return null;
         const { log, lastStableOffset } = site.leaderOf(nameOf(place)) ?? {};
         const leader = `the leader's disk has ${log?.startOffset} to ${log?.endOffset}, stable up to ${lastStableOffset}`;
@@ -108,6 +110,19 @@ export class Workload {
    * @throws Violation of the invariant */
   async checkReadable(site: Site, invariant: string): Promise<void> {
     await Promise.all(places.filter(({ topic }) => topic === ARCHIVE_TOPIC).map((place) => this.#read(site, place, invariant)));
+  }
+
+  /** Gives each transaction in doubt its real outcome, as an operator who knows the application's results does. */
+  async #resolveInDoubt(site: Site, place: Place): Promise<void> {
+    for (const { firstOffset } of site.leaderOf(nameOf(place))?.leader?.inheritedTransactions.inDoubt ?? []) {
+      const { fate } = this.records.of(nameOf(place)).findLast(({ offset }) => offset === firstOffset) ?? {};
+      const outcome = fate === "aborted" ? "abort" : "commit";
+      this.#world.trace.note(`the operator resolves ${nameOf(place)}@${firstOffset}: ${outcome}`);
+      // The leader may have changed. The next round tries again.
+      await site.admin
+        .resolveTransaction({ ...place, firstOffset, outcome })
+        .catch((error: unknown) => this.#world.trace.note(`that failed: ${messageOf(error)}`));
+    }
   }
 
   async #read(site: Site, place: Place, invariant: string): Promise<{ read: ReadRecord[]; failure: string }> {

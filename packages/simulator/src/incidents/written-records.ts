@@ -37,6 +37,11 @@ export class WrittenRecords {
         record.fate = "optional";
   }
 
+  /** Allows the records from this offset on to be gone. Earlier ones keep their outcome, even if their marker is gone. */
+  mayLoseEnd(partition: string, from: number): void {
+    for (const record of this.of(partition)) if (record.fate === "required" && record.offset >= from) record.fate = "optional";
+  }
+
   /** @param read what a reader of committed records got from the start of the partition
    * @returns a description of the first record that is wrong or was skipped, or null */
   firstWrong(partition: string, read: readonly ReadRecord[]): string | null {

@@ -42,6 +42,7 @@ function describe(components: Components<"image" | "nodeId">, partition: Partiti
     damaged: log.unreadableRanges.map(({ from, until }) => ({ from, until })),
     // What keeps this replica from leading, or from catching up with its leader; empty if nothing does.
     hindered: whyNotLeading ?? whyNotFollowing ?? describeThrottle(components, topicId, index) ?? "",
+    inDoubt: partition.leader?.inheritedTransactions.inDoubt ?? [],
   };
 }
 

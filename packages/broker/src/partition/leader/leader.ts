@@ -15,6 +15,7 @@ import { RecordDeletions } from "./record-deletions.ts";
 import { checkDeliveryTime } from "./delivery-time.ts";
 import { InSync } from "./in-sync.ts";
 import { committedOffset } from "./in-sync-rules.ts";
+import { inDoubtError, notInDoubtError } from "../producers/in-doubt.ts";
 import { InheritedTransactions } from "../producers/inherited-transactions.ts";
 import { isCompacted } from "../cleanup/compaction.ts";
 import {
@@ -129,6 +130,21 @@ export class Leader {
     return this.inheritedTransactions.isAwaitingReply && this.replica.producers.openSince(producerId) >= 0;
   }
 
+  /** Any batch or marker of the producer would continue or end its transaction in doubt.
+   * @throws ProtocolError KAFKA_STORAGE_ERROR if it has one */
+  requireNotInDoubt(producerId: number): void {
+    const inDoubt = this.inheritedTransactions.inDoubtOf(producerId);
+    if (inDoubt !== undefined) throw inDoubtError(this.replica, inDoubt);
+  }
+
+  /** Tells a read_committed consumer why it will wait indefinitely.
+   * @throws ProtocolError KAFKA_STORAGE_ERROR if it has read all that precedes a transaction in doubt */
+  requireNotHeldUp(nextOffset: number): void {
+    if (!this.inheritedTransactions.hasInDoubt) return;
+    const [oldest] = this.inheritedTransactions.inDoubt;
+    if (oldest !== undefined && nextOffset >= oldest.firstOffset) throw inDoubtError(this.replica, oldest);
+  }
+
   /** Applies a new partition record with the same leader epoch. */
   update(record: pb.PartitionRecord): void {
     this.replica.metrics.recordInSyncChange(this.#record.isr.length, record.isr.length);
@@ -191,6 +207,7 @@ export class Leader {
       );
     // The producers' state does not match the log during a truncation, and after a failure of the log.
     if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
+    this.requireNotInDoubt(header.producerId);
     // Checks the producer epoch and the sequence numbers. For a duplicate it returns the batch that was appended before.
     const original = producers.checkSequence(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
@@ -259,7 +276,27 @@ export class Leader {
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
     const endedAt = producers.endedAtOffset(marker);
     if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
+    this.requireNotInDoubt(marker.producerId);
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
+    return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
+  }
+
+  /** Gives the transaction in doubt that begins at this offset an outcome.
+   * @returns as {@link endTransaction}
+   * @throws at once: ProtocolError INVALID_TXN_STATE if there is none, and as {@link endTransaction} */
+  resolveTransaction(firstOffset: number, committed: boolean, timeoutMs: number, nowMs: number): Promise<ProtocolError | null> {
+    const { log, producers, name, environment } = this.replica;
+    if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
+    const { inDoubt } = this.inheritedTransactions;
+    const producerId = inDoubt.find((each) => each.firstOffset === firstOffset)?.producerId;
+    const open = producers.transactionsOpenBefore(firstOffset + 1).find((each) => each.producerId === producerId);
+    if (open === undefined) throw notInDoubtError(name, firstOffset, inDoubt);
+    const { offset, sizeBytes } = this.#writeEndMarker({ ...open, number: open.lastEnded + 1, committed }, nowMs);
+    this.inheritedTransactions.markResolved(open.producerId);
+    environment.logger.warn(
+      { partition: name, producerId, firstOffset },
+      `An operator has ${committed ? "committed" : "aborted"} the transaction in doubt at offset ${firstOffset} of ${name}`,
+    );
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }
 

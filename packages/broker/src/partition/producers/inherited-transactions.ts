@@ -1,14 +1,16 @@
-import { ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
 
 /**
  * The transactions that a new leader has found open in its log. Their end markers may have been lost, so the leader asks the controllers
  * which of them have ended. Until the reply arrives, new batches and markers of those producers wait, because they may belong to the
- * producer's next transaction.
+ * producer's next transaction. A transaction that has ended with an unknown outcome stays open, "in doubt", until an operator resolves it.
  */
 export class InheritedTransactions {
   readonly #timeouts: Timeouts;
   readonly #waiting = new Set<() => void>();
+  /** The first offset of each transaction in doubt, by producer id. */
+  readonly #inDoubt = new Map<number, number>();
   #isAwaitingReply = false;
 
   constructor(timeouts: Timeouts) {
@@ -18,6 +20,29 @@ export class InheritedTransactions {
   /** Whether the controllers were asked and have not replied yet. */
   get isAwaitingReply(): boolean {
     return this.#isAwaitingReply;
+  }
+
+  get hasInDoubt(): boolean {
+    return this.#inDoubt.size > 0;
+  }
+
+  /** The oldest first. */
+  get inDoubt(): pb.InDoubtTransaction[] {
+    const all = Array.from(this.#inDoubt, ([producerId, firstOffset]) => ({ producerId, firstOffset }));
+    return all.toSorted((one, other) => one.firstOffset - other.firstOffset);
+  }
+
+  inDoubtOf(producerId: number): pb.InDoubtTransaction | undefined {
+    const firstOffset = this.#inDoubt.get(producerId);
+    return firstOffset === undefined ? undefined : { producerId, firstOffset };
+  }
+
+  markInDoubt({ producerId, firstOffset }: pb.InDoubtTransaction): void {
+    this.#inDoubt.set(producerId, firstOffset);
+  }
+
+  markResolved(producerId: number): void {
+    this.#inDoubt.delete(producerId);
   }
 
   /** Call this when the controllers are asked. */

@@ -23,6 +23,7 @@ export function summarizeCluster(
   const unready = withUnreadyLeader(topics, directories);
   const troubleCounts = countTroubles(partitions.filter((one) => !unready.has(one)));
   const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
+  const inDoubt = directories.flatMap((directory) => directory.partitions).filter((one) => one.inDoubt !== undefined).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);
   // Before version 4.0, Kafka does not list a fenced broker, but partitions still name it as a replica.
   const listed = new Set(cluster.nodes.map(({ nodeId }) => nodeId));
@@ -42,6 +43,11 @@ export function summarizeCluster(
       "have leaders that are not ready (see backup status)",
     ),
     ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
+    ...partitionCountTexts(
+      inDoubt,
+      "has a transaction in doubt (see transaction list --in-doubt)",
+      "have transactions in doubt (see transaction list --in-doubt)",
+    ),
     ...(lowOnSpace.length > 0 ? [`${nodesAre("broker", lowOnSpace)} low on disk space (log.min.free.bytes)`] : []),
     ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
     ...(silent.length > 0 ? [`${nodesAre("broker", silent)} not answering`] : []),

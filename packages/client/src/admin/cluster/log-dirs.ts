@@ -27,9 +27,9 @@ export async function describeLogDirs(
   const names = await topicNames(cluster, ids, remainingLimits());
   return found.map(({ partitions, ...directory }) => ({
     ...directory,
-    partitions: partitions.map(({ topicId, ...partition }) => {
+    partitions: partitions.map(({ topicId, inDoubt, ...partition }) => {
       const id = uuidFromBytes(topicId);
-      return { topic: names.get(id) ?? null, topicId: uuidToText(id), ...partition };
+      return { topic: names.get(id) ?? null, topicId: uuidToText(id), ...partition, ...(inDoubt.length > 0 && { inDoubt }) };
     }),
   }));
 }

@@ -29,3 +29,10 @@ export interface TransactionDescription extends TransactionListing {
   /** The groups for which it commits offsets. */
   readonly groups: readonly string[];
 }
+
+/** An operator's decision about a transaction in doubt, for one partition. */
+export interface TransactionResolution extends TopicPartition {
+  /** The offset of the transaction's first record in the partition. */
+  readonly firstOffset: number;
+  readonly outcome: "commit" | "abort";
+}

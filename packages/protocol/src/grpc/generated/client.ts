@@ -908,6 +908,7 @@ export interface CallRequest {
     | { case: "describeBackup"; value: DescribeBackupCall }
     | { case: "alterBackup"; value: AlterBackupCall }
     | { case: "importBatches"; value: ImportBatchesCall }
+    | { case: "resolveTransaction"; value: ResolveTransactionCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1069,6 +1070,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 466:
           m.call = { case: "importBatches", value: r.message(ImportBatchesCall, "CallRequest.importBatches") };
           break;
+        case 474:
+          m.call = { case: "resolveTransaction", value: r.message(ResolveTransactionCall, "CallRequest.resolveTransaction") };
+          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1223,6 +1227,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "importBatches":
         w.message(m.call.value, ImportBatchesCall, "CallRequest.importBatches").tag(466);
         break;
+      case "resolveTransaction":
+        w.message(m.call.value, ResolveTransactionCall, "CallRequest.resolveTransaction").tag(474);
+        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1286,6 +1293,7 @@ export interface CallResponse {
     | { case: "describeBackup"; value: DescribeBackupAnswer }
     | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: "importBatches"; value: ImportBatchesAnswer }
+    | { case: "resolveTransaction"; value: ResolveTransactionAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1453,6 +1461,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 466:
           m.answer = { case: "importBatches", value: r.message(ImportBatchesAnswer, "CallResponse.importBatches") };
           break;
+        case 474:
+          m.answer = { case: "resolveTransaction", value: r.message(ResolveTransactionAnswer, "CallResponse.resolveTransaction") };
+          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1606,6 +1617,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "importBatches":
         w.message(m.answer.value, ImportBatchesAnswer, "CallResponse.importBatches").tag(466);
+        break;
+      case "resolveTransaction":
+        w.message(m.answer.value, ResolveTransactionAnswer, "CallResponse.resolveTransaction").tag(474);
         break;
       case undefined:
     }
@@ -3246,6 +3260,84 @@ export const AbortTransactionAnswer: MessageType<AbortTransactionAnswer> = messa
   write: () => {},
 });
 
+/** Commits or aborts a transaction that is in doubt, in one partition. Only its leader accepts this. */
+export interface ResolveTransactionCall {
+  topicId: Uint8Array;
+  partition: number;
+  firstOffset: number;
+  commit: boolean;
+}
+export const ResolveTransactionCall: MessageType<ResolveTransactionCall> = messageType<ResolveTransactionCall>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, firstOffset: 0, commit: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ResolveTransactionCall");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ResolveTransactionCall.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ResolveTransactionCall.partition");
+          break;
+        case 24:
+          m.firstOffset = r.uint64("ResolveTransactionCall.firstOffset");
+          break;
+        case 32:
+          m.commit = r.bool("ResolveTransactionCall.commit");
+          break;
+        default:
+          r.skip(tag, "ResolveTransactionCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.commit) w.bool(m.commit).tag(32);
+    if (m.firstOffset !== 0) w.uint64(m.firstOffset, "ResolveTransactionCall.firstOffset").tag(24);
+    if (m.partition !== 0) w.uint32(m.partition, "ResolveTransactionCall.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export type ResolveTransactionAnswer = Record<never, never>;
+export const ResolveTransactionAnswer: MessageType<ResolveTransactionAnswer> = messageType<ResolveTransactionAnswer>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("ResolveTransactionAnswer");
+      r.skip(tag, "ResolveTransactionAnswer");
+    }
+  },
+  write: () => {},
+});
+
+/** A transaction whose end marker the partition has lost, and whose outcome the controllers no longer know. */
+export interface InDoubtTransaction {
+  producerId: number;
+  firstOffset: number;
+}
+export const InDoubtTransaction: MessageType<InDoubtTransaction> = messageType<InDoubtTransaction>({
+  empty: () => ({ producerId: 0, firstOffset: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("InDoubtTransaction");
+      switch (tag) {
+        case 8:
+          m.producerId = r.uint64("InDoubtTransaction.producerId");
+          break;
+        case 16:
+          m.firstOffset = r.uint64("InDoubtTransaction.firstOffset");
+          break;
+        default:
+          r.skip(tag, "InDoubtTransaction");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.firstOffset !== 0) w.uint64(m.firstOffset, "InDoubtTransaction.firstOffset").tag(16);
+    if (m.producerId !== 0) w.uint64(m.producerId, "InDoubtTransaction.producerId").tag(8);
+  },
+});
+
 export interface CommitOffsetsCall {
   group: string;
   offsets: OffsetCommit[];
@@ -4838,9 +4930,11 @@ export interface LogDirPartition {
   damaged: OffsetRange[];
   /** Why this replica cannot follow its leader at present, or lead although it is elected. Empty if it follows or leads. */
   hindered: string;
+  /** Empty unless this replica leads. */
+  inDoubt: InDoubtTransaction[];
 }
 export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, sizeBytes: 0, logStartOffset: 0, highWatermark: 0, logEndOffset: 0, damaged: [], hindered: "" }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, sizeBytes: 0, logStartOffset: 0, highWatermark: 0, logEndOffset: 0, damaged: [], hindered: "", inDoubt: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("LogDirPartition");
@@ -4869,12 +4963,16 @@ export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirP
         case 66:
           m.hindered = r.string("LogDirPartition.hindered");
           break;
+        case 74:
+          r.push(m.inDoubt, r.message(InDoubtTransaction, "LogDirPartition.inDoubt"), "LogDirPartition.inDoubt");
+          break;
         default:
           r.skip(tag, "LogDirPartition");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.inDoubt, InDoubtTransaction, 74, "LogDirPartition.inDoubt");
     if (m.hindered !== "") w.string(m.hindered).tag(66);
     w.messages(m.damaged, OffsetRange, 58, "LogDirPartition.damaged");
     if (m.logEndOffset !== 0) w.sint64(m.logEndOffset, "LogDirPartition.logEndOffset").tag(48);

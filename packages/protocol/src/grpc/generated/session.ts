@@ -2609,9 +2609,11 @@ export interface FindOutcomesReply {
   outcomes: TransactionState[];
   /** The producers whose ONGOING transaction may be an earlier one than their latest. Below metadata.version 5 or 15, a number is missing. */
   doubtfulProducerIds: number[];
+  /** The positions in `outcomes` of transactions that have ended with an unknown outcome. They are ABORTED there, for earlier builds. */
+  unknownIndexes: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({
-  empty: () => ({ outcomes: [], doubtfulProducerIds: [] }),
+  empty: () => ({ outcomes: [], doubtfulProducerIds: [], unknownIndexes: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FindOutcomesReply");
@@ -2628,12 +2630,19 @@ export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<Fin
         case 18:
           r.packed(m.doubtfulProducerIds, "FindOutcomesReply.doubtfulProducerIds", (packed, item) => packed.uint64(item));
           break;
+        case 24:
+          r.push(m.unknownIndexes, r.uint32("FindOutcomesReply.unknownIndexes"), "FindOutcomesReply.unknownIndexes");
+          break;
+        case 26:
+          r.packed(m.unknownIndexes, "FindOutcomesReply.unknownIndexes", (packed, item) => packed.uint32(item));
+          break;
         default:
           r.skip(tag, "FindOutcomesReply");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.unknownIndexes, (packed, value, item) => packed.uint32(value, item), 26, "FindOutcomesReply.unknownIndexes");
     w.packed(m.doubtfulProducerIds, (packed, value, item) => packed.uint64(value, item), 18, "FindOutcomesReply.doubtfulProducerIds");
     w.packed(m.outcomes, (packed, value, item) => packed.int32(value, item), 10, "FindOutcomesReply.outcomes");
   },

@@ -60,8 +60,10 @@ async function abort(
     const topicId = topicIdOf(components, topic);
     const partition = findPartition(components, topicId, index);
     const leader = partition.requireLeader();
+    // If the transaction here is in doubt, an open one that the controllers know is a later one.
+    const inDoubt = leader.inheritedTransactions.inDoubtOf(producer.producerId);
     // True if the controllers know an open transaction of this producer, and have aborted it.
-    if (await operations.call("abortTransactionOf", context, producer)) return "NONE";
+    if (inDoubt === undefined && (await operations.call("abortTransactionOf", context, producer))) return "NONE";
     // -1: the producer has no open transaction in this partition either.
     if (partition.producers.openSince(producer.producerId) < 0) return "NONE";
     // The controllers do not know this transaction, so only this partition needs an end marker.
@@ -72,7 +74,10 @@ async function abort(
       const isSameEpoch = partition.producers.get(producer.producerId)?.epoch === producer.producerEpoch;
       return isSameEpoch ? "TRANSACTION_COORDINATOR_FENCED" : "INVALID_PRODUCER_EPOCH";
     }
-    const error = await leader.endTransaction(marker, MARKER_TIMEOUT_MS, components.clock.wallMs());
+    const nowMs = components.clock.wallMs();
+    const error = await (inDoubt === undefined
+      ? leader.endTransaction(marker, MARKER_TIMEOUT_MS, nowMs)
+      : leader.resolveTransaction(inDoubt.firstOffset, false, MARKER_TIMEOUT_MS, nowMs));
     return error === null ? "NONE" : error.error;
   } catch (cause) {
     return transactionError(cause);

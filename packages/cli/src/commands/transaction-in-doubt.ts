@@ -1,0 +1,56 @@
+import type { Admin } from "@ottla/client";
+import { Command } from "commander";
+import { UsageError } from "../exit-codes.ts";
+import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
+import { parseWholeNumber } from "../option-values.ts";
+import { printItems } from "../output/show.ts";
+
+const resolveHelp = `A transaction is in doubt if a partition has lost its end marker, and the controllers no longer know its outcome.
+"ottla transaction list --in-doubt" shows them. Read the records with read_uncommitted, compare them with your application's
+results, and resolve the transaction in each partition where it is listed. This cannot be undone.`;
+
+/** `ottla transaction list --in-doubt`. Only the partitions' leaders know these transactions. */
+export async function listInDoubt(admin: Admin, { terminal, signal }: CommandContext, json: boolean): Promise<void> {
+  const directories = await admin.describeLogDirs({ signal });
+  const rows = directories
+    .flatMap(({ partitions }) => partitions)
+    .flatMap(({ topic, partition, inDoubt = [] }) => (topic === null ? [] : inDoubt.map((one) => ({ topic, partition, ...one }))))
+    .toSorted((one, other) => one.topic.localeCompare(other.topic) || one.partition - other.partition);
+  await printItems(terminal, json, rows, {
+    emptyMessage: "No transaction is in doubt",
+    columns: [
+      { title: "TOPIC" },
+      { title: "PARTITION", align: "right" },
+      { title: "OFFSET", align: "right" },
+      { title: "PRODUCER", align: "right" },
+    ],
+    row: (one) => [one.topic, one.partition, one.firstOffset, one.producerId],
+  });
+}
+
+export function resolveCommand(context: CommandContext): Command {
+  return new Command("resolve")
+    .description("commit or abort a transaction in doubt, in one partition")
+    .argument("<topic>")
+    .argument("<partition>")
+    .argument("<offset>", "the transaction's first offset")
+    .option("--commit", "read_committed consumers get its records", false)
+    .option("--abort", "they skip its records", false)
+    .addHelpText("after", `\n${resolveHelp}`)
+    .action(
+      async (topic: string, partitionText: string, offsetText: string, options: ClusterFlags & { commit: boolean; abort: boolean }) => {
+        const cluster = clusterOptions(options, context);
+        if (options.commit === options.abort) throw new UsageError("Give either --commit or --abort");
+        const partition = parseWholeNumber("PARTITION", partitionText, 0);
+        const firstOffset = parseWholeNumber("OFFSET", offsetText, 0);
+        const resolution = { topic, partition, firstOffset, outcome: options.commit ? "commit" : "abort" } as const;
+        await withClient(cluster, async (ottla) => {
+          await ottla.admin().resolveTransaction(resolution, { signal: context.signal });
+          await printItems(context.terminal, cluster.json, [resolution], {
+            columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "OFFSET", align: "right" }, { title: "" }],
+            row: (one) => [one.topic, one.partition, one.firstOffset, options.commit ? "committed" : "aborted"],
+          });
+        });
+      },
+    );
+}
