@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const IDS = [1, 2, 3];
@@ -12,10 +12,18 @@ interface Story {
   /** How many transactions the producer commits to another topic before the election. */
   later: number;
   configs?: Record<string, string>;
+  /** Whether the producer uses transactions v1, with which it adds a partition before it writes there. */
+  isClassic?: boolean;
+}
+
+function classicClient(nodes: SimulatedNodes) {
+  const ottla = nodes.client("node-3:9092", { protocol: "kafka" });
+  vi.spyOn(ottla.context.cluster.kafka, "featureLevel").mockReturnValue(0);
+  return ottla;
 }
 
 /** Ends a transaction while its follower is stopped, and then elects that follower uncleanly. */
-async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later, configs: own }: Story) {
+async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later, configs: own, isClassic = false }: Story) {
   const { clock } = nodes;
   await nodes.start(IDS);
   const ottla = nodes.client(IDS.map((id) => `node-${id}:9093`));
@@ -23,7 +31,7 @@ async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later
   const configs = { "min.insync.replicas": "1" };
   await clock.run(admin.createTopic({ name: place.topic, assignments: [[1, 2]], configs: { ...configs, ...own } }));
   await clock.run(admin.createTopic({ name: "other", assignments: [[3]], configs }));
-  const producer = ottla.producer({ transactionalId: "p" });
+  const producer = (isClassic ? classicClient(nodes) : ottla).producer({ transactionalId: "p" });
   const transaction = producer.transaction(async (tx) => {
     for (const n of ALL) await tx.send(place.topic, { value: String(n) });
     await admin.deleteRecords([{ ...place, before: deleted }]);
@@ -49,14 +57,19 @@ async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later
   return {
     ottla,
     admin,
+    producer,
     write: (value: number) => clock.run(producer.transaction((tx) => tx.send(place.topic, { value: String(value) }))),
     resolve: (outcome: "commit" | "abort", firstOffset = 0) => clock.run(admin.resolveTransaction({ ...place, firstOffset, outcome })),
     inDoubt: async () => (await clock.run(admin.describeLogDirs())).flatMap((one) => one.partitions.flatMap(({ inDoubt = [] }) => inDoubt)),
     async read(isolation: "read_committed" | "read_uncommitted" = "read_committed") {
       const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }], until: "end", isolation });
       const values: number[] = [];
-      await clock.run(consumer.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
-      await clock.run(consumer.close());
+      const eachRecord = ({ value }: { value: unknown }) => void values.push(Number(String(value)));
+      try {
+        await clock.run(consumer.run({ eachRecord }));
+      } finally {
+        await clock.run(consumer.close());
+      }
       return values;
     },
   };
@@ -87,10 +100,11 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
 
   test("is reported to the operator, to its producer and to consumers", async () => {
     await using nodes = new SimulatedNodes();
-    const { ottla, admin, write } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    const { ottla, admin, read, write } = await loseTheMarker(nodes, { commit: true, later: 3 });
     expect(nodes.warnings).toContainEqual(expect.stringMatching(advice));
     expect((await nodes.clock.run(admin.describeHealth())).troubles).toContainEqual(expect.stringContaining("has a transaction in doubt"));
     await expect(write(8)).rejects.toThrow(advice);
+    await expect(read()).rejects.toThrow(advice);
     const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }] });
     await expect(nodes.clock.run(consumer.run({ eachRecord: () => {} }))).rejects.toThrow(advice);
   });
@@ -103,9 +117,37 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
     await nodes.stop(2);
     await nodes.start([2], IDS);
     await nodes.clock.advance(15_000);
-    expect(await inDoubt()).toMatchObject([{ firstOffset: 0 }]);
+    expect(await inDoubt()).toMatchObject([{ firstOffset: 0, lastOffset: 7 }]);
     await resolve("commit");
     expect(await read()).toEqual([...ALL, 9]);
+  });
+
+  test.each([0, 1])("is not taken for the next one of a classic producer, which can use other topics (deleted: %i)", async (deleted) => {
+    await using nodes = new SimulatedNodes();
+    const { producer, read, resolve, inDoubt } = await loseTheMarker(nodes, { commit: true, later: 3, deleted, isClassic: true });
+    const next = producer.transaction((tx) => tx.send(place.topic, { value: "8" })).catch((error: Error) => error.message);
+    await nodes.clock.advance(1_000);
+    await nodes.stop(2);
+    await nodes.start([2], IDS);
+    expect(await nodes.clock.run(next)).toEqual(expect.any(String));
+    await nodes.clock.run(
+      classicClient(nodes)
+        .producer({ transactionalId: "p" })
+        .transaction((tx) => tx.send("other", { value: "9" })),
+    );
+    expect(await inDoubt()).toMatchObject([{ firstOffset: 0 }]);
+    await resolve("commit");
+    expect(await read()).toEqual(ALL.slice(deleted));
+  });
+
+  test("keeps the operator's decision although the first write of its marker fails", async () => {
+    await using nodes = new SimulatedNodes();
+    const { read, resolve, write } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    nodes.host(2).disk.failNext("write", "EIO");
+    await resolve("commit");
+    expect(nodes.warnings).toContainEqual(expect.stringContaining("fragile accepts writes again"));
+    await write(8);
+    expect(await read()).toEqual([...ALL, 8]);
   });
 
   test("is resolved only by its first offset, with a valid outcome, and once", async () => {

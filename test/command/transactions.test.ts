@@ -84,3 +84,15 @@ test("a topic that ends with a transaction is read to its end without waiting, a
   await ottla.admin().commitGroupOffsets("kafkajs", [{ topic: "invoices", partition: 0, offset: 2 }]);
   for (const ages of [true, false]) expect((await ottla.admin().groupLag("kafkajs", { ages })).map(({ lag }) => lag)).toEqual([0]);
 });
+
+test("only a transaction in doubt can be resolved, and only with one outcome", async () => {
+  expect(await command("transaction", "list", "--in-doubt")).toMatchObject({ code: 0, notes: "No transaction is in doubt\n" });
+  expect(await command("transaction", "resolve", "orders", "0", "3")).toMatchObject({
+    code: 2,
+    notes: expect.stringContaining("--commit or --abort"),
+  });
+  expect(await command("transaction", "resolve", "orders", "0", "3", "--commit")).toMatchObject({
+    code: 1,
+    notes: expect.stringContaining("No transaction in doubt begins at offset 3 of partition 0 of topic orders"),
+  });
+});

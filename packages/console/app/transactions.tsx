@@ -40,7 +40,7 @@ export function TransactionsView(): JSX.Element {
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
         <EmptyList of="transactionalId">
-          <p>No transaction is open, so no read_committed consumer is blocked.</p>
+          <p>No transaction is open.</p>
         </EmptyList>
       ) : null}
       {value !== undefined && value.length > 0 ? (

@@ -110,7 +110,7 @@ export const topicSettingTable = {
   }),
   uncleanLeaderElectionEnable: bool({
     default: false,
-    doc: "Whether a live replica that is not in sync becomes the leader when no replica with every acknowledged record has been available for 10 seconds. Records may be lost; the election is reported as a cluster event.",
+    doc: "Whether a live replica that is not in sync becomes the leader when no replica with every acknowledged record has been available for 10 seconds. Records may be lost; the election is reported as a cluster event. A transaction whose outcome is lost is then aborted, instead of waiting for an operator.",
   }),
   errorsDeadletterqueueGroupEnable: bool({
     default: false,

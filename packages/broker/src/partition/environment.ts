@@ -24,7 +24,7 @@ export interface PartitionEnvironment {
   /** A follower that has been behind for longer than this leaves the ISR. */
   readonly lagMaxMs: number;
   readonly peers: PartitionPeers;
-  /** Called when this broker has become the leader of a partition. */
+  /** Called when this broker has become the leader of a partition, and again when its log has recovered from a failure. */
   onLeading(leader: Leader): void;
   /** Null without an object store. */
   readonly backup: BackupHolds | null;

@@ -362,6 +362,7 @@ export class Partition {
   async #recover(): Promise<void> {
     const { producers, environment, name, log } = this.#replica;
     await producers.reopen(environment.clock.wallMs());
+    if (this.leader !== null) environment.onLeading(this.leader);
     environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
     this.#onLogChanged();
     this.#replica.wakeReaders();

@@ -74,7 +74,7 @@ export class RecordSearch {
       // Even if records are available: those that no worker can read become available again and again.
       if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
       if (availableCount === 0 && this.#source.isolation === "read_committed")
-        this.#source.partition.leader?.requireNotHeldUp(firstUnseenOffset);
+        this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);
       if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
       this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
       try {

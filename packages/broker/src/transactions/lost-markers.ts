@@ -6,6 +6,7 @@ import type { Partitions } from "../partition/partitions.ts";
 import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
 import { inDoubtError } from "../partition/producers/in-doubt.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
+import type { Replica } from "../partition/replica.ts";
 import { isNumberUnknown } from "./unknown-number.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
@@ -19,8 +20,9 @@ const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's la
 const LEVEL_TOO_LOW =
   "it counts as the producer's latest, because metadata.version was too low to tell them apart; that is right unless the partition has lost records";
 
-/** `unknown`: the transaction has ended, but the controllers cannot prove how. */
-type Outcome = "ongoing" | "committed" | "aborted" | "unknown";
+const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+
+type Outcome = pb.TransactionState | "in doubt";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -45,9 +47,10 @@ export class LostMarkers {
   /**
    * Writes the missing end markers of a new leader's log. Until the controllers have answered, producers with an open transaction in the
    * log are blocked. Their next batch may belong to a new transaction, so it must not be appended before the missing marker.
+   * Call this again when the log has recovered from a failure, which may have cost it these markers.
    */
   async writeMissing(leader: Leader): Promise<void> {
-    if (this.#openTransactions(leader).length === 0) return;
+    if (leader.inheritedTransactions.isAwaitingReply || this.#openTransactions(leader).length === 0) return;
     leader.inheritedTransactions.blockProducers();
     try {
       while (!(await this.#askAndWrite(leader))) await delay(this.#options.clock, ASK_AGAIN_MS, this.#stop.signal);
@@ -84,7 +87,7 @@ export class LostMarkers {
   async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<Outcome[]> {
     const { logger, findOutcomes } = this.#options;
     // A transaction may end before the response arrives.
-    const starts = open.map(({ producerId }) => ({ producerId, firstOffset: replica.producers.openSince(producerId) }));
+    const starts = open.map((each) => ({ ...each, firstOffset: replica.producers.openSince(each.producerId) }));
     // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
     // that has lost nothing can lack the number, and then its transaction is the latest. So ask again without a number.
     const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
@@ -94,25 +97,28 @@ export class LostMarkers {
     const transactions = [...open, ...unnumbered];
     const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
     const reply = await findOutcomes({ ...place, transactions });
-    const outcomes = outcomesOf(reply);
-    const withoutNumber = new Map(unnumbered.map(({ producerId }, at) => [producerId, outcomes[open.length + at]]));
+    const guesses = new Set(reply.unknownIndexes);
+    const secondIndexes = new Map(unnumbered.map(({ producerId }, at) => [producerId, open.length + at]));
     return starts.map((start, at) => {
       const { producerId } = start;
       if (reply.doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, LEVEL_TOO_LOW);
-      const outcome = outcomes[at] ?? "unknown";
-      if (outcome === "ongoing" || !withoutNumber.has(producerId)) return outcome;
-      const anyOutcome = withoutNumber.get(producerId) ?? "unknown";
-      if (anyOutcome === "ongoing") reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
-      return anyOutcome;
+      const index = reply.outcomes[at] === ONGOING ? at : (secondIndexes.get(producerId) ?? at);
+      if (guesses.has(index) && needsOperator(replica, start)) return "in doubt";
+      const outcome = reply.outcomes[index] ?? ABORTED;
+      if (index !== at && outcome === ONGOING) reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
+      return outcome;
     });
   }
 
-  /** The transactions that a leader has found open in its log; none when it no longer leads. */
+  /** The transactions that a leader has found open in its log, except those in doubt; none when it no longer leads. */
   #openTransactions(leader: Leader): OpenTransaction[] {
     const { topicId, index, producers } = leader.replica;
     const isLeading = this.#options.partitions.get(topicId, index)?.leader === leader;
+    if (!isLeading || this.#stop.signal.aborted) return [];
     // `leader.startOffset` is the log end at the start of the leader epoch, so these transactions began in earlier epochs.
-    return isLeading && !this.#stop.signal.aborted ? producers.transactionsOpenBefore(leader.startOffset) : [];
+    return producers
+      .transactionsOpenBefore(leader.startOffset)
+      .filter(({ producerId }) => leader.inheritedTransactions.inDoubtOf(producerId) === undefined);
   }
 
   /** Writes the end markers of the transactions that have ended.
@@ -123,22 +129,24 @@ export class LostMarkers {
     const { partitions, clock, logger } = this.#options;
     const { topicId, index, name, producers } = leader.replica;
     partitions.get(topicId, index)?.requireLeader(leader.epoch);
-    const open = new Map(producers.transactionsOpenBefore(leader.startOffset).map((transaction) => [transaction.producerId, transaction]));
-    let isComplete = true;
+    const open = new Map(this.#openTransactions(leader).map((transaction) => [transaction.producerId, transaction]));
+    // A failure of the log may have reopened a transaction since the controllers were asked.
+    let isComplete = asked.filter(({ producerId }) => open.has(producerId)).length === open.size;
     for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
       const stillOpen = open.get(producerId);
       // No marker is missing if one was written meanwhile, or if the transaction has not ended.
-      if (stillOpen === undefined || outcomes[at] === "ongoing") continue;
+      if (stillOpen === undefined || outcomes[at] === ONGOING) continue;
       // The producer has appended a batch since the controllers were asked. That batch may belong to its next transaction, so ask again.
       if (stillOpen.lastOffset !== lastOffset) {
         isComplete = false;
         continue;
       }
-      const committed = outcomes[at] === "committed";
+      const committed = outcomes[at] === COMMITTED;
       const firstOffset = producers.openSince(producerId);
-      if (outcomes[at] === "unknown" && needsOperator(leader, stillOpen)) {
-        leader.inheritedTransactions.markInDoubt({ producerId, firstOffset });
-        logger.error({ partition: name, producerId, firstOffset }, inDoubtError(leader.replica, { producerId, firstOffset }).message);
+      if (outcomes[at] === "in doubt") {
+        const inDoubt = { producerId, firstOffset, lastOffset };
+        leader.inheritedTransactions.markInDoubt(inDoubt);
+        logger.error({ partition: name, producerId, firstOffset }, inDoubtError(leader.replica, inDoubt).message);
         leader.replica.wakeReaders();
         continue;
       }
@@ -152,20 +160,11 @@ export class LostMarkers {
   }
 }
 
-function outcomesOf({ outcomes, unknownIndexes }: pb.FindOutcomesReply): Outcome[] {
-  const unknown = new Set(unknownIndexes);
-  return outcomes.map((state, at) => {
-    if (unknown.has(at)) return "unknown";
-    if (state === pb.TransactionState.ONGOING) return "ongoing";
-    return state === pb.TransactionState.COMMITTED ? "committed" : "aborted";
-  });
-}
-
 /**
- * Whether a transaction with an unknown outcome must stay in doubt. It is aborted if none of its records is left, or if its topic gives up
- * committed records to stay available.
+ * Whether an operator must decide instead of the controllers' guess. The guess will do if none of the transaction's records is left, or if
+ * its topic gives up committed records to stay available.
  */
-function needsOperator({ replica }: Leader, { lastOffset }: OpenTransaction): boolean {
-  const isDeleted = lastOffset !== -1 && lastOffset < replica.startOffset;
-  return !isDeleted && !replica.settings.uncleanLeaderElectionEnable;
+function needsOperator({ startOffset, settings }: Replica, { lastOffset }: OpenTransaction): boolean {
+  const isDeleted = lastOffset !== -1 && lastOffset < startOffset;
+  return !isDeleted && !settings.uncleanLeaderElectionEnable;
 }

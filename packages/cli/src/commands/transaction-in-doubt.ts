@@ -1,4 +1,4 @@
-import type { Admin } from "@ottla/client";
+import type { Ottla } from "@ottla/client";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -10,21 +10,33 @@ const resolveHelp = `A transaction is in doubt if a partition has lost its end m
 results, and resolve the transaction in each partition where it is listed. This cannot be undone.`;
 
 /** `ottla transaction list --in-doubt`. Only the partitions' leaders know these transactions. */
-export async function listInDoubt(admin: Admin, { terminal, signal }: CommandContext, json: boolean): Promise<void> {
-  const directories = await admin.describeLogDirs({ signal });
+export async function listInDoubt(ottla: Ottla, { terminal, signal }: CommandContext, json: boolean): Promise<void> {
+  if ((await ottla.protocol()) !== "grpc")
+    throw new UsageError("--in-doubt needs Ottla's own protocol: give a gRPC listener with --bootstrap");
+  const admin = ottla.admin();
+  const { nodes } = await admin.describeCluster({ signal });
+  // Naming the brokers makes it an error if one does not answer.
+  const live = nodes.filter(({ broker, fenced }) => broker && !fenced).map(({ nodeId }) => nodeId);
+  const directories = await admin.describeLogDirs({ nodes: live, signal });
   const rows = directories
     .flatMap(({ partitions }) => partitions)
     .flatMap(({ topic, partition, inDoubt = [] }) => (topic === null ? [] : inDoubt.map((one) => ({ topic, partition, ...one }))))
     .toSorted((one, other) => one.topic.localeCompare(other.topic) || one.partition - other.partition);
+  const leaderless = (await admin.describeTopics(undefined, { signal }))
+    .flatMap(({ partitions }) => partitions)
+    .filter(({ leader }) => leader < 0);
+  if (leaderless.length > 0)
+    terminal.error(`Partitions without a leader cannot be checked: ${leaderless.length} (see ottla cluster status)\n`);
   await printItems(terminal, json, rows, {
     emptyMessage: "No transaction is in doubt",
     columns: [
       { title: "TOPIC" },
       { title: "PARTITION", align: "right" },
       { title: "OFFSET", align: "right" },
+      { title: "LAST OFFSET", align: "right" },
       { title: "PRODUCER", align: "right" },
     ],
-    row: (one) => [one.topic, one.partition, one.firstOffset, one.producerId],
+    row: (one) => [one.topic, one.partition, one.firstOffset, one.lastOffset, one.producerId],
   });
 }
 

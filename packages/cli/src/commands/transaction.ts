@@ -15,7 +15,9 @@ const listColumns = `Columns:
   TIMEOUT   the cluster aborts a transaction that is open for longer`;
 
 export function transactionCommand(context: CommandContext): Command {
-  const command = new Command("transaction").description("transactions: list the open ones with their age and partitions, or abort one");
+  const command = new Command("transaction").description(
+    "transactions: list the open ones with their age and partitions, abort one, or resolve one in doubt",
+  );
   for (const make of [listCommand, describeCommand, abortCommand, resolveCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }
@@ -32,7 +34,7 @@ function listCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
-        if (options.inDoubt) return await listInDoubt(admin, context, cluster.json);
+        if (options.inDoubt) return await listInDoubt(ottla, context, cluster.json);
         const all = await admin.listTransactions({ signal: context.signal, unfinished: options.open });
         // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
         if (all.length === 0) await throwIfListIsHidden(admin, "transactionalId", context.signal);

@@ -83,9 +83,8 @@ export function reactionToFetchError(
     }
     const retryMs = traits.storageRetryMs;
     if (nowMs - fetchState.storageErrorsSinceMs < retryMs) return "retry";
-    return failed(
-      `${why} (this error has lasted ${retryMs / 1000} s; ${traits.isAlwaysOttla ? "seek past this offset to continue" : "see the log of the broker"})`,
-    );
+    const advice = cause.details?.damagedOffsets ? "seek past this offset to continue" : "see the log of the broker";
+    return failed(`${why} (this error has lasted ${retryMs / 1000} s; ${advice})`);
   }
   fetchState.storageErrorsSinceMs = null;
   if (error === "OFFSET_OUT_OF_RANGE") return "out-of-range";

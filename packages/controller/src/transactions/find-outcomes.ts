@@ -30,6 +30,9 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const seemsEarlier = latest !== undefined && isSameEpoch(latest, open) && open.lastEnded + 1 < latest.number;
     if (includesPartition(openIn) && !(seemsEarlier && areNumbersInLogs(record))) {
       if (seemsEarlier || isUnnumberedAbort(pending)) doubtfulProducerIds.push(producerId);
+      // After a loss, a transaction without a number may be an earlier one.
+      if (open.lastEnded === UNKNOWN_TRANSACTION_NUMBER && hasHadUncleanElection(entry.state, topicId, partition))
+        unknownIndexes.push(index);
       return ONGOING;
     }
     const committed = record && latest && wasCommitted(record, latest, open);
@@ -37,6 +40,13 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     return committed === true ? COMMITTED : ABORTED;
   });
   return { outcomes, doubtfulProducerIds, unknownIndexes };
+}
+
+/** As far as the cluster's events reach back. */
+function hasHadUncleanElection({ events }: Context["entry"]["state"], topicId: Uint8Array, partition: number): boolean {
+  return [...events.after(0)].some(
+    (event) => event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId),
+  );
 }
 
 /** Below metadata.version 15, a marker that fences its producer does not say which of the epoch's transactions it aborts. */

@@ -60,7 +60,7 @@ export function viewPartition(
     if (diverging === null && wanted.fetchOffset > endOffset) throw outOfRange(partition, wanted);
     const view = viewOf(partition, readable, isolation);
     if (diverging !== null) return { ...view, diverging };
-    if (isolation === "read_committed") partition.leader?.requireNotHeldUp(wanted.fetchOffset);
+    if (isolation === "read_committed") partition.leader?.requireBeforeInDoubt(wanted.fetchOffset);
     // Redirect the client to a follower in its rack, if there is one (else -1).
     const nearest = partition.leader === null ? -1 : nearestReplica(components, context, partition.leader, rack, wanted.fetchOffset);
     return nearest < 0 ? view : { ...view, readableEndOffset: -1, preferredReplica: nearest };

@@ -106,7 +106,7 @@ async function findTransaction(
       await leader.inheritedTransactions.whenAnswered(context.deadlineMs - components.clock.monotonicMs());
       if (!producers.beginsTransaction(header)) return { transaction: null, refusal: null };
     }
-    // Do not join: the marker of the new transaction could not be written here either, and the producer would wait for it.
+    // Joining would begin a transaction, whose timeout would hide this error from the producer.
     leader?.requireNotInDoubt(producerId);
     const verifyOnly = !addsPartitions;
     const transaction = await batcher.join(components, context, producer, topicPartition, verifyOnly);

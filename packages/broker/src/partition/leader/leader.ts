@@ -89,7 +89,7 @@ export class Leader {
     this.#announcedStart = replica.log.startOffset;
     this.inSync = new InSync(replica, record, this.startOffset);
     this.deletions = new RecordDeletions(replica, this.inSync, () => this.#announceWatermarks());
-    this.inheritedTransactions = new InheritedTransactions(replica.environment.timeouts);
+    this.inheritedTransactions = new InheritedTransactions(replica.environment.timeouts, replica.producers);
     replica.metrics.recordElection();
     this.#acknowledgements = new Acknowledgements(
       replica.environment.timeouts,
@@ -130,7 +130,7 @@ export class Leader {
     return this.inheritedTransactions.isAwaitingReply && this.replica.producers.openSince(producerId) >= 0;
   }
 
-  /** Any batch or marker of the producer would continue or end its transaction in doubt.
+  /** Any batch of the producer would continue or end its transaction in doubt.
    * @throws ProtocolError KAFKA_STORAGE_ERROR if it has one */
   requireNotInDoubt(producerId: number): void {
     const inDoubt = this.inheritedTransactions.inDoubtOf(producerId);
@@ -139,7 +139,7 @@ export class Leader {
 
   /** Tells a read_committed consumer why it will wait indefinitely.
    * @throws ProtocolError KAFKA_STORAGE_ERROR if it has read all that precedes a transaction in doubt */
-  requireNotHeldUp(nextOffset: number): void {
+  requireBeforeInDoubt(nextOffset: number): void {
     if (!this.inheritedTransactions.hasInDoubt) return;
     const [oldest] = this.inheritedTransactions.inDoubt;
     if (oldest !== undefined && nextOffset >= oldest.firstOffset) throw inDoubtError(this.replica, oldest);
@@ -276,7 +276,8 @@ export class Leader {
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
     const endedAt = producers.endedAtOffset(marker);
     if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
-    this.requireNotInDoubt(marker.producerId);
+    // The marker would end the transaction in doubt. Its own transaction needs none here, since its batches were rejected.
+    if (this.inheritedTransactions.inDoubtOf(marker.producerId) !== undefined) return Promise.resolve(null);
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }
@@ -292,10 +293,9 @@ export class Leader {
     const open = producers.transactionsOpenBefore(firstOffset + 1).find((each) => each.producerId === producerId);
     if (open === undefined) throw notInDoubtError(name, firstOffset, inDoubt);
     const { offset, sizeBytes } = this.#writeEndMarker({ ...open, number: open.lastEnded + 1, committed }, nowMs);
-    this.inheritedTransactions.markResolved(open.producerId);
     environment.logger.warn(
       { partition: name, producerId, firstOffset },
-      `An operator has ${committed ? "committed" : "aborted"} the transaction in doubt at offset ${firstOffset} of ${name}`,
+      `An operator ${committed ? "commits" : "aborts"} the transaction in doubt at offset ${firstOffset} of ${name}`,
     );
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }

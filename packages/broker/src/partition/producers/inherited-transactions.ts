@@ -1,5 +1,6 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
+import type { Transactions } from "./transactions.ts";
 
 /**
  * The transactions that a new leader has found open in its log. Their end markers may have been lost, so the leader asks the controllers
@@ -9,11 +10,16 @@ import type { Timeouts } from "../../timeouts.ts";
 export class InheritedTransactions {
   readonly #timeouts: Timeouts;
   readonly #waiting = new Set<() => void>();
-  /** The first offset of each transaction in doubt, by producer id. */
-  readonly #inDoubt = new Map<number, number>();
+  readonly #producers: Pick<Transactions, "openSince">;
+  /**
+   * The transactions that have been in doubt, by producer id. One is in doubt whenever it is open, because a failure of
+   * the log can undo its resolution.
+   */
+  readonly #doubted = new Map<number, pb.InDoubtTransaction>();
   #isAwaitingReply = false;
 
-  constructor(timeouts: Timeouts) {
+  constructor(timeouts: Timeouts, producers: Pick<Transactions, "openSince">) {
+    this.#producers = producers;
     this.#timeouts = timeouts;
   }
 
@@ -23,26 +29,22 @@ export class InheritedTransactions {
   }
 
   get hasInDoubt(): boolean {
-    return this.#inDoubt.size > 0;
+    return this.#doubted.size > 0 && this.inDoubt.length > 0;
   }
 
   /** The oldest first. */
   get inDoubt(): pb.InDoubtTransaction[] {
-    const all = Array.from(this.#inDoubt, ([producerId, firstOffset]) => ({ producerId, firstOffset }));
+    const all = [...this.#doubted.keys()].flatMap((producerId) => this.inDoubtOf(producerId) ?? []);
     return all.toSorted((one, other) => one.firstOffset - other.firstOffset);
   }
 
   inDoubtOf(producerId: number): pb.InDoubtTransaction | undefined {
-    const firstOffset = this.#inDoubt.get(producerId);
-    return firstOffset === undefined ? undefined : { producerId, firstOffset };
+    const doubted = this.#doubted.get(producerId);
+    return doubted !== undefined && this.#producers.openSince(producerId) === doubted.firstOffset ? doubted : undefined;
   }
 
-  markInDoubt({ producerId, firstOffset }: pb.InDoubtTransaction): void {
-    this.#inDoubt.set(producerId, firstOffset);
-  }
-
-  markResolved(producerId: number): void {
-    this.#inDoubt.delete(producerId);
+  markInDoubt(transaction: pb.InDoubtTransaction): void {
+    this.#doubted.set(transaction.producerId, transaction);
   }
 
   /** Call this when the controllers are asked. */

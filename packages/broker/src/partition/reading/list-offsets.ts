@@ -40,6 +40,8 @@ export async function listOffset(
   const readable = partition.requireReadable(clientEpoch, isEarliest ? startOffset : undefined);
   const { epoch } = readable;
   const end = readableEnd(readable, isolation);
+  // A consumer that reads up to this end would stop short without noticing.
+  if (timestamp === LATEST && isolation === "read_committed") partition.leader?.requireBeforeInDoubt(readable.highWatermark);
   if (timestamp === LATEST) return { offset: end, timestamp: -1, leaderEpoch: epoch };
   // The epoch of a tiered record is reported as unknown. A later epoch in its place would make clients ignore the record's own.
   const at = (offset: number): FoundOffset => ({

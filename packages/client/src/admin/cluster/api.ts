@@ -67,7 +67,7 @@ export interface LogDirPartition {
    * The transactions in doubt: the log has lost their end markers, and the controllers no longer know their outcomes. Left out if there is
    * none, or the replica does not lead.
    */
-  readonly inDoubt?: readonly { readonly producerId: number; readonly firstOffset: number }[];
+  readonly inDoubt?: readonly { readonly producerId: number; readonly firstOffset: number; readonly lastOffset: number }[];
 }
 
 /** A requested reassignment of one partition. */

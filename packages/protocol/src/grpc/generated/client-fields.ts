@@ -73,7 +73,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   AbortTransactionAnswer: {  },
   ResolveTransactionCall: { topicId: "bytes", partition: "uint32", firstOffset: "uint64", commit: "bool" },
   ResolveTransactionAnswer: {  },
-  InDoubtTransaction: { producerId: "uint64", firstOffset: "uint64" },
+  InDoubtTransaction: { producerId: "uint64", firstOffset: "uint64", lastOffset: "sint64" },
   CommitOffsetsCall: { group: "string", offsets: "OffsetCommit[]", member: "GroupMember?", retentionMs: "uint64", transaction: "TransactionalProducer?", copy: "OffsetCopy?" },
   OffsetCopy: { seenCommitTimeMs: "uint64" },
   GroupMember: { memberId: "string", instanceId: "string?", generation: "uint32" },

@@ -3314,9 +3314,11 @@ export const ResolveTransactionAnswer: MessageType<ResolveTransactionAnswer> = m
 export interface InDoubtTransaction {
   producerId: number;
   firstOffset: number;
+  /** Of its last record in the log; -1 if that is unknown. */
+  lastOffset: number;
 }
 export const InDoubtTransaction: MessageType<InDoubtTransaction> = messageType<InDoubtTransaction>({
-  empty: () => ({ producerId: 0, firstOffset: 0 }),
+  empty: () => ({ producerId: 0, firstOffset: 0, lastOffset: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("InDoubtTransaction");
@@ -3327,12 +3329,16 @@ export const InDoubtTransaction: MessageType<InDoubtTransaction> = messageType<I
         case 16:
           m.firstOffset = r.uint64("InDoubtTransaction.firstOffset");
           break;
+        case 24:
+          m.lastOffset = r.sint64("InDoubtTransaction.lastOffset");
+          break;
         default:
           r.skip(tag, "InDoubtTransaction");
       }
     }
   },
   write: (w, m) => {
+    if (m.lastOffset !== 0) w.sint64(m.lastOffset, "InDoubtTransaction.lastOffset").tag(24);
     if (m.firstOffset !== 0) w.uint64(m.firstOffset, "InDoubtTransaction.firstOffset").tag(16);
     if (m.producerId !== 0) w.uint64(m.producerId, "InDoubtTransaction.producerId").tag(8);
   },

@@ -2609,7 +2609,7 @@ export interface FindOutcomesReply {
   outcomes: TransactionState[];
   /** The producers whose ONGOING transaction may be an earlier one than their latest. Below metadata.version 5 or 15, a number is missing. */
   doubtfulProducerIds: number[];
-  /** The positions in `outcomes` of transactions that have ended with an unknown outcome. They are ABORTED there, for earlier builds. */
+  /** The positions in `outcomes` that are only a guess: ABORTED for a forgotten outcome, ONGOING for an unknown number after an unclean election. */
   unknownIndexes: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({

@@ -23,7 +23,7 @@ test.each([
     await begin(1);
     await run(partition!.requireLeader().endTransaction({ producerId, producerEpoch: 2, number: 1, committed: true }, 1_000, nowMs));
     await begin(2);
-    if (isInDoubt) partition!.requireLeader().inheritedTransactions.markInDoubt({ producerId, firstOffset: 2 });
+    if (isInDoubt) partition!.requireLeader().inheritedTransactions.markInDoubt({ producerId, firstOffset: 2, lastOffset: 2 });
 
     const topics = [{ name: "orders", partitionIndexes: [0] }];
     const { markers } = await kafkaClient.ask(kafka.apis.writeTxnMarkers, 1, {
