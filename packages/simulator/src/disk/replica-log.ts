@@ -26,6 +26,8 @@ export interface WrittenBatch {
   durable: boolean;
   /** Whether it is durable only through that copy. */
   isOnlyInJournal?: boolean;
+  /** Whether it has survived a power failure although it was not synced. */
+  readonly survivedUnsynced?: boolean;
 }
 
 function isSyncedInSegment({ durable, isOnlyInJournal }: WrittenBatch): boolean {
@@ -149,9 +151,10 @@ export class ReplicaLog {
         (batch) => batch.position === at && batch.path === path && isSyncedInSegment(batch) && !isReplaced(batch, bytes),
       );
       const header = durableBefore === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
+      const survivedUnsynced = durable && former !== undefined && header !== null && header.baseOffset >= former.durableOffset;
       if (durableBefore !== undefined && at + durableBefore.sizeBytes <= bytes.byteLength) this.batches.push(durableBefore);
       else if (header !== null && (this.batches.length === 0 || header.baseOffset === this.endOffset))
-        this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable });
+        this.batches.push({ ...toWrittenBatch(path, at, header, bytes, at), durable, survivedUnsynced });
       else return;
       at += this.batches.at(-1)?.sizeBytes ?? 0;
     }

@@ -14,6 +14,7 @@ import { Violation } from "./violation.ts";
  *   before the old log was removed.
  * - The node is neither in ISR nor in ELR, and its log ends in the part that other replicas have compacted. It starts with an empty log,
  *   because the tombstones that it lacks may have been removed.
+ * - A starting node finds batches that survived a power failure unsynced, while the save of their leader epoch did not.
  * - The node was elected without all uploaded records, and replaces its log by them (B15).
  * @param ledger the data that all checks share: what was `observed` on the nodes, the metadata that the controllers have committed, and the
  * committed records of each partition
@@ -36,6 +37,9 @@ export function checkTruncation(ledger: Ledger, nodeId: number, log: string, rem
   const mayLead = [...record.isr, ...record.elr, ...record.lastEligible].includes(nodeId);
   const endOffset = ledger.observed.replicaLog(nodeId, log)?.endOffset ?? 0;
   if (!mayLead && (how === "directory" || endOffset < committed.compactedTo)) return;
+  const isStarting = ledger.node(nodeId)?.brokerEpoch === null;
+  const mayLackUnsynced = !mayLead || ledger.observed.acknowledgesUnsynced;
+  if (isStarting && mayLackUnsynced && removed.every(({ survivedUnsynced }) => survivedUnsynced === true)) return;
   // The start offset may have moved in the same step, so that earlier batches were removed.
   for (const replica of ledger.node(nodeId)?.replicas ?? []) if (replica.log === log) ledger.onLocalStart(nodeId, log, replica.startOffset);
   const lost = removed.find((batch) => batch.lastOffset >= committed.startOffset && committed.isCommitted(batch));
