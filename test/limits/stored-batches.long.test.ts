@@ -4,14 +4,13 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { Ottla } from "@ottla/client";
 import { nodeHost, silentLogger } from "@ottla/host";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { corruptBatch, oversizedBatch, rawBatch, rawRecords } from "../../packages/broker/src/partition/raw-batches.test.kit.ts";
 import { NodeProcess } from "../rigs/node-process.ts";
 import { ottla as command, temporaryDirectory } from "../command/ottla.ts";
 import { produceFrame, RawClient } from "../listeners/raw-client.ts";
 
 const env = { NODE_OPTIONS: "--max-old-space-size=256" };
-const { network } = nodeHost();
 const timestamp = Date.now();
 const textBatch = (value: string, ms: number): Uint8Array =>
   rawBatch(rawRecords({ value: Buffer.from(value) }), { timestamp: timestamp + ms, codec: "none" });
@@ -28,13 +27,15 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await network.close();
   await node.kill();
   await directory[Symbol.asyncDispose]();
 });
 
 /** Creates a topic with the batch between the records "before" and "after". */
 async function store(topic: string, batch: Uint8Array): Promise<void> {
+  // A new connection: building a batch can block this process so long that the node drops an earlier one for not answering pings.
+  const { network } = nodeHost();
+  onTestFinished(() => network.close());
   const client = new RawClient(network, node.bootstrap[0] ?? "");
   const topicId = await client.createTopic(topic, 1, { "compression.validation.enable": "false", "max.message.bytes": "20000000" });
   await using wire = await client.produce();
