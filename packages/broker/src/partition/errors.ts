@@ -1,4 +1,4 @@
-import { ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
 
 // The errors of partitions. In every function, `partition` is a name for messages, such as "partition 0 of topic orders".
 
@@ -110,5 +110,26 @@ export function missingKeyError(partition: string, records: readonly number[]): 
     "INVALID_RECORD",
     `Cannot append a record without a key to ${partition}: its topic is compacted (cleanup.policy), which keeps the last record of each key`,
     { notAppended: true, records },
+  );
+}
+
+/** The error for everything that has to wait for a transaction in doubt. */
+export function inDoubtError(
+  { name, topicName, index }: { readonly name: string; readonly topicName: string; readonly index: number },
+  { producerId, firstOffset }: pb.InDoubtTransaction,
+): ProtocolError {
+  return new ProtocolError(
+    "KAFKA_STORAGE_ERROR",
+    `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: the log has lost its end marker, and the controllers no longer know its outcome. Its producer and read_committed consumers cannot go on until an operator runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
+    { notAppended: true },
+  );
+}
+
+/** @param others the partition's transactions in doubt, the oldest first */
+export function notInDoubtError(partition: string, firstOffset: number, [oldest]: readonly pb.InDoubtTransaction[]): ProtocolError {
+  const hint = oldest === undefined ? "it has none" : `its oldest begins at offset ${oldest.firstOffset}`;
+  return new ProtocolError(
+    "INVALID_TXN_STATE",
+    `No transaction in doubt begins at offset ${firstOffset} of ${partition}; ${hint}. An earlier attempt may have resolved it`,
   );
 }

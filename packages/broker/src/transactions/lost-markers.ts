@@ -1,10 +1,10 @@
 import { type Clock, delay, type Logger } from "@ottla/host";
 import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { inDoubtError } from "../partition/errors.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
-import { inDoubtError } from "../partition/producers/in-doubt.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
 import type { Replica } from "../partition/replica.ts";
 import { isNumberUnknown } from "./unknown-number.ts";

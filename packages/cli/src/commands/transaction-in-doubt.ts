@@ -1,4 +1,5 @@
 import type { Ottla } from "@ottla/client";
+import { byTopicAndPartition } from "@ottla/client/internal";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -21,7 +22,7 @@ export async function listInDoubt(ottla: Ottla, { terminal, signal }: CommandCon
   const rows = directories
     .flatMap(({ partitions }) => partitions)
     .flatMap(({ topic, partition, inDoubt = [] }) => (topic === null ? [] : inDoubt.map((one) => ({ topic, partition, ...one }))))
-    .toSorted((one, other) => one.topic.localeCompare(other.topic) || one.partition - other.partition);
+    .toSorted(byTopicAndPartition);
   const leaderless = (await admin.describeTopics(undefined, { signal }))
     .flatMap(({ partitions }) => partitions)
     .filter(({ leader }) => leader < 0);

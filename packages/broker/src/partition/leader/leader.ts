@@ -15,10 +15,11 @@ import { RecordDeletions } from "./record-deletions.ts";
 import { checkDeliveryTime } from "./delivery-time.ts";
 import { InSync } from "./in-sync.ts";
 import { committedOffset } from "./in-sync-rules.ts";
-import { inDoubtError, notInDoubtError } from "../producers/in-doubt.ts";
 import { InheritedTransactions } from "../producers/inherited-transactions.ts";
 import { isCompacted } from "../cleanup/compaction.ts";
 import {
+  inDoubtError,
+  notInDoubtError,
   missingKeyError,
   lostBatchError,
   lowSpaceError,
@@ -140,8 +141,7 @@ export class Leader {
   /** Tells a read_committed consumer why it will wait indefinitely.
    * @throws ProtocolError KAFKA_STORAGE_ERROR if it has read all that precedes a transaction in doubt */
   requireBeforeInDoubt(nextOffset: number): void {
-    if (!this.inheritedTransactions.hasInDoubt) return;
-    const [oldest] = this.inheritedTransactions.inDoubt;
+    const oldest = this.inheritedTransactions.oldestInDoubt;
     if (oldest !== undefined && nextOffset >= oldest.firstOffset) throw inDoubtError(this.replica, oldest);
   }
 

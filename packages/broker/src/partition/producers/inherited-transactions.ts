@@ -29,7 +29,12 @@ export class InheritedTransactions {
   }
 
   get hasInDoubt(): boolean {
-    return this.#doubted.size > 0 && this.inDoubt.length > 0;
+    return this.oldestInDoubt !== undefined;
+  }
+
+  /** Every read_committed fetch asks for it, so the usual case builds no list. */
+  get oldestInDoubt(): pb.InDoubtTransaction | undefined {
+    return this.#doubted.size === 0 ? undefined : this.inDoubt[0];
   }
 
   /** The oldest first. */

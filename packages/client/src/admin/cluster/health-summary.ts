@@ -22,8 +22,9 @@ export function summarizeCluster(
   const partitions = topics.flatMap((topic) => topic.partitions);
   const unready = withUnreadyLeader(topics, directories);
   const troubleCounts = countTroubles(partitions.filter((one) => !unready.has(one)));
-  const damaged = directories.flatMap((directory) => directory.partitions).filter((one) => one.damaged.length > 0).length;
-  const inDoubt = directories.flatMap((directory) => directory.partitions).filter((one) => one.inDoubt !== undefined).length;
+  const logs = directories.flatMap((directory) => directory.partitions);
+  const damaged = logs.filter((one) => one.damaged.length > 0).length;
+  const inDoubt = logs.filter((one) => one.inDoubt !== undefined).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);
   // Before version 4.0, Kafka does not list a fenced broker, but partitions still name it as a replica.
   const listed = new Set(cluster.nodes.map(({ nodeId }) => nodeId));
