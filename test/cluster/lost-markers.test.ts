@@ -1,4 +1,8 @@
+import type { Ottla } from "@ottla/client";
+import { type Logger, silentLogger } from "@ottla/host";
+import type { Settings } from "@ottla/node";
 import { describe, expect, test, vi } from "vitest";
+import { listInDoubt } from "../../packages/cli/src/commands/transaction-in-doubt.ts";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const IDS = [1, 2, 3];
@@ -14,6 +18,7 @@ interface Story {
   configs?: Record<string, string>;
   /** Whether the producer uses transactions v1, with which it adds a partition before it writes there. */
   isClassic?: boolean;
+  settings?: Settings;
 }
 
 function classicClient(nodes: SimulatedNodes) {
@@ -22,10 +27,20 @@ function classicClient(nodes: SimulatedNodes) {
   return ottla;
 }
 
+/** What `ottla transaction list --in-doubt` prints. */
+async function listed(nodes: SimulatedNodes, ottla: Ottla) {
+  let printed = "";
+  const print = (text: string | Uint8Array) => void (printed += String(text));
+  const terminal = { interactive: false, write: async (text: string | Uint8Array) => print(text), error: print };
+  await nodes.clock.run(listInDoubt(ottla, { terminal, env: {}, signal: new AbortController().signal, runsUntilStopped() {} }, false));
+  return printed;
+}
+
 /** Ends a transaction while its follower is stopped, and then elects that follower uncleanly. */
-async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later, configs: own, isClassic = false }: Story) {
+async function loseTheMarker(nodes: SimulatedNodes, story: Story) {
+  const { commit, deleted = 0, later, configs: own, isClassic = false, settings } = story;
   const { clock } = nodes;
-  await nodes.start(IDS);
+  await nodes.start(IDS, IDS, settings);
   const ottla = nodes.client(IDS.map((id) => `node-${id}:9093`));
   const admin = ottla.admin();
   const configs = { "min.insync.replicas": "1" };
@@ -50,7 +65,7 @@ async function loseTheMarker(nodes: SimulatedNodes, { commit, deleted = 0, later
 
   nodes.kill(1);
   await nodes.stop(2);
-  await nodes.start([2], IDS);
+  await nodes.start([2], IDS, settings);
   await clock.advance(15_000);
   if (own === undefined) await clock.run(admin.electLeaders([place], { unclean: true }));
   await clock.advance(15_000);
@@ -86,6 +101,20 @@ test.each([
   expect([await read(), await inDoubt()]).toEqual([each.read, []]);
 });
 
+test("a lost marker is written again if the log fails while it is written", async () => {
+  await using nodes = new SimulatedNodes();
+  // The leader logs this just before the marker reaches the disk. Earlier writes are those of the controller.
+  let markers = 0;
+  const warn = vi.spyOn(nodes.warnings, "push").mockImplementation((text) => {
+    if (text.includes("it is committed here") && ++markers === 1) nodes.host(2).disk.failNext("write", "EIO");
+    return 0;
+  });
+  const { read } = await loseTheMarker(nodes, { commit: true, later: 0 });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("fragile accepts writes again"));
+  expect(markers).toBe(2);
+  expect(await read()).toEqual(ALL);
+});
+
 describe("a transaction whose outcome the controllers have forgotten too", () => {
   const advice = /offset 0 of partition 0 of topic fragile is in doubt.*"ottla transaction resolve fragile 0 0"/;
 
@@ -107,6 +136,69 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
     await expect(read()).rejects.toThrow(advice);
     const consumer = ottla.consumer({ assign: [{ ...place, offset: "beginning" }] });
     await expect(nodes.clock.run(consumer.run({ eachRecord: () => {} }))).rejects.toThrow(advice);
+  });
+
+  test("is listed and counted until it is resolved", async () => {
+    await using nodes = new SimulatedNodes();
+    const { ottla, resolve } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    const samples = () => nodes.running.get(2)?.samples() ?? [];
+    const count = () => samples().find(({ name }) => name === "ottla_broker_transactions_in_doubt")?.values;
+    expect(await listed(nodes, ottla)).toMatch(/^TOPIC +PARTITION +OFFSET +LAST OFFSET +PRODUCER\nfragile +0 +0 +7 +\d+\n$/);
+    expect(count()).toMatchObject([{ value: 1 }]);
+    await resolve("commit");
+    expect(await listed(nodes, ottla)).toBe("No transaction is in doubt\n");
+    expect(count()).toMatchObject([{ value: 0 }]);
+  });
+
+  test("is not ruled out by the list while its partition has no leader", async () => {
+    await using nodes = new SimulatedNodes();
+    const { ottla, admin } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    await nodes.stop(2);
+    await nodes.start([1], IDS);
+    await nodes.clock.advance(15_000);
+    expect(await nodes.clock.run(admin.describeTopics([place.topic]))).toMatchObject([{ partitions: [{ leader: -1 }] }]);
+    expect(await listed(nodes, ottla)).toContain("Partitions without a leader cannot be checked: 1");
+  });
+
+  test("cannot be listed over Kafka's protocol", async () => {
+    await using nodes = new SimulatedNodes();
+    await loseTheMarker(nodes, { commit: true, later: 3 });
+    await expect(listed(nodes, classicClient(nodes))).rejects.toThrow("--in-doubt needs Ottla's own protocol");
+  });
+
+  test("is logged by the workers of a share group, which get its records afterwards", async () => {
+    await using nodes = new SimulatedNodes();
+    const { admin, resolve } = await loseTheMarker(nodes, { commit: true, later: 3 });
+    await nodes.clock.run(admin.alterGroupConfigs("workers", { "share.isolation.level": "read_committed" }));
+    const done: number[] = [];
+    const error = vi.fn<Logger["error"]>();
+    const ottla = nodes.client("node-3:9093", { logger: { ...silentLogger, error } });
+    const worker = ottla.consumer({ shareGroup: "workers", topics: [place.topic], offsetReset: "earliest" });
+    const running = worker.run({ eachRecord: ({ value }) => void done.push(Number(String(value))) });
+    await nodes.clock.advance(5_000);
+    expect(error).toHaveBeenCalledWith(expect.anything(), expect.stringMatching(advice));
+    expect(done).toEqual([]);
+    await resolve("commit");
+    await nodes.clock.advance(5_000);
+    await nodes.clock.run(Promise.all([running, worker.close()]));
+    expect(done.toSorted()).toEqual(ALL);
+  });
+
+  test("keeps the backup from making restore points until it is resolved", async () => {
+    await using nodes = new SimulatedNodes();
+    const settings = { "remote.storage.url": "memory://bucket", "remote.backup.interval.ms": 5_000 };
+    const { admin, resolve } = await loseTheMarker(nodes, { commit: true, later: 3, settings });
+    const backupLater = async () => {
+      await nodes.clock.advance(30_000);
+      return (await nodes.clock.run(admin.describeHealth())).backup;
+    };
+    const before = await backupLater();
+    expect(before?.problems).toMatchObject([{ ...place, reason: expect.stringContaining("transaction in doubt") }]);
+    const resolvedMs = nodes.clock.wallMs();
+    await resolve("commit");
+    const after = await backupLater();
+    expect(after?.problems).toEqual([]);
+    expect(after?.newestPointMs).toBeGreaterThanOrEqual(resolvedMs);
   });
 
   test("outlasts later transactions of its producer, those of others, and a restart", async () => {
