@@ -46,7 +46,7 @@ export class SimulatedNodes implements AsyncDisposable {
     return host;
   }
 
-  /** Starts the nodes `ids` of a cluster with these voters. */
+  /** Starts the nodes `ids` of a cluster with these voters; none for nodes that join one. */
   start(ids: readonly number[], voters = ids, settings: Settings = {}): Promise<void> {
     return this.clock.run(this.starting(ids, voters, settings));
   }
@@ -57,7 +57,7 @@ export class SimulatedNodes implements AsyncDisposable {
       const config = {
         "node.id": nodeId,
         "data.dir": DATA_DIR,
-        "controller.quorum.voters": voters.map((id) => `${id}@node-${id}:9095`).join(","),
+        ...(voters.length > 0 && { "controller.quorum.voters": voters.map((id) => `${id}@node-${id}:9095`).join(",") }),
         listeners: `node-${nodeId}:9092`,
         "grpc.listeners": `node-${nodeId}:9093`,
         "http.listeners": "",

@@ -26,6 +26,8 @@ const PROBLEM_AFTER_MS = 3_000;
  * after a restart, they still hold the streams of this node's previous process until the keepalives fail.
  */
 const DUPLICATE_AFTER_MS = 10_000;
+/** After this long without a leader, this node looks for one beyond the voters that it knows. An ordinary election is over sooner. */
+const LEADER_MISSED_AFTER_MS = 3_000;
 
 /**
  * Keeps track of the other controllers. It decides which ones to connect to, tells Raft which are learners, and founds (bootstraps) the
@@ -49,6 +51,7 @@ export class Discovery {
   /** `update(text)` of a `Debounced` returns the text once it has stayed the same for the delay, and null until then. */
   readonly #problem: Debounced;
   readonly #duplicateIdError: Debounced;
+  readonly #missingLeader: Debounced;
   /** The learners that were last reported to Raft, joined into a string for comparison. */
   #learners = "";
   /** Raft's voters at the last {@link update}; null while Raft knows of none. */
@@ -65,6 +68,7 @@ export class Discovery {
     this.#outbound = outbound;
     this.#problem = new Debounced(options.host.clock, PROBLEM_AFTER_MS);
     this.#duplicateIdError = new Debounced(options.host.clock, DUPLICATE_AFTER_MS);
+    this.#missingLeader = new Debounced(options.host.clock, LEADER_MISSED_AFTER_MS);
   }
 
   /** Why no cluster can be founded or joined yet. */
@@ -102,7 +106,8 @@ export class Discovery {
     const { raft } = this.#engine;
     this.#voters = raft.voters?.voters ?? null;
     const voters = this.#voters ?? [];
-    this.#outbound.update(voters, this.#inbound.peers());
+    const missesLeader = this.#missingLeader.update(raft.hasLiveLeader ? null : "no leader") !== null;
+    this.#outbound.update(voters, this.#inbound.peers(), missesLeader);
     const isVoter = (peer: Handshake): boolean =>
       voters.some((voter) => voter.nodeId === peer.nodeId && voter.directoryId === peer.directoryId);
     const learners = [...this.#inbound.peers()].filter((peer) => !isVoter(peer));

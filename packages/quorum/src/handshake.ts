@@ -3,6 +3,9 @@ import type { MetadataVersions } from "@ottla/metadata";
 import { uuidFromText, uuidToText, type ErrorName, type Uuid } from "@ottla/protocol";
 import type { Peer } from "./options.ts";
 
+/** Bounds the links that one handshake can make a controller open. */
+const MAX_VOTER_HINTS = 64;
+
 /**
  * What two controllers tell each other when one opens a stream to the other. It is sent in both directions as attributes of the session.
  */
@@ -15,6 +18,8 @@ export interface Handshake {
   readonly empty: boolean;
   /** The controller's controller.quorum.voters, as {@link voterListText} formats them. */
   readonly listed: string;
+  /** The voters according to its replicated state. Earlier builds send none. */
+  readonly currentVoters: readonly Peer[];
   readonly term: number;
   readonly address: Address;
   readonly metadataVersions: MetadataVersions;
@@ -29,12 +34,13 @@ export function voterListText(peers: readonly Peer[]): string {
 }
 
 export function handshakeAttributes(handshake: Handshake): Attributes {
-  const { nodeId, directoryId, clusterId, empty, listed, term, address, metadataVersions } = handshake;
+  const { nodeId, directoryId, clusterId, empty, listed, currentVoters, term, address, metadataVersions } = handshake;
   return {
     "ottla-node-id": String(nodeId),
     "ottla-directory-id": uuidToText(directoryId),
     "ottla-empty": String(empty),
     "ottla-voters": listed,
+    "ottla-current-voters": voterListText(currentVoters),
     "ottla-term": String(term),
     "ottla-address": `${address.host}:${address.port}`,
     "ottla-metadata-versions": `${metadataVersions.min}-${metadataVersions.max}`,
@@ -53,6 +59,7 @@ export function readHandshake(attributes: Attributes): Handshake {
     clusterId: attributes["ottla-cluster-id"] ?? null,
     empty: attributes["ottla-empty"] === "true",
     listed: attributes["ottla-voters"] ?? "",
+    currentVoters: peersIn(attributes["ottla-current-voters"] ?? ""),
     term: nonNegativeIntegerIn(attributes, "ottla-term"),
     address: { host: address.slice(0, Math.max(0, colon)), port: Number(address.slice(colon + 1)) },
     metadataVersions: rangeIn(attributes["ottla-metadata-versions"] ?? ""),
@@ -93,6 +100,14 @@ function nonNegativeIntegerIn(attributes: Attributes, name: string): number {
   if (text === "" || !Number.isSafeInteger(value) || value < 0)
     throw rejection("INVALID_REQUEST", `A stream between controllers needs a number as ${name}, not "${text}"`);
   return value;
+}
+
+/** Parses what {@link voterListText} has formatted. The list is only a hint, so an invalid item is left out. */
+function peersIn(text: string): Peer[] {
+  return text.split(",", MAX_VOTER_HINTS).flatMap((item) => {
+    const [, nodeId, host, port] = /^(\d{1,10})@(.+):(\d{1,5})$/.exec(item) ?? [];
+    return host === undefined ? [] : { nodeId: Number(nodeId), address: { host, port: Number(port) } };
+  });
 }
 
 /** Parses the range of metadata.version levels that a controller supports. A controller that sends no range supports only level 1. */

@@ -16,6 +16,7 @@ function linkToNodeTwo() {
     clusterId: null,
     empty: true,
     listed: "",
+    currentVoters: [],
     term: 0,
     address: ADDRESS,
     metadataVersions: { min: 1, max: 1 },

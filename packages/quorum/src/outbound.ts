@@ -24,7 +24,7 @@ export interface OutboundOptions extends Pick<LinkOptions, "host" | "logger" | "
 /**
  * The outgoing streams of this node: one to each controller that is a voter or has a stream to this one, and, before there is a cluster,
  * one to each controller in controller.quorum.voters. While this node knows no voters, or reaches none, there is one to each bootstrap
- * address too.
+ * address too. While it misses a leader, there is one to each controller that may have become a voter without its knowledge.
  */
 export class Outbound {
   readonly #options: OutboundOptions;
@@ -56,16 +56,18 @@ export class Outbound {
   }
 
   /** Opens links to the controllers that this node should be connected to, and closes all others.
-   * @param incoming the handshakes of the controllers that have a stream to this node */
-  update(voters: Voters, incoming: Iterable<Handshake>): void {
+   * @param incoming the handshakes of the controllers that have a stream to this node
+   * @param missesLeader whether this node has not heard from a leader for a while */
+  update(voters: Voters, incoming: Iterable<Handshake>, missesLeader: boolean): void {
     if (this.#closed) return;
     const wanted = new Set<number>(voters.map(({ nodeId }) => nodeId));
     const seenMs = this.#options.host.clock.monotonicMs();
     for (const { nodeId, address } of incoming) this.#reportedAddresses.set(nodeId, { address, seenMs });
     for (const [nodeId, reported] of this.#reportedAddresses) if (seenMs - reported.seenMs < RECONNECT_GRACE_MS) wanted.add(nodeId);
-    // Dial the controllers in the configured list only until there are voters. Later, one that is no voter gets a link only if it connects
-    // to this node.
-    if (voters.length === 0) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
+    // A leader connects only to voters and to controllers that connect to it. So a node without a vote must find a leader that became a
+    // voter while the node was away: in the configured list, or among the voters that other controllers name.
+    if (voters.length === 0 || missesLeader) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
+    if (missesLeader) for (const { nodeId } of this.#votersOfPeers()) wanted.add(nodeId);
     wanted.delete(this.#options.nodeId);
     for (const [nodeId, link] of this.#links) if (!wanted.has(nodeId)) this.#drop(nodeId, link);
     for (const nodeId of wanted) {
@@ -144,8 +146,13 @@ export class Outbound {
       if (address !== undefined && !found.some(({ host, port }) => host === address.host && port === address.port)) found.push(address);
     };
     add(this.#reportedAddresses.get(nodeId)?.address);
-    for (const peer of [...this.#options.listed, ...this.#options.addresses()]) if (peer.nodeId === nodeId) add(peer.address);
+    for (const peer of [...this.#options.listed, ...this.#options.addresses(), ...this.#votersOfPeers()])
+      if (peer.nodeId === nodeId) add(peer.address);
     return found;
+  }
+
+  #votersOfPeers(): Peer[] {
+    return [...this.#links.values()].flatMap(({ handshake }) => handshake?.currentVoters ?? []);
   }
 
   #drop(nodeId: number, link: Link): void {

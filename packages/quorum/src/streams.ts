@@ -101,6 +101,7 @@ export class Streams {
     const { lastIndex, voters, term } = this.#raft;
     const empty = clusterId === null && lastIndex === 0 && voters === null;
     const address = this.#options.nodeAddress();
-    return { nodeId, directoryId, clusterId, empty, listed: voterListText(listed), term, address, metadataVersions };
+    const currentVoters = this.#options.addresses();
+    return { nodeId, directoryId, clusterId, empty, listed: voterListText(listed), currentVoters, term, address, metadataVersions };
   }
 }

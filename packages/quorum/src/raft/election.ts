@@ -169,7 +169,7 @@ function countVotes(core: Core): void {
 }
 
 /** Whether this node leads, or has heard from a leader within the election timeout. It then refuses pre-votes. */
-function hasLiveLeader(core: Core): boolean {
+export function hasLiveLeader(core: Core): boolean {
   return core.role === "leader" || (core.leaderSilentTicks !== null && core.leaderSilentTicks < core.limits.electionTicks);
 }
 

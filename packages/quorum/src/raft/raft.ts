@@ -1,7 +1,7 @@
 import { advanceCommit } from "./commit.ts";
 import { mayCampaign, type Core, type RaftOptions } from "./core.ts";
 import { assert } from "./assert.ts";
-import { electionTick, becomeFollower, onPeerUnreachable, onPeerConnected } from "./election.ts";
+import { electionTick, becomeFollower, hasLiveLeader, onPeerUnreachable, onPeerConnected } from "./election.ts";
 import { startFounding } from "./founding.ts";
 import { proposeEntries, hasQuorum, isRemoved, updateFollowers } from "./leadership.ts";
 import { onRead, answerConfirmedReads } from "./read-index.ts";
@@ -38,6 +38,10 @@ export class Raft {
   /** The leader of the current term, null when unknown. */
   get leader(): NodeId | null {
     return this.#core.leader;
+  }
+  /** Unlike `leader`, this also notices a leader that has gone silent towards a node that never campaigns. */
+  get hasLiveLeader(): boolean {
+    return hasLiveLeader(this.#core);
   }
   get commitIndex(): number {
     return this.#core.commitIndex;
