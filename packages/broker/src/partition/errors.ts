@@ -125,7 +125,7 @@ export function inDoubtError(
   );
 }
 
-/** @param others the partition's transactions in doubt, the oldest first */
+/** The last argument lists the partition's transactions in doubt, the oldest first. */
 export function notInDoubtError(partition: string, firstOffset: number, [oldest]: readonly pb.InDoubtTransaction[]): ProtocolError {
   const hint = oldest === undefined ? "it has none" : `its oldest begins at offset ${oldest.firstOffset}`;
   return new ProtocolError(
