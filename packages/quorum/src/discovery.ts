@@ -116,6 +116,9 @@ export class Discovery {
       this.#learners = key;
       this.#engine.step({ kind: "setLearners", learners: learners.map(({ nodeId, directoryId }) => ({ nodeId, directoryId })) });
     }
+    // A learner that has lost the leader can hear of a new one only from its other peers. A leader tells its learners through the log, and
+    // its own streams stay open even if it has lost its vote, because it still has to hand over.
+    if (raft.role !== "leader") for (const { nodeId } of learners) if (nodeId !== raft.leader) this.#inbound.closeIfVotersChanged(nodeId);
     const isInNoCluster = this.#voters === null && raft.lastIndex === 0;
     if (isInNoCluster) this.#tryFounding();
     else this.#updateConcerns(voters);

@@ -1,6 +1,6 @@
 import { NetworkError, type Attributes, type Logger, type Session } from "@ottla/host";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { checkHandshake, handshakeAttributes, readHandshake, rejection, type Handshake } from "./handshake.ts";
+import { checkHandshake, handshakeAttributes, readHandshake, rejection, voterListText, type Handshake } from "./handshake.ts";
 
 /** How many controllers may have a stream to this one, including learners. */
 const MAX_PEERS = 64;
@@ -8,6 +8,8 @@ const MAX_PEERS = 64;
 interface Incoming {
   readonly session: Session;
   readonly from: Handshake;
+  /** The voters that this controller named in its answer, as {@link voterListText} formats them. */
+  readonly namedVoters: string;
   /** Resolves when the stream has ended. */
   readonly done: Promise<void>;
 }
@@ -60,9 +62,18 @@ export class Inbound {
       );
     previous?.session.close();
     const done = this.#read(from, session);
-    this.#sessions.set(from.nodeId, { session, from, done });
+    this.#sessions.set(from.nodeId, { session, from, namedVoters: voterListText(own.currentVoters), done });
     this.#options.onChange(from.nodeId);
     return handshakeAttributes(own);
+  }
+
+  /**
+   * Closes the stream of a controller if the voters have changed since it was opened. Only a handshake names them, and the controller gets
+   * a new one when it reconnects.
+   */
+  closeIfVotersChanged(nodeId: number): void {
+    const incoming = this.#sessions.get(nodeId);
+    if (incoming?.namedVoters !== voterListText(this.#options.ownHandshake().currentVoters)) incoming?.session.close();
   }
 
   async close(): Promise<void> {
