@@ -6,7 +6,7 @@ import { checkFounding } from "./founding.ts";
 import { lostMajorityAdvice, emptyMajorityAdvice } from "./lost-majority.ts";
 import { voterListText, type Handshake } from "./handshake.ts";
 import type { Inbound } from "./inbound.ts";
-import type { QuorumOptions } from "./options.ts";
+import { isSameAddress, type QuorumOptions } from "./options.ts";
 import type { Outbound } from "./outbound.ts";
 import { voterListsDiffer, voterListProblem, addressProblem } from "./voter-list-problems.ts";
 
@@ -116,13 +116,27 @@ export class Discovery {
       this.#learners = key;
       this.#engine.step({ kind: "setLearners", learners: learners.map(({ nodeId, directoryId }) => ({ nodeId, directoryId })) });
     }
-    // A learner that has lost the leader can hear of a new one only from its other peers. A leader tells its learners through the log, and
-    // its own streams stay open even if it has lost its vote, because it still has to hand over.
-    if (raft.role !== "leader") for (const { nodeId } of learners) if (nodeId !== raft.leader) this.#inbound.closeIfVotersChanged(nodeId);
+    this.#announceVoters(learners);
     const isInNoCluster = this.#voters === null && raft.lastIndex === 0;
     if (isInNoCluster) this.#tryFounding();
     else this.#updateConcerns(voters);
     this.#reportReached();
+  }
+
+  /**
+   * A new leader reaches neither a learner nor a voter that has moved. If these have lost the old leader, only their other peers can tell
+   * them of a change of the voters.
+   */
+  #announceVoters(learners: readonly Handshake[]): void {
+    const { role, leader } = this.#engine.raft;
+    if (role === "leader") return;
+    const recorded = this.#options.addresses();
+    for (const peer of this.#inbound.peers()) {
+      // A leader that has lost its vote still needs its stream to hand over.
+      if (peer.nodeId === leader) continue;
+      const hasMoved = recorded.some(({ nodeId, address }) => nodeId === peer.nodeId && !isSameAddress(address, peer.address));
+      if (hasMoved || learners.includes(peer)) this.#inbound.closeIfVotersChanged(peer.nodeId);
+    }
   }
 
   #updateConcerns(voters: Voters): void {

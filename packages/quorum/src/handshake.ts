@@ -5,6 +5,11 @@ import type { Peer } from "./options.ts";
 
 /** Bounds the links that one handshake can make a controller open. */
 const MAX_VOTER_HINTS = 64;
+/**
+ * The attribute of a stream that a controller in no cluster must refuse. It may have a former voter's id and address, and would otherwise
+ * be drawn into that voter's cluster.
+ */
+export const MEMBERS_ONLY = "ottla-members-only";
 
 /**
  * What two controllers tell each other when one opens a stream to the other. It is sent in both directions as attributes of the session.

@@ -1,6 +1,6 @@
 import { NetworkError, type Attributes, type Logger, type Session } from "@ottla/host";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { checkHandshake, handshakeAttributes, readHandshake, rejection, voterListText, type Handshake } from "./handshake.ts";
+import { checkHandshake, handshakeAttributes, MEMBERS_ONLY, readHandshake, rejection, voterListText, type Handshake } from "./handshake.ts";
 
 /** How many controllers may have a stream to this one, including learners. */
 const MAX_PEERS = 64;
@@ -53,6 +53,8 @@ export class Inbound {
     if (this.#closed) throw new NetworkError({ kind: "refused", message: `Controller ${own.nodeId} is closing` });
     const from = readHandshake(session.attributes);
     checkHandshake(from, own, session.attributes["ottla-expected-node-id"]);
+    if (own.clusterId === null && session.attributes[MEMBERS_ONLY] === "true")
+      throw rejection("INCONSISTENT_CLUSTER_ID", `Controller ${own.nodeId} belongs to no cluster yet, so it knows no leader`);
     const previous = this.#sessions.get(from.nodeId);
     this.#rejectDuplicateNodeId(from, previous);
     if (previous === undefined && this.#sessions.size >= MAX_PEERS)

@@ -1,8 +1,8 @@
 import type { Address } from "@ottla/host";
 import type { Voter, Voters } from "./raft/index.ts";
-import type { Handshake } from "./handshake.ts";
+import { MEMBERS_ONLY, type Handshake } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
-import { UNKNOWN_NODE, type Peer } from "./options.ts";
+import { isSameAddress, UNKNOWN_NODE, type Peer } from "./options.ts";
 
 /** After the stream from a controller broke, this node still tries to reach it for this long, even if it is neither a voter nor in
  * controller.quorum.voters: it may be about to return. */
@@ -24,7 +24,8 @@ export interface OutboundOptions extends Pick<LinkOptions, "host" | "logger" | "
 /**
  * The outgoing streams of this node: one to each controller that is a voter or has a stream to this one, and, before there is a cluster,
  * one to each controller in controller.quorum.voters. While this node knows no voters, or reaches none, there is one to each bootstrap
- * address too. While it misses a leader, there is one to each controller that may have become a voter without its knowledge.
+ * address too. While it misses a leader, it probes the bootstrap addresses and each controller that may have become a voter without its
+ * knowledge. A probe is a stream that only a member of the cluster accepts.
  */
 export class Outbound {
   readonly #options: OutboundOptions;
@@ -37,6 +38,8 @@ export class Outbound {
   readonly #closing = new Set<Promise<void>>();
   /** The address that each controller reported, and when its stream was last open. */
   readonly #reportedAddresses = new Map<number, { readonly address: Address; readonly seenMs: number }>();
+  /** The node ids that are dialled only because the leader is missed; {@link UNKNOWN_NODE} stands for the bootstrap addresses. */
+  readonly #probed = new Set<number>();
   #closed = false;
 
   constructor(options: OutboundOptions) {
@@ -64,10 +67,13 @@ export class Outbound {
     const seenMs = this.#options.host.clock.monotonicMs();
     for (const { nodeId, address } of incoming) this.#reportedAddresses.set(nodeId, { address, seenMs });
     for (const [nodeId, reported] of this.#reportedAddresses) if (seenMs - reported.seenMs < RECONNECT_GRACE_MS) wanted.add(nodeId);
+    if (voters.length === 0) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
     // A leader connects only to voters and to controllers that connect to it. So a node without a vote must find a leader that became a
     // voter while the node was away: in the configured list, or among the voters that other controllers name.
-    if (voters.length === 0 || missesLeader) for (const { nodeId } of this.#options.listed) wanted.add(nodeId);
-    if (missesLeader) for (const { nodeId } of this.#votersOfPeers()) wanted.add(nodeId);
+    this.#probed.clear();
+    if (missesLeader)
+      for (const { nodeId } of [...this.#options.listed, ...this.#votersOfPeers()]) if (!wanted.has(nodeId)) this.#probed.add(nodeId);
+    for (const nodeId of this.#probed) wanted.add(nodeId);
     wanted.delete(this.#options.nodeId);
     for (const [nodeId, link] of this.#links) if (!wanted.has(nodeId)) this.#drop(nodeId, link);
     for (const nodeId of wanted) {
@@ -81,7 +87,10 @@ export class Outbound {
     // - No voters are known. Working links do not help then, because they may all lead to controllers that have not joined a cluster
     //   either.
     // - All links fail. The voters may all have moved to new addresses.
-    this.#dialBootstrap(voters.length === 0 || [...this.#links.values()].every(({ failure }) => failure !== null));
+    const isLost = voters.length === 0 || [...this.#links.values()].every(({ failure }) => failure !== null);
+    // Otherwise they are probed while the leader is missed, because the peers that this node reaches may be as lost as itself.
+    if (!isLost) this.#probed.add(UNKNOWN_NODE);
+    this.#dialBootstrap(isLost || missesLeader);
   }
 
   /**
@@ -131,7 +140,7 @@ export class Outbound {
       nodeId,
       addresses,
       logger,
-      handshake: () => this.#options.handshake(),
+      handshake: () => ({ ...this.#options.handshake(), ...(this.#probed.has(nodeId) && { [MEMBERS_ONLY]: "true" }) }),
       dial: (peer, service, attributes, signal) => this.#options.dial(peer, service, attributes, signal),
       onHandshake: (theirs) => this.#options.onHandshake(theirs),
       onBroken: () => this.#options.onBroken(nodeId),
@@ -143,7 +152,7 @@ export class Outbound {
   #addressesOf(nodeId: number): readonly Address[] {
     const found: Address[] = [];
     const add = (address: Address | undefined): void => {
-      if (address !== undefined && !found.some(({ host, port }) => host === address.host && port === address.port)) found.push(address);
+      if (address !== undefined && !found.some((each) => isSameAddress(each, address))) found.push(address);
     };
     add(this.#reportedAddresses.get(nodeId)?.address);
     for (const peer of [...this.#options.listed, ...this.#options.addresses(), ...this.#votersOfPeers()])
