@@ -1,4 +1,14 @@
-import { checkNoneLost, checkPositions, checkStoredOnceInOrder, type ClientEvent, collectInto, placeOf, recordsOf } from "./events.ts";
+import {
+  acceptedBy,
+  checkAcknowledgedOnce,
+  checkNoneLost,
+  checkPositions,
+  checkStoredOnceInOrder,
+  type ClientEvent,
+  collectInto,
+  placeOf,
+  recordsOf,
+} from "./events.ts";
 import { dataOf, hasReachedEnd, INPUT_TOPIC } from "./input.ts";
 import { flags } from "./java.ts";
 import type { Judge, Setup } from "./judge.ts";
@@ -46,9 +56,9 @@ export function consumerGroup(protocol: "classic" | "consumer"): Judge {
 
 /** Two VerifiableShareConsumers in one group, one for each way to commit acknowledgements. */
 export const shareGroup: Judge = async ({ name, java, bootstrap }, input) => {
-  const events: ClientEvent[] = [];
   const options = { "bootstrap-server": bootstrap, topic: INPUT_TOPIC, "group-id": name, "offset-reset-strategy": "earliest" };
-  for (const mode of ["sync", "async"])
+  const members = ["sync", "async"].map((mode) => {
+    const events: ClientEvent[] = [];
     java.start({
       name: `member-${mode}`,
       main: ["tools", "VerifiableShareConsumer"],
@@ -56,25 +66,21 @@ export const shareGroup: Judge = async ({ name, java, bootstrap }, input) => {
       onExit: "fail",
       onLine: collectInto(events),
     });
-  const accepted = (): string[] =>
-    events
-      .flatMap((event) => (event.name === "offsets_acknowledged" && event.success ? event.partitions : []))
-      .flatMap(({ partition, offsets }) => offsets.map((offset) => placeOf({ partition, offset })));
+    return events;
+  });
   return {
-    progress: async () => accepted().length,
+    progress: async () => members.flat().flatMap(acceptedBy).length,
     async verdict() {
       // A record whose lock must expire first arrives after the end marker.
       await java.until("every produced offset to be delivered", () => {
+        const events = members.flat();
         const delivered = new Set(recordsOf(events).map(placeOf));
         return hasReachedEnd(events, INPUT_TOPIC) && input.acknowledged().every((record) => delivered.has(placeOf(record)));
       });
-      const read = dataOf(events);
+      const read = dataOf(members.flat());
       checkNoneLost(input.acknowledged(), read);
       checkStoredOnceInOrder(read);
-      const twice = accepted()
-        .sort()
-        .find((place, at, places) => place === places[at - 1]);
-      if (twice !== undefined) throw new Error(`The record at ${twice} was acknowledged successfully twice`);
+      checkAcknowledgedOnce(members);
       return `${input.acknowledged().length} records produced, ${read.length} deliveries`;
     },
   };

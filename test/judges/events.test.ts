@@ -1,5 +1,12 @@
 import { expect, test } from "vitest";
-import { checkNoneLost, checkPositions, checkStoredOnceInOrder, type ClientEvent, type PrintedRecord } from "./events.ts";
+import {
+  checkAcknowledgedOnce,
+  checkNoneLost,
+  checkPositions,
+  checkStoredOnceInOrder,
+  type ClientEvent,
+  type PrintedRecord,
+} from "./events.ts";
 
 const record = (offset: number, value: number): PrintedRecord => ({ partition: 0, offset, value: String(value) });
 const assigned = (timestamp: number): ClientEvent => ({ timestamp, name: "partitions_assigned", partitions: [{ partition: 0 }] });
@@ -30,4 +37,21 @@ test("a new owner may repeat only what was not committed", () => {
   const next = [assigned(4), read(5, 0)];
   expect(() => checkPositions([next, [assigned(1), read(2, 0), committed(3, 1, false)]])).not.toThrow();
   expect(() => checkPositions([next, [assigned(1), read(2, 0), committed(3, 1, true)]])).toThrow("below the committed offset 1");
+});
+
+const acknowledged = (timestamp: number): ClientEvent => ({
+  timestamp,
+  name: "offsets_acknowledged",
+  success: true,
+  partitions: [{ partition: 0, offsets: [0] }],
+});
+
+test("a record may be acknowledged a second time only late, by a member that got it before the first time", () => {
+  const first = [read(10_000, 0), acknowledged(10_100)];
+  expect(() => checkAcknowledgedOnce([[read(0, 0), acknowledged(12_000)], first])).not.toThrow();
+  for (const second of [
+    [read(10_200, 0), acknowledged(12_000)],
+    [read(10_050, 0), acknowledged(10_150)],
+  ])
+    expect(() => checkAcknowledgedOnce([second, first])).toThrow("partition 0 offset 0 was acknowledged successfully twice");
 });

@@ -15,6 +15,9 @@ export type ClientEvent = { readonly timestamp: number } & (
   | { readonly name: "offsets_acknowledged"; readonly success: boolean; readonly partitions: Partitions<{ offsets: number[] }> }
 );
 
+/** An acknowledgement that took this long has waited for a fault to end. */
+const LATE_MS = 1_000;
+
 /** Returns a listener for a program's lines, which adds its events to the list. */
 export function collectInto(events: ClientEvent[]): (line: string) => void {
   return (line) => {
@@ -72,4 +75,33 @@ export function checkPositions(members: readonly (readonly ClientEvent[])[]): vo
       throw new Error(`A member started at ${placeOf(event)}, below the committed offset ${position.atLeast}`);
     positions.set(event.partition, { next: event.offset + 1 });
   }
+}
+
+/**
+ * Only one member of a share group finishes a record. But a fault can hold up an acknowledgement until another member has finished the
+ * record, and Kafka's protocol then ignores it without an error.
+ * @param members the events of each member of a group
+ */
+export function checkAcknowledgedOnce(members: readonly (readonly ClientEvent[])[]): void {
+  const history = members.flatMap((events) => {
+    const deliveredMs = new Map<string, number>();
+    return events.map((event) => ({ event, deliveredMs }));
+  });
+  const finishedMs = new Map<string, number>();
+  for (const { event, deliveredMs } of history.sort((one, other) => one.event.timestamp - other.event.timestamp)) {
+    if (event.name === "record_data") deliveredMs.set(placeOf(event), event.timestamp);
+    for (const place of acceptedBy(event)) {
+      const firstMs = finishedMs.get(place);
+      const sinceMs = deliveredMs.get(place) ?? event.timestamp;
+      if (firstMs === undefined) finishedMs.set(place, event.timestamp);
+      else if (sinceMs > firstMs || event.timestamp - sinceMs < LATE_MS)
+        throw new Error(`The record at ${place} was acknowledged successfully twice`);
+    }
+  }
+}
+
+/** The places of the records that an event reports as acknowledged. */
+export function acceptedBy(event: ClientEvent): string[] {
+  if (event.name !== "offsets_acknowledged" || !event.success) return [];
+  return event.partitions.flatMap(({ partition, offsets }) => offsets.map((offset) => placeOf({ partition, offset })));
 }
