@@ -230,7 +230,7 @@ export class Leader {
     if (appendTimeMs !== -1) stampAppendTime(batch, nowMs);
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
-    producers.record(header, baseOffset, nowMs, appendTimeMs);
+    producers.record(header, baseOffset, nowMs, appendTimeMs, this.epoch);
     metrics.recordAppend(header.recordCount, batch.length);
     if (header.codec !== "none" && checked === null) metrics.uncheckedBatches++;
     return {
@@ -253,7 +253,7 @@ export class Leader {
       if (this.#hasTooFewInSync) throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
       for (const { header, bytes } of batches) {
         log.append(bytes, this.epoch);
-        producers.record(header, header.baseOffset, nowMs, -1);
+        producers.record(header, header.baseOffset, nowMs, -1, this.epoch);
         metrics.recordAppend(header.recordCount, bytes.length);
         appendedBytes += bytes.length;
       }

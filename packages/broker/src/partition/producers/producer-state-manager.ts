@@ -155,9 +155,9 @@ export class ProducerStateManager {
     return state.ended?.offset ?? state.batches[0]?.baseOffset ?? -1;
   }
 
-  /** Updates the state after a batch was appended. */
-  record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number): void {
-    this.#producers.record(header, baseOffset, nowMs, appendTimeMs);
+  /** Updates the state after a batch was appended in this leader epoch. */
+  record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number, leaderEpoch: number): void {
+    this.#producers.record(header, baseOffset, nowMs, appendTimeMs, leaderEpoch);
     this.#countUnsaved(header);
   }
 

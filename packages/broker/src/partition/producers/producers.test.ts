@@ -3,7 +3,7 @@ import { memoryHost } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { batchOf, openRig, type Rig, valuesOf } from "../partition.test.kit.ts";
+import { batchOf, openRig, recordOf, type Rig, valuesOf } from "../partition.test.kit.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 
@@ -36,6 +36,43 @@ describe("idempotence", () => {
     for (let i = 1; i < 6; i++) expect(send(rig, { producerId: 1, sequence: 2 * i, count: 2 })).toBe(2 * i);
     expect(send(rig, { producerId: 1, sequence: 0, count: 2 })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
     expect(rig.partition.log.endOffset).toBe(12);
+  });
+
+  test("a late resend of one of the last five batches of an earlier leader epoch gets the original offset, also after a replay", async () => {
+    const host = memoryHost();
+    const rig = await openRig(host);
+    for (let sequence = 0; sequence < 60; sequence++) {
+      if (sequence % 10 === 0) rig.partition.lead(recordOf({ leaderEpoch: 4 + sequence, partitionEpoch: 1 + sequence }));
+      await rig.run(
+        rig.partition.produce(batchOf(host, { producerId: 1, sequence }), { acks: -1, timeoutMs: 1000, nowMs: host.clock.wallMs() })
+          .acknowledged,
+      );
+    }
+    const recognized = (at: Rig) =>
+      Array.from({ length: 60 }, (_, sequence) => send(at, { producerId: 1, sequence })).filter(Number.isInteger);
+    // Those of the current epoch and of four earlier ones.
+    const expected = [15, 25, 35, 45, 55].flatMap((first) => [first, first + 1, first + 2, first + 3, first + 4]);
+    expect(recognized(rig)).toEqual(expected);
+    expect(rig.partition.log.endOffset).toBe(60);
+    expect(recognized(await openRig(host.restart(), { record: { leaderEpoch: 99 } }))).toEqual(expected);
+  });
+
+  test("a batch of an earlier leader epoch is no duplicate of one whose sequences have come round again", () => {
+    const producers = new Producers(10);
+    const headerOf = (baseSequence: number, lastSequence: number, leaderEpoch = 1) =>
+      ({
+        producerId: 1,
+        producerEpoch: 0,
+        baseSequence,
+        lastSequence,
+        lastOffsetDelta: lastSequence - baseSequence,
+        leaderEpoch,
+      }) as BatchHeader;
+    producers.record(headerOf(0, 0, 0), 0, 0, -1);
+    for (let sequence = 1; sequence <= 5; sequence++) producers.record(headerOf(sequence, sequence), sequence, 0, -1);
+    expect(producers.checkSequence(headerOf(0, 0), 6, () => null)).toMatchObject({ baseOffset: 0 });
+    producers.record(headerOf(6, LARGEST), 6, 0, -1);
+    expect(producers.checkSequence(headerOf(0, 0), LARGEST + 1, () => null)).toBeNull();
   });
 
   test("a resend waits for the high watermark like the original", async () => {

@@ -1,4 +1,5 @@
 import { type BatchHeader, type EndMarker, ProtocolError, readEndMarker } from "@ottla/protocol";
+import { EarlierBatches } from "./earlier-batches.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { Transactions } from "./transactions.ts";
 
@@ -64,6 +65,7 @@ export class Producers {
   readonly #states = new Map<number, ProducerState>();
   /** What each producer's `ended` has replaced. Snapshots do not have it. */
   readonly #endedBefore = new WeakMap<EndedTransaction, EndedTransaction | null>();
+  readonly #earlier = new EarlierBatches();
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -141,7 +143,7 @@ export class Producers {
    * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER
    * @see KIP-98, KIP-360 and KAFKA-15591 for a producer without state */
   checkSequence(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBatchLookup): ProducedBatch | null {
-    const { producerId, producerEpoch, baseSequence, lastSequence } = header;
+    const { producerId, producerEpoch, baseSequence } = header;
     if (producerId < 0) return null;
     const state = this.#states.get(producerId);
     if (state === undefined) {
@@ -165,7 +167,8 @@ export class Producers {
       if (baseSequence === 0) return null;
       throw outOfOrder(header, `as the first of a new epoch (the previous epoch was ${state.epoch})`, 0);
     }
-    for (const batch of state.batches) if (batch.baseSequence === baseSequence && batch.lastSequence === lastSequence) return batch;
+    const original = this.#earlier.originalOf(header, state);
+    if (original !== null) return original;
     const last = state.batches.at(-1)?.lastSequence ?? -1;
     const expected = last === LARGEST_SEQUENCE ? 0 : last + 1;
     if (baseSequence === expected) return null;
@@ -177,12 +180,12 @@ export class Producers {
    * transaction of the producer is open.
    */
   beginsTransaction(header: BatchHeader): boolean {
-    const { producerId, producerEpoch, baseSequence, lastSequence, isTransactional } = header;
+    const { producerId, producerEpoch, isTransactional } = header;
     const state = this.#states.get(producerId);
     if (!isTransactional || (state !== undefined && producerEpoch < state.epoch)) return false;
     // The producer is unknown, or has a new epoch.
     if (state?.epoch !== producerEpoch) return true;
-    if (state.batches.some((batch) => batch.baseSequence === baseSequence && batch.lastSequence === lastSequence)) return false;
+    if (this.#earlier.originalOf(header, state) !== null) return false;
     return this.transactions.openSince(producerId) === -1;
   }
 
@@ -259,16 +262,19 @@ export class Producers {
     if (marker !== null) this.recordEnd(header, marker, baseOffset, nowMs);
   }
 
-  /** Updates the state after a batch of records. Control batches are ignored. */
-  record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number): void {
+  /** Updates the state after a batch of records. Control batches are ignored.
+   * @param leaderEpoch that of the batch in the log, if the header is the client's */
+  record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number, leaderEpoch = header.leaderEpoch): void {
     const { producerId, producerEpoch, baseSequence, lastSequence, lastOffsetDelta } = header;
     if (producerId < 0 || header.isControl) return;
+    this.#earlier.onBatch(leaderEpoch, baseOffset);
     if (header.isTransactional && this.transactions.openSince(producerId) === -1) this.transactions.begin(producerId, baseOffset);
     const batch: ProducedBatch = { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs };
     const state = this.#states.get(producerId);
     if (state?.epoch !== producerEpoch)
       return this.#store(producerId, { epoch: producerEpoch, lastActiveMs: nowMs, batches: [batch], ended: null }, nowMs);
-    if (state.batches.length === BATCHES_REMEMBERED) state.batches.shift();
+    const displaced = state.batches.length === BATCHES_REMEMBERED ? state.batches.shift() : undefined;
+    if (displaced !== undefined) this.#earlier.onDisplaced(state, displaced);
     state.batches.push(batch);
     this.#store(producerId, state, nowMs);
   }
@@ -301,9 +307,13 @@ function invalidTransactionState(why: string): ProtocolError {
 
 /** @param context what preceded the batch, as a phrase for the message, such as "after sequence 4" */
 function outOfOrder(header: BatchHeader, context: string, expected: number): ProtocolError {
+  const cause =
+    header.baseSequence < expected
+      ? "it matches no batch that the partition remembers, but may be stored already"
+      : "earlier records are missing";
   return new ProtocolError(
     "OUT_OF_ORDER_SEQUENCE_NUMBER",
-    `Producer ${header.producerId} (epoch ${header.producerEpoch}) sent sequence ${header.baseSequence} ${context}, but ${expected} was expected: earlier records are missing`,
+    `Producer ${header.producerId} (epoch ${header.producerEpoch}) sent sequence ${header.baseSequence} ${context}, but ${expected} was expected: ${cause}`,
     { notAppended: true },
   );
 }
