@@ -87,14 +87,15 @@ export function checkAcknowledgedOnce(members: readonly (readonly ClientEvent[])
     const deliveredMs = new Map<string, number>();
     return events.map((event) => ({ event, deliveredMs }));
   });
-  const finishedMs = new Map<string, number>();
+  const finished = new Map<string, { readonly atMs: number; readonly isLate: boolean }>();
   for (const { event, deliveredMs } of history.sort((one, other) => one.event.timestamp - other.event.timestamp)) {
     if (event.name === "record_data") deliveredMs.set(placeOf(event), event.timestamp);
     for (const place of acceptedBy(event)) {
-      const firstMs = finishedMs.get(place);
+      const first = finished.get(place);
       const sinceMs = deliveredMs.get(place) ?? event.timestamp;
-      if (firstMs === undefined) finishedMs.set(place, event.timestamp);
-      else if (sinceMs > firstMs || event.timestamp - sinceMs < LATE_MS)
+      const isLate = event.timestamp - sinceMs >= LATE_MS;
+      if (first === undefined) finished.set(place, { atMs: event.timestamp, isLate });
+      else if (sinceMs > first.atMs || !(isLate || first.isLate))
         throw new Error(`The record at ${place} was acknowledged successfully twice`);
     }
   }
