@@ -150,7 +150,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - \`max.message.bytes\` is at most 64 MiB.
 - A compressed batch whose offset deltas are not 0, 1, 2, … is rejected, where Kafka rewrites it. Some compressed batches are [stored unchecked](compression.md#unchecked-batches).
 - A record can have at most 10,000 headers.
-- A duplicate is recognized among a producer's last five batches, as in Kafka, and also among its last five before each of the last four changes of the leader. Java's producer resends those late if the old leader was cut off. A broker that restarts meanwhile may forget them; the resend then fails with \`OUT_OF_ORDER_SEQUENCE_NUMBER\`, although the batch is stored.
+- A duplicate is recognized among a producer's last five batches, as in Kafka, and also among its last five in each of four earlier leader epochs. Java's producer resends those late if the old leader was cut off. If the new leader has restarted or truncated its log meanwhile, or brokers rewrite the batches (append times, another codec), the resend can still fail with \`OUT_OF_ORDER_SEQUENCE_NUMBER\`, although the batch is stored.
 - \`compression.lz4.level\` has no effect, because the lz4 package has only one level. \`compression.zstd.level\` works from Node.js 22.15.
 - Telegraf defaults to the protocol of Kafka 0.10.2, which Kafka 4 rejects too. Set \`version = "2.6.0"\` in its Kafka plugins.
 

@@ -10,7 +10,7 @@ const MAX_AGE_OFFSETS = 2 ** 30;
  * The last five batches of each producer before a change of the leader. Java's producer limits its requests per connection: while five of
  * them wait for a leader that has gone silent, it goes on with the new leader, and resends them many batches later.
  *
- * Snapshots do not have these batches. After a restart they are known as far as the log is replayed.
+ * Snapshots do not have these batches. After a restart or a truncation they are known as far as the log is replayed.
  */
 export class EarlierBatches {
   readonly #batches = new WeakMap<ProducerState, ProducedBatch[]>();
@@ -32,11 +32,11 @@ export class EarlierBatches {
   }
 
   /** The batch of which this one is a duplicate, among the producer's last five and the earlier ones; null if there is none. */
-  originalOf({ baseSequence, lastSequence }: BatchHeader, state: ProducerState): ProducedBatch | null {
+  originalOf({ baseSequence, lastSequence, crc }: BatchHeader, state: ProducerState): ProducedBatch | null {
     const matches = (batch: ProducedBatch): boolean => batch.baseSequence === baseSequence && batch.lastSequence === lastSequence;
     const oldestOffset = (state.batches.at(-1)?.lastOffset ?? 0) - MAX_AGE_OFFSETS;
-    return (
-      state.batches.find(matches) ?? this.#batches.get(state)?.find((batch) => matches(batch) && batch.baseOffset > oldestOffset) ?? null
-    );
+    // An earlier batch may be days old, and some clients can be made to number new records from 0 again. So the content must match too.
+    const isSame = (batch: ProducedBatch): boolean => matches(batch) && batch.crc === crc && batch.baseOffset > oldestOffset;
+    return state.batches.find(matches) ?? this.#batches.get(state)?.find(isSame) ?? null;
   }
 }

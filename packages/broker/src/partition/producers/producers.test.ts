@@ -3,7 +3,7 @@ import { memoryHost } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { batchOf, openRig, recordOf, type Rig, valuesOf } from "../partition.test.kit.ts";
+import { batchOf, type BatchOptions, openRig, recordOf, type Rig, valuesOf } from "../partition.test.kit.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 
@@ -12,7 +12,7 @@ const LARGEST = 2_147_483_647;
 type Outcome = number | string;
 
 /** Sends a batch and says how it ended: its offset, or the name of the error. */
-function send(rig: Rig, batch: { producerId: number; epoch?: number; sequence: number; count?: number }): Outcome {
+function send(rig: Rig, batch: BatchOptions): Outcome {
   try {
     return rig.partition.produce(batchOf(rig.host, batch), { acks: -1, timeoutMs: 60_000, nowMs: rig.host.clock.wallMs() }).baseOffset;
   } catch (error) {
@@ -41,20 +41,28 @@ describe("idempotence", () => {
   test("a late resend of one of the last five batches of an earlier leader epoch gets the original offset, also after a replay", async () => {
     const host = memoryHost();
     const rig = await openRig(host);
-    for (let sequence = 0; sequence < 60; sequence++) {
-      if (sequence % 10 === 0) rig.partition.lead(recordOf({ leaderEpoch: 4 + sequence, partitionEpoch: 1 + sequence }));
-      await rig.run(
-        rig.partition.produce(batchOf(host, { producerId: 1, sequence }), { acks: -1, timeoutMs: 1000, nowMs: host.clock.wallMs() })
-          .acknowledged,
-      );
+    const timestamp = host.clock.wallMs();
+    const batches = Array.from({ length: 60 }, (_, sequence) => ({ producerId: 1, sequence, timestamp }));
+    for (const [at, batch] of batches.entries()) {
+      if (at % 10 === 0) rig.partition.lead(recordOf({ leaderEpoch: 4 + at, partitionEpoch: 1 + at }));
+      await rig.run(rig.partition.produce(batchOf(host, batch), { acks: -1, timeoutMs: 1000, nowMs: timestamp }).acknowledged);
     }
-    const recognized = (at: Rig) =>
-      Array.from({ length: 60 }, (_, sequence) => send(at, { producerId: 1, sequence })).filter(Number.isInteger);
+    const recognized = (at: Rig) => batches.map((batch) => send(at, batch)).filter(Number.isInteger);
     // Those of the current epoch and of four earlier ones.
     const expected = [15, 25, 35, 45, 55].flatMap((first) => [first, first + 1, first + 2, first + 3, first + 4]);
     expect(recognized(rig)).toEqual(expected);
     expect(rig.partition.log.endOffset).toBe(60);
     expect(recognized(await openRig(host.restart(), { record: { leaderEpoch: 99 } }))).toEqual(expected);
+  });
+
+  test("other records with the sequences of a batch of an earlier leader epoch are refused", async () => {
+    const rig = await openRig();
+    const first = { producerId: 1, sequence: 0, timestamp: rig.host.clock.wallMs() };
+    await rig.run(rig.partition.produce(batchOf(rig.host, first), { acks: -1, timeoutMs: 1000, nowMs: first.timestamp }).acknowledged);
+    rig.partition.lead(recordOf({ leaderEpoch: 4, partitionEpoch: 1 }));
+    for (let sequence = 1; sequence <= 5; sequence++) send(rig, { producerId: 1, sequence });
+    expect(send(rig, first)).toBe(0);
+    expect(send(rig, { ...first, value: "other" })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
   });
 
   test("a batch of an earlier leader epoch is no duplicate of one whose sequences have come round again", () => {
@@ -66,6 +74,7 @@ describe("idempotence", () => {
         baseSequence,
         lastSequence,
         lastOffsetDelta: lastSequence - baseSequence,
+        crc: 7,
         leaderEpoch,
       }) as BatchHeader;
     producers.record(headerOf(0, 0, 0), 0, 0, -1);

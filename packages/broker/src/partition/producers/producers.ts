@@ -18,6 +18,8 @@ export interface ProducedBatch {
   readonly lastOffset: number;
   /** -1 unless the topic has message.timestamp.type=LogAppendTime. */
   readonly appendTimeMs: number;
+  /** The batch's checksum. Snapshots do not have it. */
+  readonly crc?: number;
 }
 
 /** What a partition knows of one producer. */
@@ -265,11 +267,11 @@ export class Producers {
   /** Updates the state after a batch of records. Control batches are ignored.
    * @param leaderEpoch that of the batch in the log, if the header is the client's */
   record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number, leaderEpoch = header.leaderEpoch): void {
-    const { producerId, producerEpoch, baseSequence, lastSequence, lastOffsetDelta } = header;
+    const { producerId, producerEpoch, baseSequence, lastSequence, lastOffsetDelta, crc } = header;
     if (producerId < 0 || header.isControl) return;
     this.#earlier.onBatch(leaderEpoch, baseOffset);
     if (header.isTransactional && this.transactions.openSince(producerId) === -1) this.transactions.begin(producerId, baseOffset);
-    const batch: ProducedBatch = { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs };
+    const batch: ProducedBatch = { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs, crc };
     const state = this.#states.get(producerId);
     if (state?.epoch !== producerEpoch)
       return this.#store(producerId, { epoch: producerEpoch, lastActiveMs: nowMs, batches: [batch], ended: null }, nowMs);
