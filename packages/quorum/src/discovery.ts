@@ -1,4 +1,4 @@
-import { Debounced, type Timer, coalescedTimer } from "@ottla/host";
+import { Debounced, isSameAddress, type Timer, coalescedTimer } from "@ottla/host";
 import type { Uuid } from "@ottla/protocol";
 import type { Voters } from "./raft/index.ts";
 import type { Engine } from "./engine.ts";
@@ -6,7 +6,7 @@ import { checkFounding } from "./founding.ts";
 import { lostMajorityAdvice, emptyMajorityAdvice } from "./lost-majority.ts";
 import { voterListText, type Handshake } from "./handshake.ts";
 import type { Inbound } from "./inbound.ts";
-import { isSameAddress, type QuorumOptions } from "./options.ts";
+import type { QuorumOptions } from "./options.ts";
 import type { Outbound } from "./outbound.ts";
 import { voterListsDiffer, voterListProblem, addressProblem } from "./voter-list-problems.ts";
 

@@ -83,7 +83,3 @@ export interface QuorumStatus {
   /** How this node's settings differ from the cluster that it belongs to, one sentence for each difference. */
   readonly concerns: readonly string[];
 }
-
-export function isSameAddress(one: Address, other: Address): boolean {
-  return one.host === other.host && one.port === other.port;
-}

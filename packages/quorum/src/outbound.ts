@@ -1,8 +1,8 @@
-import type { Address } from "@ottla/host";
+import { type Address, isSameAddress } from "@ottla/host";
 import type { Voter, Voters } from "./raft/index.ts";
 import { MEMBERS_ONLY, type Handshake } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
-import { isSameAddress, UNKNOWN_NODE, type Peer } from "./options.ts";
+import { UNKNOWN_NODE, type Peer } from "./options.ts";
 
 /** After the stream from a controller broke, this node still tries to reach it for this long, even if it is neither a voter nor in
  * controller.quorum.voters: it may be about to return. */
@@ -83,12 +83,12 @@ export class Outbound {
           this.#createLink(nodeId, () => this.#addressesOf(nodeId)),
         );
     }
-    // Search for the cluster at the bootstrap addresses in two cases:
+    // A node is lost, and searches for the cluster at the bootstrap addresses, in two cases:
     // - No voters are known. Working links do not help then, because they may all lead to controllers that have not joined a cluster
     //   either.
     // - All links fail. The voters may all have moved to new addresses.
     const isLost = voters.length === 0 || [...this.#links.values()].every(({ failure }) => failure !== null);
-    // Otherwise they are probed while the leader is missed, because the peers that this node reaches may be as lost as itself.
+    // Any other node probes them while it misses the leader, because the peers that it reaches may be as lost as itself.
     if (!isLost) this.#probed.add(UNKNOWN_NODE);
     this.#dialBootstrap(isLost || missesLeader);
   }

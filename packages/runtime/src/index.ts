@@ -40,6 +40,7 @@ export {
   type Reason,
   type Service,
   type Session,
+  isSameAddress,
 } from "./network.ts";
 export { type ByteRange, type ListedObject, type ObjectStore, ObjectStoreError, type ObjectStoreFactory } from "./object-store.ts";
 export { isEndpoint, isRegion, type ObjectStoreLocation, parseObjectStoreUrl, type S3Location } from "./object-store-url.ts";

@@ -3,6 +3,11 @@ export interface Address {
   readonly port: number;
 }
 
+/** Compares hosts as text: two names of one machine are different addresses. */
+export function isSameAddress(one: Address, other: Address): boolean {
+  return one.host === other.host && one.port === other.port;
+}
+
 /** One message as a list of parts, so that a sender need not join them. The receiver gets them as a single array. */
 export type Frame = readonly Uint8Array[];
 

@@ -1,4 +1,14 @@
-import { type Address, backoffMs, deadline, delay, type Logger, messageOf, NetworkError, type Runtime } from "@ottla/runtime";
+import {
+  type Address,
+  backoffMs,
+  deadline,
+  delay,
+  isSameAddress,
+  type Logger,
+  messageOf,
+  NetworkError,
+  type Runtime,
+} from "@ottla/runtime";
 import { formatAddress, ProtocolError, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
 import { detectProtocol } from "../kafka/detect-protocol.ts";
@@ -208,8 +218,7 @@ export class BrokerConnection {
   /** Whether this is an address that a Kafka broker advertises, and that has never worked. */
   get isUnprovenAdvertisement(): boolean {
     const { traits, bootstrap } = this.#options;
-    const { host, port } = this.address;
-    return traits().hasAdvertisedListeners && this.heardMs < 0 && !bootstrap.some((each) => each.host === host && each.port === port);
+    return traits().hasAdvertisedListeners && this.heardMs < 0 && !bootstrap.some((each) => isSameAddress(each, this.address));
   }
 
   #advertisedHint(cause: unknown): string {

@@ -1,5 +1,5 @@
 import { formatAddress } from "@ottla/protocol";
-import type { Address, Logger, Runtime } from "@ottla/runtime";
+import { type Address, isSameAddress, type Logger, type Runtime } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 import { isWholeClusterError } from "../transport/connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
@@ -89,8 +89,7 @@ export class BrokerConnections {
   forNode(nodeId: number): BrokerConnection | undefined {
     const address = this.#options.brokers().get(nodeId) ?? this.#fallbackBrokers.get(nodeId);
     const known = this.#known.get(nodeId);
-    if (address === undefined || (known !== undefined && known.address.host === address.host && known.address.port === address.port))
-      return known;
+    if (address === undefined || (known !== undefined && isSameAddress(known.address, address))) return known;
     known?.close();
     const connection = this.#create(nodeId, address);
     this.#known.set(nodeId, connection);
