@@ -57,7 +57,11 @@ export const errors = {
   INVALID_REQUEST: row(42, "fatal", "The request is malformed or contradicts itself."),
   UNSUPPORTED_FOR_MESSAGE_FORMAT: row(43, "fatal", "The message format of the topic does not support the request."),
   POLICY_VIOLATION: row(44, "fatal", "A policy of the server refuses the request."),
-  OUT_OF_ORDER_SEQUENCE_NUMBER: row(45, "fatal", "There is a gap in the producer's sequence numbers: earlier records are missing."),
+  OUT_OF_ORDER_SEQUENCE_NUMBER: row(
+    45,
+    "fatal",
+    "The producer's sequence number is not the next one: earlier records are missing, or this is a late resend that may be stored already.",
+  ),
   DUPLICATE_SEQUENCE_NUMBER: row(46, "fatal", "These records of the producer are in the log already."),
   INVALID_PRODUCER_EPOCH: row(47, "fatal", "A newer instance of the producer has taken over."),
   INVALID_TXN_STATE: row(48, "fatal", "The transaction is in a state that does not allow this."),

@@ -3,7 +3,7 @@ import { memoryHost } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { batchOf, type BatchOptions, openRig, recordOf, type Rig, valuesOf } from "../partition.test.kit.ts";
+import { batchOf, type BatchOptions, endTransaction, openRig, recordOf, type Rig, transactional, valuesOf } from "../partition.test.kit.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 
@@ -63,6 +63,35 @@ describe("idempotence", () => {
     for (let sequence = 1; sequence <= 5; sequence++) send(rig, { producerId: 1, sequence });
     expect(send(rig, first)).toBe(0);
     expect(send(rig, { ...first, value: "other" })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  });
+
+  test("a late resend in a transaction is stored once, and does not open the transaction again after its commit", async () => {
+    const rig = await openRig();
+    const timestamp = rig.host.clock.wallMs();
+    const produce = async (sequence: number) => {
+      const batch = batchOf(rig.host, { producerId: transactional.producerId, sequence, timestamp, isTransactional: true });
+      const appended = rig.partition.produce(batch, { acks: -1, timeoutMs: 1000, nowMs: timestamp, transaction: 1 });
+      await rig.run(appended.acknowledged);
+      return appended.baseOffset;
+    };
+    await produce(0);
+    rig.partition.lead(recordOf({ leaderEpoch: 4, partitionEpoch: 1 }));
+    for (let sequence = 1; sequence <= 5; sequence++) await produce(sequence);
+    expect(await produce(0)).toBe(0);
+    expect(rig.partition.lastStableOffset).toBe(0);
+    await endTransaction(rig, 1, true);
+    expect(await produce(0)).toBe(0);
+    // Six records and the marker.
+    expect([rig.partition.lastStableOffset, rig.partition.log.endOffset]).toEqual([7, 7]);
+  });
+
+  test("a refusal says whether records are missing or the batch may be stored", async () => {
+    const rig = await openRig();
+    const options = { acks: -1, timeoutMs: 1000, nowMs: rig.host.clock.wallMs() } as const;
+    const produce = (sequence: number) => () => rig.partition.produce(batchOf(rig.host, { producerId: 1, sequence }), options);
+    for (let sequence = 0; sequence <= 5; sequence++) send(rig, { producerId: 1, sequence });
+    expect(produce(7)).toThrow(/sequence 7 .* 6 was expected: earlier records are missing/);
+    expect(produce(0)).toThrow(/sequence 0 .* 6 was expected: .* may be stored already/);
   });
 
   test("a batch of an earlier leader epoch is no duplicate of one whose sequences have come round again", () => {
