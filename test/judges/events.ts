@@ -56,12 +56,9 @@ export function checkStoredOnceInOrder(read: readonly PrintedRecord[]): void {
 /** A member reads consecutive offsets, and a new owner of a partition does not start below what the group had committed.
  * @param members the events of each member of a group */
 export function checkPositions(members: readonly (readonly ClientEvent[])[]): void {
-  const history = members.flatMap((events) => {
-    const positions = new Map<number, { next: number } | { atLeast: number }>();
-    return events.map((event) => ({ event, positions }));
-  });
+  const history = inOrderOfTime(members, () => new Map<number, { next: number } | { atLeast: number }>());
   const committed = new Map<number, number>();
-  for (const { event, positions } of history.sort((one, other) => one.event.timestamp - other.event.timestamp)) {
+  for (const [event, positions] of history) {
     if (event.name === "partitions_assigned")
       for (const { partition } of event.partitions) positions.set(partition, { atLeast: committed.get(partition) ?? 0 });
     if (event.name === "offsets_committed" && event.success)
@@ -83,12 +80,9 @@ export function checkPositions(members: readonly (readonly ClientEvent[])[]): vo
  * @param members the events of each member of a group
  */
 export function checkAcknowledgedOnce(members: readonly (readonly ClientEvent[])[]): void {
-  const history = members.flatMap((events) => {
-    const deliveredMs = new Map<string, number>();
-    return events.map((event) => ({ event, deliveredMs }));
-  });
+  const history = inOrderOfTime(members, () => new Map<string, number>());
   const finished = new Map<string, { readonly atMs: number; readonly isLate: boolean }>();
-  for (const { event, deliveredMs } of history.sort((one, other) => one.event.timestamp - other.event.timestamp)) {
+  for (const [event, deliveredMs] of history) {
     if (event.name === "record_data") deliveredMs.set(placeOf(event), event.timestamp);
     for (const place of acceptedBy(event)) {
       const first = finished.get(place);
@@ -99,6 +93,15 @@ export function checkAcknowledgedOnce(members: readonly (readonly ClientEvent[])
         throw new Error(`The record at ${place} was acknowledged successfully twice`);
     }
   }
+}
+
+/** Merges the members' events. Each comes with the state that a check keeps for its member. */
+function inOrderOfTime<State>(members: readonly (readonly ClientEvent[])[], createState: () => State): [ClientEvent, State][] {
+  const history = members.flatMap((events) => {
+    const state = createState();
+    return events.map((event): [ClientEvent, State] => [event, state]);
+  });
+  return history.sort(([one], [other]) => one.timestamp - other.timestamp);
 }
 
 /** The places of the records that an event reports as acknowledged. */
