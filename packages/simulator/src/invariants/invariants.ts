@@ -22,10 +22,11 @@ import { Violation } from "./violation.ts";
  */
 const CHECK_QUORUM_EVERY = 4;
 
-/** The offsets of a replica when it was last checked. */
+/** The offsets of a replica when it was last checked, and its in-sync replicas then. */
 interface CheckedOffsets {
   highWatermark: number;
   startOffset: number;
+  isr: readonly number[];
 }
 
 /**
@@ -219,12 +220,14 @@ export class Invariants {
       const seen = offsets[at];
       if (replica === undefined || seen === undefined) continue;
       const { highWatermark, startOffset } = replica;
+      const formerIsr = seen.isr;
+      seen.isr = replica.isr;
       if (seen.highWatermark === highWatermark && seen.startOffset === startOffset) continue;
       const before = seen.highWatermark;
       this.#ledger.onLocalStart(nodeId, replica.log, startOffset);
       seen.highWatermark = highWatermark;
       seen.startOffset = startOffset;
-      if (highWatermark !== before) this.#ledger.runCheck(() => this.#checkHighWatermark(nodeId, replica));
+      if (highWatermark !== before) this.#ledger.runCheck(() => this.#checkHighWatermark(nodeId, replica, formerIsr));
     }
   }
 
@@ -236,7 +239,7 @@ export class Invariants {
     const known = this.#checkedReplicas.get(nodeId);
     if (known?.replicas === replicas) return known;
     const offsets = replicas.map((replica) => {
-      return getOrCreate(this.#checkedOffsets, replica, () => ({ highWatermark: 0, startOffset: -1 }));
+      return getOrCreate(this.#checkedOffsets, replica, () => ({ highWatermark: 0, startOffset: -1, isr: [] }));
     });
     const checked = { replicas, offsets };
     this.#checkedReplicas.set(nodeId, checked);
@@ -273,8 +276,9 @@ export class Invariants {
 
   /**
    * Checks a replica whose high watermark has changed. If it is the highest so far, the records below it count as committed from now on.
+   * @param formerIsr its in-sync replicas before this step
    */
-  #checkHighWatermark(nodeId: number, replica: ReplicaInspection): void {
+  #checkHighWatermark(nodeId: number, replica: ReplicaInspection, formerIsr: readonly number[]): void {
     const { log } = replica;
     const committed = this.#ledger.committedLog(log);
     if (replica.startOffset > replica.highWatermark)
@@ -286,11 +290,15 @@ export class Invariants {
     if (replica.highWatermark <= committed.highWatermark) return;
     // Ignore a replica whose epoch is before the last election that lost records: its high watermark may still cover the lost records.
     if (replica.leaderEpoch < committed.lastLossEpoch) return;
-    if (replica.role === "leader" && replica.isr.length < replica.minInSync)
-      throw new Violation(
-        "P7",
-        `${committed.name} commits at node ${nodeId} with ${replica.isr.length} in sync, but needs ${replica.minInSync}`,
-      );
+    if (replica.role === "leader" && replica.isr.length < replica.minInSync) {
+      // In one step a leader can commit and then learn that the ISR has shrunk. The former members must have the records in that case.
+      const holders = formerIsr.filter((id) => (this.#ledger.observed.replicaLog(id, log)?.endOffset ?? 0) >= replica.highWatermark);
+      if (holders.length < replica.minInSync)
+        throw new Violation(
+          "P7",
+          `${committed.name} commits at node ${nodeId} with ${replica.isr.length} in sync, but needs ${replica.minInSync}`,
+        );
+    }
     committed.commitUpTo(nodeId, this.#ledger.observed.replicaLog(nodeId, log), replica.highWatermark);
     if (replica.role === "leader") committed.raiseStableOffset(nodeId, replica.highWatermark, replica.stableOffset);
     this.#ledger.changedLogs.add(log);
