@@ -1,5 +1,5 @@
 import { lowerBound } from "@ottla/host";
-import { batchCrcMatches, type BatchHeader, readBatchHeader, readEndMarker } from "@ottla/protocol";
+import { batchCrcMatches, type BatchHeader, readBatchHeader, readEndMarker, tryReadBatchHeader } from "@ottla/protocol";
 import { type KeyedRecord, keyedRecords } from "./keyed-records.ts";
 
 /** A batch that was written to a disk. */
@@ -150,7 +150,7 @@ export class ReplicaLog {
       const durableBefore = former?.batches.find(
         (batch) => batch.position === at && batch.path === path && isSyncedInSegment(batch) && !isReplaced(batch, bytes),
       );
-      const header = durableBefore === undefined && batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
+      const header = durableBefore === undefined ? validHeader(bytes, at) : null;
       const survivedUnsynced = durable && former !== undefined && header !== null && header.baseOffset >= former.durableOffset;
       if (durableBefore !== undefined && at + durableBefore.sizeBytes <= bytes.byteLength) this.batches.push(durableBefore);
       else if (header !== null && (this.batches.length === 0 || header.baseOffset === this.endOffset))
@@ -200,7 +200,7 @@ export function batchesOfWrite(path: string, position: number, parts: readonly U
 export function validBatches(path: string, bytes: Uint8Array): WrittenBatch[] {
   const found: WrittenBatch[] = [];
   for (let at = 0; at < bytes.byteLength;) {
-    const header = batchCrcMatches(bytes, at) ? readBatchHeader(bytes, at) : null;
+    const header = validHeader(bytes, at);
     if (header !== null) found.push({ ...toWrittenBatch(path, at, header, bytes, at), durable: true });
     // After a damaged batch, the next valid one is searched for byte by byte.
     at += header?.sizeBytes ?? 1;
@@ -213,7 +213,13 @@ export function validBatches(path: string, bytes: Uint8Array): WrittenBatch[] {
  * file, and a power failure then brings the old file back.
  */
 function isReplaced({ position, crc }: WrittenBatch, bytes: Uint8Array): boolean {
-  return batchCrcMatches(bytes, position) && readBatchHeader(bytes, position).crc !== crc;
+  const header = validHeader(bytes, position);
+  return header !== null && header.crc !== crc;
+}
+
+/** Null if the batch is damaged. A right checksum is not enough, because it does not cover the first fields, such as the base offset. */
+function validHeader(bytes: Uint8Array, at: number): BatchHeader | null {
+  return batchCrcMatches(bytes, at) ? tryReadBatchHeader(bytes.subarray(at)) : null;
 }
 
 /** @param from where the batch begins in `bytes` */

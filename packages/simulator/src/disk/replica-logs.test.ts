@@ -88,3 +88,23 @@ test("after a power failure between the removals of former segments, the compact
     [2, 2],
   ]);
 });
+
+test.each([
+  { isSynced: true, left: 3 },
+  { isSynced: false, left: 2 },
+])("a bit that is flipped outside the checksum is damage like any other (synced: $isSynced)", async ({ isSynced, left }) => {
+  const { logs, ranges } = observed();
+  if (isSynced) {
+    logs.syncBegun(segment(2));
+    logs.synced(segment(2));
+  }
+  const { disk } = memoryHost({ seed: 1 });
+  for (const path of ["/log", DIRECTORY]) await disk.makeDirectory(path);
+  for (const offset of [0, 1]) await write(disk, segment(offset), batch(offset));
+  const flipped = batch(2);
+  // The base offset is now above 2^60.
+  flipped[0] = 0x10;
+  await write(disk, segment(2), flipped);
+  await logs.loadFromDisk(disk, "/log");
+  expect(ranges()).toHaveLength(left);
+});
