@@ -53,6 +53,9 @@ async function withGroup(kind: MemberKind, cluster: Cluster, work: (topic: strin
     await writer.stop();
     const dropped = kind.dropsLast ? 1 : 0;
     await untilEqual(async () => unread(writer.ends, members).slice(dropped), [], withinMs);
+  } catch (cause) {
+    // This tells a member that has stalled from a partition that gets no records.
+    throw new Error(`The members failed while the partitions ended at ${writer.ends.join(", ")}`, { cause });
   } finally {
     await Promise.all(members.map((member) => member.kill()));
   }
