@@ -18,13 +18,18 @@ import { createTopics } from "./topics.ts";
 const CREATED_MAX = 1000;
 const NO_ID = new Uint8Array(0);
 
+export interface MetadataRequest extends pb.MetadataCall {
+  /** Resolves when the response can be sent; null if it can be now. For protocols whose responses wait for those of earlier requests. */
+  readonly whenSendable?: () => Promise<void> | null;
+}
+
 /** Describes topics. Named topics that do not exist are auto-created first, if the request and the configuration allow it. */
 export async function metadata(
   components: Components<
     "access" | "clock" | "codecs" | "config" | "controllerLink" | "directory" | "image" | "lostBrokers" | "nodeId" | "partitions"
   >,
   context: RequestContext,
-  call: pb.MetadataCall,
+  call: MetadataRequest,
 ): Promise<pb.MetadataAnswer> {
   const { image, config } = components;
   // A topic that is named repeatedly is described only once: a small request must not cause a response of gigabytes.
@@ -42,6 +47,10 @@ export async function metadata(
   // An unknown topic may have been created through another broker just now, so this broker first applies everything that the controllers
   // have committed. `current` tells the client that this has succeeded, so that a topic which is still unknown really does not exist.
   const current = missing.some(unknown) && (await components.controllerLink.waitUntilCaughtUp());
+  // The leaders are read as late as possible. A response that waited behind a fetch could otherwise overwrite, in a client without leader
+  // epochs, the newer leaders that another broker has told it meanwhile.
+  const sendable = call.whenSendable?.() ?? null;
+  if (sendable !== null) await sendable;
   // If a leader has just died, wait briefly for its successor instead of returning the dead one.
   await components.lostBrokers.waitForNewLeaders(() => leadersOf(components, call, names, topicIds));
   const topics = call.allTopics

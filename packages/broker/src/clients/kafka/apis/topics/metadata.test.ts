@@ -5,7 +5,7 @@ import { kafkaApis } from "../../apis.ts";
 import type { BrokerComponents } from "../../../../operations/components.ts";
 import { KafkaClient, kafkaRig } from "../kafka-client.test.kit.ts";
 
-const { apiVersions, metadata } = kafka.apis;
+const { apiVersions, fetch, metadata } = kafka.apis;
 const NO_ID = "0".repeat(32) as Uuid;
 const who = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
 
@@ -201,6 +201,19 @@ test("a fenced broker still lists itself, and leads its partitions until the met
   await rig.host.clock.advance(100);
   const without = await rig.kafkaClient.ask(metadata, 9, asked([{ name: "orders" }]));
   expect(without.topics[0]?.partitions).toMatchObject([{ errorCode: errors.LEADER_NOT_AVAILABLE.code, leaderId: -1, leaderEpoch: 9 }]);
+});
+
+// librdkafka 2.0 believes the response that arrives last. An outdated one after a current one can leave it at the dead leader.
+test("a response that waits behind a fetch has the leaders of the time when it is sent", async () => {
+  const rig = await kafkaRig({ partitions: 2 });
+  const topics = [{ topic: "orders", partitions: [{ partition: 1, fetchOffset: 0, partitionMaxBytes: 1000 }] }];
+  await rig.kafkaClient.send(fetch, 11, { maxWaitMs: 500, minBytes: 1, topics, forgottenTopicsData: [], rackId: "" });
+  await rig.kafkaClient.send(metadata, 4, asked([{ name: "orders" }]));
+  await rig.host.clock.advance(100);
+  rig.controller.commit({ case: "partition", value: rig.controller.partition(rig.topicId, 0, { leader: -1, leaderEpoch: 9, isr: [] }) });
+  await rig.kafkaClient.next(fetch, 11);
+  const response = await rig.kafkaClient.next(metadata, 4);
+  expect(response.topics[0]?.partitions.map(({ leaderId }) => leaderId)).toEqual([-1, 1]);
 });
 
 test("a topic that is named again and again, by its name or its id, is described once", async () => {

@@ -29,7 +29,10 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   const call = metadataCallOf(version, body);
   const reservation = request.pending.reserveMemory(estimateResponseBytes(components, call));
   if (reservation !== null) await reservation;
-  const answer = await operations.call("metadata", withTimeout(components, context, CREATE_TIMEOUT_MS), call);
+  const answer = await operations.call("metadata", withTimeout(components, context, CREATE_TIMEOUT_MS), {
+    ...call,
+    whenSendable: () => request.pending.whenEarlierAnswered(),
+  });
   // Clients consider the cluster down when a response contains no brokers. If the list would be empty, this broker lists itself.
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
