@@ -23,7 +23,7 @@ export function addressOf(
   const all = addressesOf(broker, listener);
   if (listener !== "GRPC") return all[0] ?? null;
   const position =
-    dialled === null ? -1 : addressesOf(image.brokers.get(nodeId), listener).findIndex((address) => isSameAddress(address, dialled));
+    dialled === null ? -1 : addressesOf(image.brokers.get(nodeId), listener).findIndex((address) => isSameListener(address, dialled));
   return all[position] ?? all[0] ?? null;
 }
 
@@ -62,6 +62,6 @@ function addressesOf(broker: pb.BrokerRecord | undefined, name: string): Address
 
 const loopback = new Set(["localhost", "127.0.0.1", "::1"]);
 
-function isSameAddress(a: Address, b: Address): boolean {
+function isSameListener(a: Address, b: Address): boolean {
   return a.port === b.port && (a.host === b.host || (loopback.has(a.host) && loopback.has(b.host)));
 }
