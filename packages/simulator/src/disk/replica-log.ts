@@ -217,7 +217,10 @@ function isReplaced({ position, crc }: WrittenBatch, bytes: Uint8Array): boolean
   return header !== null && header.crc !== crc;
 }
 
-/** Null if the batch is damaged. A right checksum is not enough, because it does not cover the first fields, such as the base offset. */
+/**
+ * Null if the checksum is wrong or the header cannot be read. The checksum does not cover the base offset and the leader epoch, so a
+ * flipped bit there is noticed only if it puts the field out of range.
+ */
 function validHeader(bytes: Uint8Array, at: number): BatchHeader | null {
   return batchCrcMatches(bytes, at) ? tryReadBatchHeader(bytes.subarray(at)) : null;
 }

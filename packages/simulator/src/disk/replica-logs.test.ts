@@ -92,7 +92,7 @@ test("after a power failure between the removals of former segments, the compact
 test.each([
   { isSynced: true, left: 3 },
   { isSynced: false, left: 2 },
-])("a bit that is flipped outside the checksum is damage like any other (synced: $isSynced)", async ({ isSynced, left }) => {
+])("a flipped bit that puts the base offset out of range is damage like any other (synced: $isSynced)", async ({ isSynced, left }) => {
   const { logs, ranges } = observed();
   if (isSynced) {
     logs.syncBegun(segment(2));
