@@ -9,6 +9,7 @@ import { CommittedMetadata } from "./decisions.ts";
 import { Elections, type ElectionLoss } from "./elections.ts";
 import type { ObservedNode, ReplicaInspection } from "./inspection.ts";
 import { Ledger, type ObservedCluster } from "./ledger.ts";
+import { checkMinInSync } from "./min-in-sync.ts";
 import { QuorumChecks } from "./quorum.ts";
 import { RecordLocks } from "./record-locks.ts";
 import { RemoteChecks, type RemoteChecksOptions } from "./remote/remote-checks.ts";
@@ -23,19 +24,19 @@ import { Violation } from "./violation.ts";
 const CHECK_QUORUM_EVERY = 4;
 
 /** The offsets of a replica when it was last checked, and its in-sync replicas then. */
-interface CheckedOffsets {
+interface LastSeen {
   highWatermark: number;
   startOffset: number;
   isr: readonly number[];
 }
 
 /**
- * The replicas of a node, and the offsets of each in the same order. Two arrays are faster than a map here: every step looks at all
- * replicas of a node.
+ * The replicas of a node, and what was last seen of each. Two arrays are faster than a map here: every step looks at all replicas
+ * of a node.
  */
 interface CheckedReplicas {
   readonly replicas: readonly ReplicaInspection[];
-  readonly offsets: readonly CheckedOffsets[];
+  readonly lastSeen: readonly LastSeen[];
 }
 
 /**
@@ -61,7 +62,7 @@ export class Invariants {
   #nodeChecks = 0;
   /** For each node, how many times it had been started when it was last checked. */
   readonly #startCounts = new Map<number, number>();
-  readonly #checkedOffsets = new WeakMap<ReplicaInspection, CheckedOffsets>();
+  readonly #lastSeen = new WeakMap<ReplicaInspection, LastSeen>();
   readonly #checkedReplicas = new Map<number, CheckedReplicas>();
 
   constructor(observed: ObservedCluster, eventCount: () => number) {
@@ -214,10 +215,10 @@ export class Invariants {
     if (!running || this.#nodeChecks % CHECK_QUORUM_EVERY === 0) this.#ledger.runCheck(() => this.#quorum.check(node));
     if (!running) return;
     this.#checkImage(nodeId, node.imageIndex);
-    const { replicas, offsets } = this.#withCheckedOffsets(nodeId, node.replicas);
-    for (let at = 0; at < offsets.length; at += 1) {
+    const { replicas, lastSeen } = this.#withLastSeen(nodeId, node.replicas);
+    for (let at = 0; at < lastSeen.length; at += 1) {
       const replica = replicas[at];
-      const seen = offsets[at];
+      const seen = lastSeen[at];
       if (replica === undefined || seen === undefined) continue;
       const { highWatermark, startOffset } = replica;
       const formerIsr = seen.isr;
@@ -232,16 +233,16 @@ export class Invariants {
   }
 
   /**
-   * Pairs the replicas of a node with their offsets at the last check. The result is cached as long as the node returns the same array of
+   * Pairs the replicas of a node with what the last check saw of them. The result is cached as long as the node returns the same array of
    * replicas.
    */
-  #withCheckedOffsets(nodeId: number, replicas: readonly ReplicaInspection[]): CheckedReplicas {
+  #withLastSeen(nodeId: number, replicas: readonly ReplicaInspection[]): CheckedReplicas {
     const known = this.#checkedReplicas.get(nodeId);
     if (known?.replicas === replicas) return known;
-    const offsets = replicas.map((replica) => {
-      return getOrCreate(this.#checkedOffsets, replica, () => ({ highWatermark: 0, startOffset: -1, isr: [] }));
+    const lastSeen = replicas.map((replica) => {
+      return getOrCreate(this.#lastSeen, replica, () => ({ highWatermark: 0, startOffset: -1, isr: [] }));
     });
-    const checked = { replicas, offsets };
+    const checked = { replicas, lastSeen };
     this.#checkedReplicas.set(nodeId, checked);
     return checked;
   }
@@ -290,14 +291,9 @@ export class Invariants {
     if (replica.highWatermark <= committed.highWatermark) return;
     // Ignore a replica whose epoch is before the last election that lost records: its high watermark may still cover the lost records.
     if (replica.leaderEpoch < committed.lastLossEpoch) return;
-    if (replica.role === "leader" && replica.isr.length < replica.minInSync) {
-      // In one step a leader can commit and then learn that the ISR has shrunk. The former members must have the records in that case.
-      const holders = formerIsr.filter((id) => (this.#ledger.observed.replicaLog(id, log)?.endOffset ?? 0) >= replica.highWatermark);
-      if (holders.length < replica.minInSync)
-        throw new Violation(
-          "P7",
-          `${committed.name} commits at node ${nodeId} with ${replica.isr.length} in sync, but needs ${replica.minInSync}`,
-        );
+    if (replica.role === "leader") {
+      const endOffsetAt = (id: number): number => this.#ledger.observed.replicaLog(id, log)?.endOffset ?? 0;
+      checkMinInSync({ name: committed.name, nodeId, leader: replica, formerIsr, endOffsetAt });
     }
     committed.commitUpTo(nodeId, this.#ledger.observed.replicaLog(nodeId, log), replica.highWatermark);
     if (replica.role === "leader") committed.raiseStableOffset(nodeId, replica.highWatermark, replica.stableOffset);
