@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from "node:child_process";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { bundled } from "../scripts/support/bundle-command.ts";
@@ -78,7 +78,8 @@ export class Program implements AsyncDisposable {
 
 /** Makes one file of the example and the sources it needs, which starts several times as fast as through tsx. */
 async function bundleExample(file: string): Promise<string> {
-  const outfile = join(root, "node_modules/.cache/examples", `${file}.mjs`);
+  // Below the example, where it finds the packages that only it needs.
+  const outfile = join(root, "examples", dirname(file), "node_modules/.cache", `${basename(file)}.mjs`);
   await build({
     ...bundled,
     external: [...bundled.external, "@duckdb/node-api", "@electric-sql/pglite"],

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { alignColumns } from "../packages/cli/src/output/table.ts";
+import { FOLDERS_WITH_EXTRAS, installExtras } from "./support/extras.ts";
 
 const root = fileURLToPath(new URL("../examples", import.meta.url));
 /** A program begins with what it does, and how to start it. */
@@ -35,6 +36,7 @@ if (program === undefined) {
   console.error(`${problem}: npm run example NAME [ARGUMENTS], while a node runs (npm start)\n\n${list}`);
   process.exitCode = 2;
 } else {
+  for (const folder of FOLDERS_WITH_EXTRAS) if (`examples/${program.name}/`.startsWith(`${folder}/`)) installExtras(folder);
   process.argv = [process.argv[0] ?? "node", program.file, ...args];
   await import(pathToFileURL(program.file).href);
 }

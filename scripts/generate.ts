@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { installExtras } from "./support/extras.ts";
 
 const directory = fileURLToPath(new URL(".", import.meta.url));
 const generators = readdirSync(directory).filter((name) => /^generate-.*\.ts$/.test(name));
@@ -11,5 +12,6 @@ function run(generator: string): Promise<number> {
   return new Promise((resolve, reject) => child.on("error", reject).on("exit", (code) => resolve(code ?? 1)));
 }
 
+installExtras("scripts");
 const codes = await Promise.all(generators.map(run));
 process.exitCode = codes.some((code) => code !== 0) ? 1 : 0;

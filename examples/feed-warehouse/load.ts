@@ -1,6 +1,6 @@
 // Loads a topic into a table of the same name in a DuckDB file, each record once:
 //
-//   npx tsx examples/feed-warehouse/load.ts strikes warehouse.duckdb
+//   npm run example feed-warehouse/load strikes warehouse.duckdb
 //
 // The program may be killed at any moment: rows, and the offsets where the next ones begin, are stored in the same transaction.
 import { DuckDBInstance, DuckDBTimestampMillisecondsValue, type DuckDBConnection } from "@duckdb/node-api";

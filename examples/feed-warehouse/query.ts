@@ -1,6 +1,6 @@
 // Prints the answer to a query:
 //
-//   npx tsx examples/feed-warehouse/query.ts warehouse.duckdb "select count(*) from strikes"
+//   npm run example feed-warehouse/query warehouse.duckdb "select count(*) from strikes"
 import { DuckDBInstance } from "@duckdb/node-api";
 
 const [file = "warehouse.duckdb", query = "show tables"] = process.argv.slice(2);

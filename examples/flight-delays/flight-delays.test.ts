@@ -1,18 +1,15 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { testProgram } from "@ottla/streams";
 import { parse } from "csv-parse/sync";
 import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { Program } from "../example.test.kit.ts";
+import { readDataSet } from "../sample-topics.ts";
 import { airports, delays, flights } from "./delays.ts";
 
-const data = (name: string): string =>
-  readFileSync(fileURLToPath(new URL(`../data/${name}`, import.meta.resolve("vega-datasets"))), "utf8");
-const allFlights: { date: string; delay: number; origin: string }[] = JSON.parse(data("flights-5k.json"));
-const allAirports: { iata: string; state: string }[] = parse(data("airports.csv"), { columns: true });
+const allFlights: { date: string; delay: number; origin: string }[] = JSON.parse(await readDataSet("flights-5k.json"));
+const allAirports: { iata: string; state: string }[] = parse(await readDataSet("airports.csv"), { columns: true });
 
 interface Delay {
   readonly flights: number;

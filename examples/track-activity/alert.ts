@@ -1,6 +1,6 @@
 // Reports each bird strike that cost more than a million dollars, from the topic "strikes":
 //
-//   npx tsx examples/track-activity/alert.ts
+//   npm run example track-activity/alert
 import { json, Ottla, topic } from "@ottla/client";
 
 const strikes = topic("strikes", json<Record<"Flight Date" | "Airport Name" | "Wildlife Species" | "Cost Total $", string>>());

@@ -1,6 +1,6 @@
 // Counts the bird strikes of each year and state, from the topic "strikes":
 //
-//   npx tsx examples/track-activity/count.ts
+//   npm run example track-activity/count
 import { json, Ottla, topic } from "@ottla/client";
 
 const strikes = topic("strikes", json<{ "Flight Date": string; "Origin State": string }>());

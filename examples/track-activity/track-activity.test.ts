@@ -1,13 +1,11 @@
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { parse } from "csv-parse/sync";
 import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { Program } from "../example.test.kit.ts";
+import { readDataSet } from "../sample-topics.ts";
 
-const file = new URL("../data/birdstrikes.csv", import.meta.resolve("vega-datasets"));
-const strikes: Record<string, string>[] = parse(readFileSync(fileURLToPath(file)), { columns: true });
+const strikes: Record<string, string>[] = parse(await readDataSet("birdstrikes.csv"), { columns: true });
 
 /** The counts of each line such as "1990: Texas 65, Iowa 3". A year that was printed twice has to be the same both times. */
 function countsIn(output: string): Record<string, number> {

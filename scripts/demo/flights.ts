@@ -1,7 +1,5 @@
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { readDataSet } from "../../examples/sample-topics.ts";
 
 export interface Flight {
   readonly key: string | null;
@@ -10,12 +8,9 @@ export interface Flight {
   readonly timestamp?: number;
 }
 
-/** The package exports its code only; the data lie beside it. */
-const data = join(dirname(fileURLToPath(import.meta.resolve("vega-datasets"))), "../data");
-
 /** 20 000 flights of 2001 in the order of departure: keyed by their airport, stamped with their departure. */
 export async function datedFlights(): Promise<Flight[]> {
-  const flights: { date: string; origin: string }[] = JSON.parse(await readFile(join(data, "flights-20k.json"), "utf8"));
+  const flights: { date: string; origin: string }[] = JSON.parse(await readDataSet("flights-20k.json"));
   return flights
     .map((flight) => ({ key: flight.origin, value: JSON.stringify(flight), timestamp: departure(flight.date) }))
     .sort((a, b) => a.timestamp - b.timestamp);
@@ -23,7 +18,7 @@ export async function datedFlights(): Promise<Flight[]> {
 
 /** 200 000 more flights, without a date and an airport. */
 export async function undatedFlights(): Promise<Flight[]> {
-  const flights: object[] = JSON.parse(await readFile(join(data, "flights-200k.json"), "utf8"));
+  const flights: object[] = JSON.parse(await readDataSet("flights-200k.json"));
   return flights.map((flight) => ({ key: null, value: JSON.stringify(flight) }));
 }
 

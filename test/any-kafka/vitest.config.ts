@@ -11,6 +11,7 @@ export default defineConfig({
       project({ name: "steady", include: ["test/any-kafka/**/*.test.ts"], exclude: [faults], maxWorkers: 3 }),
       project({ name: "faults", include: [faults], maxWorkers: 1, sequence: { groupOrder: 1 } }),
     ],
+    globalSetup: ["test/support/with-extras.ts"],
     reporters: reports === undefined ? ["verbose"] : ["verbose", new CiReporter(reports)],
   },
 });

@@ -28,9 +28,10 @@ let compilerErrors: string;
 
 beforeAll(async () => {
   installation = await installPackedFile();
-  const { devDependencies }: { devDependencies: Record<string, string> } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+  const manifest = async (path: string) => JSON.parse(await readFile(join(root, path), "utf8"));
+  const versions = { ...(await manifest("package.json")).devDependencies, ...(await manifest("test/package.json")).dependencies };
   const tools = ["kafkajs", "vitest", "zod", "@electric-sql/pglite", "@opentelemetry/api", "@opentelemetry/sdk-trace-node"];
-  await npmInstall(installation.folder, ...FRAMEWORKS, ...tools.map((name) => `${name}@${devDependencies[name]}`));
+  await npmInstall(installation.folder, ...FRAMEWORKS, ...tools.map((name) => `${name}@${versions[name]}`));
   await copyFile(join(root, "examples/bill-orders/billing.ts"), join(installation.folder, "billing.ts"));
   for (const { file, source } of all) await writeFile(join(installation.folder, file), source);
   // This also writes the tsconfig.json with which the examples run.

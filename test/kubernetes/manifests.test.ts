@@ -41,8 +41,8 @@ function settingsOf(environment: Pod["environment"]): LoadedConfig {
 
 /** Lets the compiler compare objects with the types of their kinds: it finds unknown fields, missing ones, and values of a wrong type. */
 function mistakesIn(objects: readonly KubernetesObject[]): string {
-  mkdirSync(join(root, "node_modules/.cache"), { recursive: true });
-  const directory = mkdtempSync(join(root, "node_modules/.cache/kubernetes-"));
+  mkdirSync(join(root, "test/node_modules/.cache"), { recursive: true });
+  const directory = mkdtempSync(join(root, "test/node_modules/.cache/kubernetes-"));
   try {
     const lines = objects.map((each, at) => {
       const from = types[each.kind];

@@ -16,6 +16,8 @@ export function checkOut(repository: string, folder: string): string {
     run("npm", "ci", "--silent");
     writeFileSync(installed, lock);
   }
+  // Runs that start together would otherwise each install them.
+  run("npx", "tsx", "scripts/install-extras.ts");
   run("npm", "run", "--silent", "build");
   return run("git", "rev-parse", "--short", "HEAD");
 }
