@@ -1,12 +1,15 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { CiReporter } from "./scripts/ci-reporter.ts";
+import { ReplayReporter } from "./test/search/replay-reporter.ts";
 import { boundImports } from "./test/support/bound-imports.ts";
 import { bundledThreads } from "./test/support/bundled-threads.ts";
 import { TEST_V8_OPTIONS } from "./test/support/v8-options.ts";
 
 // Set by .ci/run, which adds up what every run of vitest leaves there.
 const reports = process.env["CI_REPORTS"];
+// Set by `npm run suite fresh-cases`. Tests add it to their seeds.
+const seed = process.env["SWEEP_SEED"];
 
 const all = ["packages/*/{src,app}/**/*.test.ts", "test/**/*.test.ts", "scripts/**/*.test.ts", "examples/**/*.test.ts"];
 const long = "**/*.long.test.ts";
@@ -48,7 +51,11 @@ export default defineConfig(({ mode }) => ({
     ],
     // Much of the time tests wait for sockets and timers, so a small machine needs more workers than it has cores.
     maxWorkers: Math.max(4, availableParallelism() - 1),
-    reporters: reports === undefined ? ["default"] : ["default", new CiReporter(reports)],
+    reporters: [
+      "minimal",
+      ...(reports === undefined ? [] : [new CiReporter(reports)]),
+      ...(seed === undefined ? [] : [new ReplayReporter(seed)]),
+    ],
   },
 }));
 
@@ -67,7 +74,7 @@ function project(
       name,
       include,
       exclude: [...configDefaults.exclude, ...exclude, anyKafka, ...(mode === "long" ? [] : [long])],
-      env: { SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)), CLIENT_PROTOCOL: protocol },
+      env: { SWEEP_SEED: seed ?? "0", SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)), CLIENT_PROTOCOL: protocol },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
       execArgv: [...TEST_V8_OPTIONS],
@@ -75,6 +82,7 @@ function project(
       testTimeout: 300_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 60_000 } },
+      globalSetup: ["test/support/with-extras.ts"],
       setupFiles: ["test/support/seeded-properties.ts"],
     },
   };

@@ -1,6 +1,6 @@
 // npm run suite NAME -- [options]: runs one of the test suites that `npm test` leaves out. Without a name it lists them.
-import { execSync, spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { execSync } from "node:child_process";
+import { runVitest } from "./support/run-vitest.ts";
 
 interface Suite {
   readonly about: string;
@@ -11,7 +11,7 @@ interface Suite {
 }
 
 const SUITES: Readonly<Record<string, Suite>> = {
-  processes: { about: "the tests that start processes or a browser", needsBuild: true, run: () => runVitest("--project", "processes") },
+  processes: { about: "the tests that start processes or a browser", needsBuild: true, run: () => runTests("--project", "processes") },
   long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
   upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },
   windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
@@ -19,6 +19,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
     about: "a release to a local registry, installed by each package manager",
     needsBuild: true,
     run: () => runLongTests("test/publish"),
+  },
+  "fresh-cases": {
+    about: "the property tests and all cases of the sweeps, with other seeds",
+    needsBuild: true,
+    run: () => import("./search/fresh-cases.ts"),
   },
   raft: { about: "many seeds of the Raft core alone", needsBuild: false, run: () => import("../scripts/raft-seeds.ts") },
   streams: { about: "drawn stream programs against a reference", needsBuild: false, run: () => import("./streams/drawn/main.ts") },
@@ -71,14 +76,11 @@ const SUITES: Readonly<Record<string, Suite>> = {
 };
 
 function runLongTests(...folders: string[]): void {
-  runVitest("--mode", "long", ...folders);
+  runTests("--mode", "long", ...folders);
 }
 
-/** Runs vitest in a process of its own, so that its workers do not inherit the TypeScript loader of this one. */
-function runVitest(...options: string[]): void {
-  const vitest = fileURLToPath(new URL("../node_modules/vitest/vitest.mjs", import.meta.url));
-  const args = [vitest, "run", ...options, ...process.argv.slice(2)];
-  process.exitCode = spawnSync(process.execPath, args, { stdio: "inherit" }).status ?? 1;
+function runTests(...options: string[]): void {
+  runVitest([...options, ...process.argv.slice(2)]);
 }
 
 // The name is removed from the arguments, so that the suite sees only its own options.

@@ -300,7 +300,7 @@ test("a pattern that the cluster cannot evaluate matches its topics, also those 
   expect(seen).toEqual(["orders-eu", "orders-us"]);
 });
 
-test.each(offsets(Math.ceil(200 / Number(process.env["SWEEP_STRIDE"])), 1))(
+test.each(offsets(Math.ceil(200 / Number(process.env["SWEEP_STRIDE"])), Number(process.env["SWEEP_SEED"]) + 1))(
   "with drawn pauses, seeks, commits, retries and rebalances, every partition that is not paused is read whole (seed %i)",
   async (seed) => {
     const random = new SeededRandom(seed);

@@ -18,6 +18,9 @@ export const KINDS: readonly Kind[] = [
   simulation("remote", 6, "--mixed --remote"),
   simulation("five-nodes", 2, "--mixed --nodes 5"),
   simulation("incidents", 2, "--incidents"),
+  freshCases("properties", "properties"),
+  freshCases("sweeps", "sweeps"),
+  freshCases("sql-simulated", "test/sql/simulated"),
   suite("raft", "raft -- --seeds 10000 --from", { "Raft seeds": 10_000 }),
   suite("powerloss", "powerloss -- --workers 1 --cuts 1000 --seed", { "simulated power cuts": 1000 }),
   suite("streams", "streams -- --count 100 --first-seed", { "stream programs": 100 }),
@@ -69,6 +72,13 @@ function suite(name: string, options: string, counts: Counts): Kind {
     command: (seed) => `npm run suite ${options} ${seed}`,
     // A suite that cannot run on this machine says only that.
     count: (output, hasPassed) => (hasPassed && !output.startsWith("SKIPPED: ") ? counts : {}),
+  };
+}
+
+function freshCases(name: string, only: string): Kind {
+  return {
+    ...suite(name, `fresh-cases -- --only ${only} --seed`, {}),
+    count: (output) => ({ "test files with fresh cases": output.match(/^passed: /gm)?.length ?? 0 }),
   };
 }
 

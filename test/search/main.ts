@@ -9,9 +9,9 @@ import { parseOptions } from "../support/parse-options.ts";
 import { wholeNumber } from "../support/whole-number.ts";
 import { checkOut } from "./checkout.ts";
 import { isMachineQuiet, runIdle } from "./idle-run.ts";
-import { keep, replayCommands } from "./kept.ts";
 import { type Kind, KINDS } from "./kinds.ts";
 import { formatCounts, Ledger } from "./ledger.ts";
+import { replayCommands } from "./replay.ts";
 import { nextKind } from "./schedule.ts";
 
 const usage = `npm run search -- [options]
@@ -104,7 +104,6 @@ async function runOnce(kind: Kind, commit: string, signal: AbortSignal): Promise
 
 function onFailed(kind: Kind, commands: readonly string[], logPath: string): void {
   console.log([`${kind.name}: FAILED, see ${logPath}`, ...commands].join("\n  "));
-  for (const command of commands) keep(repository, command);
   failed.push(kind);
   if (failed.filter((each) => each === kind).length >= MAX_FAILED_RUNS_PER_KIND) kinds.delete(kind);
 }

@@ -1,12 +1,12 @@
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { commandFor } from "../simulation/seeds.ts";
 import { Totals } from "../simulation/totals.ts";
-import { keep, replayCommands } from "./kept.ts";
 import { KINDS } from "./kinds.ts";
 import { Ledger } from "./ledger.ts";
+import { replayCommands } from "./replay.ts";
 import { nextKind } from "./schedule.ts";
 
 const HOUR_MS = 3_600_000;
@@ -41,19 +41,13 @@ test("a later search adds to the totals, also after a crash in the middle of a l
   ]);
 });
 
-test("a failing seed is kept even if its run was stopped, and a suite that names no case is kept whole", () => {
-  const root = folder();
-  for (const name of ["search", "simulation"]) mkdirSync(join(root, "test", name), { recursive: true });
+test("a failing seed is reported even if its run was stopped, and a suite that names no case is reported whole", () => {
   const output = `FAILED seed 7\n  again: ${commandFor({ seed: 7, nodes: 5, sharers: 3, remote: true, without: [] }, null)}\n`;
-  for (const command of [
+  expect([
     ...replayCommands(kind("mixed").command(1), { end: "stopped", output }),
     ...replayCommands(kind("jobs").command(8), { end: "failed", output: "lost: job 3" }),
     ...replayCommands(kind("raft").command(9), { end: "stopped", output: "" }),
-  ])
-    keep(root, command);
-  expect(["simulation/regression-seeds.txt", "search/kept-runs.txt"].map((name) => readFileSync(join(root, "test", name), "utf8"))).toEqual(
-    ["7 --nodes 5 --sharers 3 --remote not explained yet\n", "# not explained yet\nnpm run suite jobs -- --kills 10 --seed 8\n"],
-  );
+  ]).toEqual(["npm run simulate -- --seed 7 --seeds 1 --nodes 5 --sharers 3 --remote", "npm run suite jobs -- --kills 10 --seed 8"]);
 });
 
 test("only work that was done is counted", () => {

@@ -1,12 +1,9 @@
-import { readFileSync } from "node:fs";
 import type { Job } from "./simulator-worker.ts";
 
 /** The programs that use the cluster, in addition to those that every run has. */
 export type Load = Pick<
   Job,
-  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "incidents" | "windows" | "journalBytes" | "transport"
-> &
-  Partial<Pick<Job, "faultsMs">>;
+  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "windows" | "transport">;
 
 const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
 const grpcLoads: readonly Load[] = [...groupLoads, { sharers: 3 }];
@@ -25,28 +22,6 @@ export function mixedLoad(seed: number, transport: Job["transport"]): Load {
     ...(Math.floor(seed / loads.length) % 3 === 0 ? { registrars: 3 } : {}),
     ...(Math.floor(seed / loads.length) % 3 === 1 ? { remote: true } : {}),
   };
-}
-
-/**
- * Reads the seeds that once failed, and their loads. Each line of the file has a seed, the options that it needs, and a description of the
- * bug.
- */
-export function regressionSeeds(): ReadonlyMap<number, Load> {
-  const text = readFileSync(new URL("regression-seeds.txt", import.meta.url), "utf8");
-  return new Map(
-    Array.from(text.matchAll(/^(\d+)((?: --windows| --remote| --incidents| --transport \w+| --\w+ \d+)*)/gm), ([, seed, options = ""]) => [
-      Number(seed),
-      Object.fromEntries(Array.from(options.matchAll(/--(\w+)(?: (\w+))?/g), ([, name = "", value]) => fieldOf(name, value))),
-    ]),
-  );
-}
-
-/** The field of a job that an option sets. */
-function fieldOf(option: string, value: string | undefined): [name: string, value: unknown] {
-  if (value === undefined) return [option, true];
-  if (option === "transport") return [option, value];
-  if (option === "seconds") return ["faultsMs", 1000 * Number(value)];
-  return [{ members: "workers", journal: "journalBytes" }[option] ?? option, Number(value)];
 }
 
 /** Counts up from the first seed, for `count` seeds or until `performance.now()` reaches `untilMs`. */

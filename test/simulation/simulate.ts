@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import type { SimulationReport } from "@ottla/simulator";
 import { wholeNumber } from "../support/whole-number.ts";
 import { checkGuards, GUARDS, isSafetyViolation } from "./guards.ts";
-import { commandFor, type Load, mixedLoad, regressionSeeds, seedsFrom } from "./seeds.ts";
+import { commandFor, type Load, mixedLoad, seedsFrom } from "./seeds.ts";
 import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes, type SabotageName } from "./sabotages.ts";
 import { bundleSimulator } from "./simulator-bundle.ts";
 import type { Job } from "./simulator-worker.ts";
@@ -34,7 +34,6 @@ const usage = `npm run simulate -- [options]
   --trace FILE      writes the logs of all nodes and all faults to a file
   --minimise        leaves out faults of a failing seed as long as it still fails
   --twice           runs each seed a second time in a new process; both runs must be equal
-  --regressions     runs the seeds that once failed
   --sabotage NAME   runs a build without one safety check, which must make seeds fail: ${SABOTAGE_NAMES.join(", ")}
   --guards all|NAME,…  removes one safety check after the other, and counts the seeds until the simulator notices`;
 
@@ -65,7 +64,6 @@ const { values } = parseArgs({
     trace: { type: "string" },
     minimise: { type: "boolean", default: false },
     twice: { type: "boolean", default: false },
-    regressions: { type: "boolean", default: false },
     sabotage: { type: "string" },
     guards: { type: "string" },
     help: { type: "boolean", default: false },
@@ -100,8 +98,7 @@ function chosenGuards(text: string): readonly string[] {
 const sabotage = chosenSabotage(values.sabotage);
 const transport = chosenTransport(values.transport);
 const first = values.seed === undefined ? 1 + Math.floor(Math.random() * 1e9) : countOption("seed", values.seed);
-const regressions = values.regressions ? regressionSeeds() : null;
-const isSingleSeed = regressions === null && values.minutes === undefined && values.seeds === "1";
+const isSingleSeed = values.minutes === undefined && values.seeds === "1";
 const without = (values.without ?? "").split(",").filter(Boolean).map(Number);
 const only = values.only?.split(",") ?? (sabotage === null ? undefined : sabotageFaults[sabotage]);
 const journalBytes = chosenJournalBytes(values.journal);
@@ -113,14 +110,12 @@ function chosenJournalBytes(text: string | undefined): number | undefined {
 
 /** The seeds to run. With `--minutes` there are more until the time is over. */
 function seeds(): IterableIterator<number> {
-  if (regressions !== null) return regressions.keys();
   if (values.minutes === undefined) return seedsFrom(first, { count: countOption("seeds", values.seeds) });
   return seedsFrom(first, { untilMs: performance.now() + 60_000 * countOption("minutes", values.minutes) });
 }
 
 function loadOf(seed: number): Load {
   if (values.mixed) return mixedLoad(seed, transport);
-  if (regressions !== null) return regressions.get(seed) ?? {};
   return {
     ...(transport === undefined ? {} : { transport }),
     ...(values.members === "0" ? {} : { workers: countOption("members", values.members) }),

@@ -1,4 +1,4 @@
-// Invariants Q1 and Q2 of docs/internals/invariants.md. SQL_SEED and SQL_SEEDS choose other seeds.
+// Invariants Q1 and Q2 of docs/internals/invariants.md.
 import { delay, SeededRandom } from "@ottla/host";
 import { createOutbox } from "@ottla/sql";
 import { expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { insert, numbered, usePGlite, world } from "./sql.test.kit.ts";
 
 usePGlite();
 const STEPS = 60;
-const seeds = Array.from({ length: Number(process.env["SQL_SEEDS"] ?? 2) }, (_, at) => Number(process.env["SQL_SEED"] ?? 1) + at);
+const seeds = Array.from({ length: Math.ceil(10 / Number(process.env["SWEEP_STRIDE"])) }, (_, at) => Number(process.env["SWEEP_SEED"]) + at + 1);
 
 test.each(seeds)("records pass an outbox, a consumer and both again, once and in order (seed %i)", async (seed) => {
   await using w = await world();

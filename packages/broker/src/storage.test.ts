@@ -132,7 +132,7 @@ test("what lies in the log is rebuilt after a power failure at any moment of a s
   let acknowledgedInAll = 0;
   let runs = 0;
   for (let cutAfter = 1; cutAfter < 60; cutAfter += Math.min(30, 3 * Number(process.env["SWEEP_STRIDE"]))) {
-    const rig = await startBroker({ host: memoryHost({ seed: cutAfter }) });
+    const rig = await startBroker({ host: memoryHost({ seed: Number(process.env["SWEEP_SEED"]) + cutAfter }) });
     const topicId = await withTopic(rig);
     const acknowledged = new Set<number>();
     const from = rig.host.disk.count();

@@ -7,6 +7,7 @@ import { newTopic } from "./commands/decisions.test.kit.ts";
 type DurableNames = NonNullable<MemoryHostOptions["durableNames"]>;
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 /** Small, so that a short load passes through several checkpoints of either directory. */
 const config = { controllerLogCheckpointRecords: 6 };
 
@@ -115,7 +116,7 @@ async function crashAt(
   n: number,
   { ignoreSyncs = false, durableNames }: { ignoreSyncs?: boolean; durableNames?: DurableNames } = {},
 ): Promise<boolean> {
-  const host = memoryHost({ seed: n, ...(durableNames === undefined ? {} : { durableNames }) });
+  const host = memoryHost({ seed: baseSeed + n, ...(durableNames === undefined ? {} : { durableNames }) });
   host.disk.ignoreSyncs = ignoreSyncs;
   host.disk.fault = (_operation, _path, at) => (at === n ? "crash" : undefined);
   const told = nothingTold();

@@ -96,7 +96,7 @@ test("a voter that lost its disk founds no second cluster, follows as a learner,
 
 test("after a power failure at any moment of the founding there is one cluster, with the id that was reported", async () => {
   for (let cut = 0; cut < 40; cut += Number(process.env["SWEEP_STRIDE"])) {
-    const cluster = await TestCluster.of([1, 2, 3], {}, 50 + cut);
+    const cluster = await TestCluster.of([1, 2, 3], {}, Number(process.env["SWEEP_SEED"]) + 50 + cut);
     await cluster.clock.advance(cut);
     const told = new Set(cluster.alive.map(({ controller }) => controller.status.clusterId).filter((id) => id !== null));
     for (const nodeId of [1, 2, 3]) cluster.node(nodeId).host.crash({ keep: "random" });

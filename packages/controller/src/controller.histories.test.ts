@@ -128,7 +128,8 @@ class Operator {
 }
 
 test("an empty controller gets its vote back after any history of recoveries, removals and restarts", async () => {
-  for (let seed = 1; seed <= 40; seed += Number(process.env["SWEEP_STRIDE"])) {
+  const baseSeed = Number(process.env["SWEEP_SEED"]);
+  for (let seed = baseSeed + 1; seed <= baseSeed + 40; seed += Number(process.env["SWEEP_STRIDE"])) {
     const operator = new Operator(seed);
     try {
       const broker = await operator.found();

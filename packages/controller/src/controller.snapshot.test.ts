@@ -4,6 +4,7 @@ import { DIRECTORY, TestCluster } from "./cluster.test.kit.ts";
 import { ClusterBroker } from "./cluster-broker.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 const config = { controllerLogCheckpointRecords: 12 };
 
 /** Committed offsets of group "g" that a restart of any one controller must still know; the log no longer begins at its first entry. */
@@ -76,7 +77,7 @@ test.each(damages)("a controller is rebuilt from the others under another direct
 
 test("after a power failure at any disk operation during a snapshot the controller restarts and gets the whole state", async () => {
   for (let at = 1; at <= 90; at += stride) {
-    const { cluster } = await trimmedCluster(1000 + at);
+    const { cluster } = await trimmedCluster(baseSeed + 1000 + at);
     const leader = await cluster.leader();
     const wiped = leader.nodeId === 3 ? 2 : 3;
     cluster.crash(wiped);

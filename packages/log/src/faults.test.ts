@@ -5,6 +5,7 @@ import { batchOf, contentOf, Rig } from "./rig.test.kit.ts";
 import { expectRecovered, Model, openStage, play } from "./script.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 const changing = new Set(["write", "sync", "truncate", "syncDirectory", "rename", "remove", "makeDirectory", "open"]);
 
 test.each(["EIO", "ENOSPC"])("no confirmed change is lost when any operation fails with %s and a power failure follows", async (code) => {
@@ -15,7 +16,7 @@ test.each(["EIO", "ENOSPC"])("no confirmed change is lost when any operation fai
   })();
   for (let n = 1; n <= operations; n += stride) {
     for (const keep of ["none", "random"] as const) {
-      const rig = new Rig(n);
+      const rig = new Rig(baseSeed + n);
       const model = new Model();
       rig.disk.fault = (operation, path, at) => (at === n && changing.has(operation) ? new DiskError(operation, path, code) : undefined);
       await play(rig, model).catch(() => undefined);

@@ -3,6 +3,7 @@ import { powerFailures, Rig, type System, systems } from "./rig.test.kit.ts";
 import { append, durable, expectRecovered, Model, openStage, play } from "./script.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 
 async function operationsOf(seed: number, system: System = "linux"): Promise<number> {
   const rig = new Rig(seed, { system });
@@ -19,7 +20,7 @@ async function cutAt(
   n: number,
   options: { seed: number; system?: System; keep: "none" | "all" | "random"; again?: number; ignoreSyncs?: boolean },
 ): Promise<void> {
-  const rig = new Rig(options.seed, { system: options.system ?? "linux" });
+  const rig = new Rig(baseSeed + options.seed, { system: options.system ?? "linux" });
   const model = new Model();
   rig.disk.keepAtFault = options.keep;
   rig.disk.ignoreSyncs = options.ignoreSyncs ?? false;

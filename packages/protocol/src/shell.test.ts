@@ -6,7 +6,7 @@ import { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 const plain = [...Array.from("a'\"\\$`;|&*~=#!(){} ü\u2019"), "; echo ran; ", "$(echo ran)"];
 const controls = [...Array.from("\n\r\t\u001b\u007f\u009b\u202e"), "7"];
 const wordsOf = (units: readonly string[]): string[] =>
-  fc.sample(fc.string({ unit: fc.constantFrom(...units), maxLength: 6 }), { numRuns: 500, seed: 1 });
+  fc.sample(fc.string({ unit: fc.constantFrom(...units), maxLength: 6 }), { numRuns: 500 });
 
 /** The arguments that a shell reads from the quoted words; null if it is not installed. */
 function readBack(shell: string, words: readonly string[]): string[] | null {

@@ -21,7 +21,7 @@ test("exactly what JSON.parse accepts is JSON", () => {
   const drawn = fc.array(pieces, { maxLength: 6 }).map((parts) => parts.join(""));
   fc.assert(
     fc.property(fc.oneof(fc.json(), damaged, drawn), (text) => isJson(Buffer.from(text)) === parses(text)),
-    { numRuns: 20_000 },
+    { numRuns: 50_000 / Number(process.env["SWEEP_STRIDE"]) },
   );
 });
 

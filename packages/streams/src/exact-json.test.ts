@@ -18,7 +18,7 @@ test("every value comes back as it was, from text that is JSON", () => {
       expect(fc.stringify(parseExactly(text))).toBe(fc.stringify(value));
       expect(JSON.parse(text)).toHaveLength(value.length);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

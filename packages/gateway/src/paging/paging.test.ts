@@ -75,7 +75,7 @@ const anyLogs = (minStep: number): fc.Arbitrary<Log[]> => {
     }),
   );
 };
-const runs = { seed: 4711, numRuns: 40 };
+const runs = { numRuns: 40 };
 
 test("from any page, the older and the newer pages together have every record once, in the order of its partition", async () => {
   const sizes = fc.tuple(fc.integer({ min: 5, max: 60 }), fc.constantFrom(400, Infinity));

@@ -3,6 +3,7 @@ import { powerFailures, type System, systems } from "../rig.test.kit.ts";
 import { KeyedLog } from "./keyed-log.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 
 /** Compacts twice, the second time with expired tombstones, while records are appended. */
 async function play(keyed: KeyedLog): Promise<void> {
@@ -34,7 +35,7 @@ async function cutAt(
   n: number,
   { system, keep, again, damaged }: { system: System; keep: "none" | "all" | "random"; again: number | null; damaged: boolean },
 ): Promise<void> {
-  const keyed = new KeyedLog(n, {}, { system });
+  const keyed = new KeyedLog(baseSeed + n, {}, { system });
   const { rig } = keyed;
   rig.disk.keepAtFault = keep;
   rig.disk.fault = (_operation, _path, at) => (at === n ? "crash" : undefined);
@@ -79,7 +80,7 @@ test.each(powerFailures)(
 test.each(systems)("on %s, damage in a compacted segment is replaced whole or not at all when the power fails", async (system) => {
   const path = "/data/log/t-0/00000000000000000000.log";
   const scene = async (): Promise<{ keyed: KeyedLog; original: Uint8Array }> => {
-    const keyed = new KeyedLog(1, {}, { system });
+    const keyed = new KeyedLog(baseSeed + 1, {}, { system });
     await keyed.open();
     for (let n = 0; n < 40; n++) await keyed.append([[`k${n % 9}`, `value ${n}`]]);
     await keyed.flush();

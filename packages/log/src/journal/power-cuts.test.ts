@@ -4,6 +4,7 @@ import { batchOf, powerFailures, Rig, type System } from "../rig.test.kit.ts";
 import { append, deleteTo, expectRecovered, Model, resetTo, type Stage, tight, truncateTo } from "../script.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 const names = ["a-0", "a-1", "b-0"];
 /** Room for a few frames, so that the files change places and are trimmed all the time. */
 const JOURNAL_BYTES = 2400;
@@ -98,14 +99,14 @@ async function sweep(
   }
 }
 
-test.each(powerFailures.map((failure, at) => [...failure, at + 1] as const))(
+test.each(powerFailures.map((failure, at) => [...failure, baseSeed + at + 1] as const))(
   "on %s, a power failure at any operation loses nothing acknowledged and brings nothing back (unsynced changes kept: %s)",
   (system, keep, seed) => sweep(seed, system, keep, () => "crash"),
 );
 
 test.each([
-  ["EIO", 6],
-  ["ENOSPC", 7],
+  ["EIO", baseSeed + 6],
+  ["ENOSPC", baseSeed + 7],
 ])("nor does any operation that fails with %s before the power failure", (code, seed) =>
   sweep(seed, "linux", "random", (operation, path) => new DiskError(operation, path, code)),
 );

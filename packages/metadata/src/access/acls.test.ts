@@ -141,6 +141,6 @@ test("rules are found as by a loop over all of them, also after changes", () => 
       for (const each of questions)
         expect(decideAccess(indexed, policy, each).allowed).toBe(decideByLoop([...indexed.all()], policy, each));
     }),
-    { seed: 17, numRuns: 500 },
+    { numRuns: 500 },
   );
 });

@@ -8,6 +8,7 @@ import { MalformedFrame } from "./malformed-frame.ts";
 import { arbitraryOf } from "./messages.test.kit.ts";
 
 const stride = Number(process.env["SWEEP_STRIDE"]);
+const baseSeed = Number(process.env["SWEEP_SEED"]);
 
 type AnyApi = Api<unknown, unknown, unknown>;
 const all: readonly AnyApi[] = Object.values(apis) as unknown as AnyApi[];
@@ -55,8 +56,8 @@ describe.each(all.map((api) => [api.name, api] as const))("%s", (_, api) => {
 
   test("refuses a message that is cut at any byte, and a response with extra bytes", () => {
     for (const version of versionsOf(api)) {
-      const [request] = fc.sample(requestOf(api, version), { numRuns: 1, seed: version });
-      const [response] = fc.sample(responseOf(api, version), { numRuns: 1, seed: version });
+      const [request] = fc.sample(requestOf(api, version), { numRuns: 1, seed: baseSeed + version });
+      const [response] = fc.sample(responseOf(api, version), { numRuns: 1, seed: baseSeed + version });
       const asked = joined(encodeRequest(api, version, header, request));
       const answered = joined(encodeResponse(api, version, 7, response));
       for (const [frame, read] of [

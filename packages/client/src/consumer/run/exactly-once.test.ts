@@ -208,6 +208,6 @@ test("each record has its result once, although members come and go, are taken f
       const results = await payments(cluster);
       expect(results.toSorted((one, other) => Number(one) - Number(other))).toEqual(values);
     }),
-    { numRuns: 10, seed: 1 },
+    { numRuns: 10 },
   );
 });

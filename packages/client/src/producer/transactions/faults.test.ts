@@ -80,6 +80,6 @@ test("readers of committed records get all of a transaction or nothing, once and
       }
       for (const values of seen) expect(values).toEqual(values.toSorted((one, other) => Number(one) - Number(other)));
     }),
-    { numRuns: 20, seed: 1 },
+    { numRuns: 20 },
   );
 });

@@ -321,7 +321,7 @@ test("whatever members do, a partition has one owner; once they are quiet all ar
       for (const member of alive) member.beat();
       expect(alive.map(({ held }) => [...held].sort())).toEqual(before);
     }),
-    { seed: 7, numRuns: 60 },
+    { numRuns: 60 },
   );
 });
 

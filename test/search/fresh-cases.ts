@@ -1,0 +1,37 @@
+// Runs the tests that draw their cases, with another seed than `npm test` and CI use, and with every case of each sweep.
+import { parseOptions } from "../support/parse-options.ts";
+import { runVitest, testFilesWith } from "../support/run-vitest.ts";
+import { wholeNumber } from "../support/whole-number.ts";
+
+const usage = `npm run suite fresh-cases -- [options]
+  --seed N      is added to the seed of every test (1)
+  --only WHAT   "properties" (the tests with fast-check), "sweeps" (those over crash points, bits and seeds), or a part of a file's path`;
+
+/** The search has suites of their own for these, or they draw nothing and only grow with the stride. */
+const LEFT_OUT = /^test\/(console|fuzz|powerloss|search|streams)\/|^packages\/(quorum|simulator)\/.*\/(simulation|check)\.test/;
+
+const values = parseOptions(usage, {
+  seed: { type: "string", default: "1" },
+  only: { type: "string", default: "" },
+  help: { type: "boolean", default: false },
+});
+
+function chosenFiles(only: string): string[] {
+  const properties = testFilesWith('"fast-check"|framedContract');
+  const sweeps = testFilesWith("SWEEP_").filter((file) => !properties.includes(file) && !LEFT_OUT.test(file));
+  if (only === "properties") return properties;
+  if (only === "sweeps") return sweeps;
+  return [...properties, ...sweeps].filter((file) => file.includes(only));
+}
+
+const seed = wholeNumber("seed", values.seed, usage);
+const files = chosenFiles(values.only);
+if (values.help) console.log(usage);
+else if (files.length === 0) {
+  console.error(`--only ${values.only}: no test that draws its cases has such a path\n${usage}`);
+  process.exitCode = 2;
+} else {
+  // At idle priority a test may take any time. The search notices a run that hangs.
+  const options = ["--project", "!kafka", "--maxWorkers", "1", "--testTimeout", "0", "--hookTimeout", "0"];
+  runVitest([...options, ...files], { SWEEP_SEED: String(seed), SWEEP_STRIDE: "1" });
+}
