@@ -24,7 +24,7 @@ node_at() {
 # Waits up to 30 s until a port takes connections.
 listening() {
   local attempt
-  for attempt in {1..150}; do
+  for _ in {1..150}; do
     (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null && return
     sleep 0.2
   done
@@ -74,6 +74,7 @@ P
 echo "==> sarama 1.50.2"
 go_tests sarama github.com/IBM/sarama v1.50.2 functional
 # The suite asks Toxiproxy for the addresses of its brokers; these tests disturb no connection.
+# shellcheck disable=SC2016 # JavaScript expands these.
 node -e 'require("node:http").createServer((request, response) => {
   if (request.url === "/reset") return response.writeHead(204).end();
   const name = request.url.split("/")[2] ?? "", address = `127.0.0.1:${29090 + Number(name.at(-1))}`;

@@ -9,6 +9,7 @@ process.env.UV_THREADPOOL_SIZE ??= "16";
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {});
 
 const { existsSync, readFileSync } = require("node:fs");
+/** @type {typeof import("node:module") & { enableCompileCache?: () => unknown }} */
 const { createRequire, enableCompileCache } = require("node:module");
 const { dirname, join } = require("node:path");
 const { getHeapSpaceStatistics, setFlagsFromString } = require("node:v8");
@@ -30,7 +31,7 @@ function watchHeap() {
   else setTimeout(watchHeap, 2000).unref();
 }
 // `ottla kafka` starts the nodes of Kafka's Compose files. Bun and Deno only imitate these calls.
-if (["start", "kafka"].includes(process.argv[2]) && !process.versions.bun && !process.versions.deno) watchHeap();
+if (["start", "kafka"].includes(process.argv[2] ?? "") && !process.versions.bun && !process.versions.deno) watchHeap();
 
 // Most of what a node allocates while it starts stays alive. V8 would take that as a reason to enlarge its young generation, which an idle
 // node does not need. Neither does a running mirror, whose records are outside the heap.

@@ -3,14 +3,17 @@ const { Kafka: Untraced } = require("../../../index.cjs");
 const traceConsumer = require("./consumer/index.js");
 const traceProducer = require("./producer/index.js");
 
-/** dd-trace and OpenTelemetry wrap both functions, and read `cluster.brokerPool.metadata.clusterId` from their argument. */
-const clusterOf = (kafka) => ({ brokerPool: { metadata: kafka[Symbol.for("@ottla/kafkajs.shared")]() } });
+/** dd-trace and OpenTelemetry wrap both functions, and read `cluster.brokerPool.metadata.clusterId` from their argument.
+ * @param {object} kafka */
+const clusterOf = (kafka) => ({ brokerPool: { metadata: Reflect.get(kafka, Symbol.for("@ottla/kafkajs.shared")).call(kafka) } });
 
 module.exports = class Kafka extends Untraced {
+  /** @override @param {import("../../../index.cjs").ProducerConfig} [config] */
   producer(config) {
     return traceProducer({ producer: super.producer(config), cluster: clusterOf(this) });
   }
 
+  /** @override @param {import("../../../index.cjs").ConsumerConfig} config */
   consumer(config) {
     return traceConsumer({ consumer: super.consumer(config), cluster: clusterOf(this) });
   }
