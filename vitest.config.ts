@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 import { CiReporter } from "./scripts/ci-reporter.ts";
+import { ShortReporter } from "./scripts/short-reporter.ts";
 import { ReplayReporter } from "./test/search/replay-reporter.ts";
 import { boundImports } from "./test/support/bound-imports.ts";
 import { bundledThreads } from "./test/support/bundled-threads.ts";
@@ -11,7 +12,10 @@ const reports = process.env["CI_REPORTS"];
 // Set by `npm run suite fresh-cases`. Tests add it to their seeds.
 const seed = process.env["SWEEP_SEED"];
 
-const all = ["packages/*/{src,app}/**/*.test.ts", "test/**/*.test.ts", "scripts/**/*.test.ts", "examples/**/*.test.ts"];
+/** The tests beside the code, and one real cluster. `npm test` runs those without the tag "slow". */
+const unit = ["packages/*/{src,app}/**/*.test.ts", "scripts/**/*.test.ts", "test/killed-leader.test.ts"];
+/** The tests that span packages. */
+const integration = ["test/**/*.test.ts", "examples/**/*.test.ts"];
 const long = "**/*.long.test.ts";
 /** These need Apache Kafka, which `npm run suite any-kafka` starts. */
 const anyKafka = "test/any-kafka/**";
@@ -39,20 +43,20 @@ const eachProtocol = [
   "test/sql/*.test.ts",
 ];
 
-// `npm test` runs the project "quick", and `npm run suite processes` the second one. Of a sweep, which fails a disk at each operation,
-// flips each bit or draws seeds, they take one case in SWEEP_STRIDE. `npm run suite long` takes all cases, and also runs the files named
-// *.long.test.ts.
+// Of a sweep, which fails a disk at each operation, flips each bit or draws seeds, a project takes one case in SWEEP_STRIDE. The mode "long"
+// takes all cases, and also runs the files named *.long.test.ts.
 export default defineConfig(({ mode }) => ({
   test: {
     projects: [
-      project("quick", { include: all, exclude: processes, stride: 50 }, mode),
+      project("unit", { include: unit, exclude: processes, stride: 50 }, mode),
+      project("integration", { include: integration, exclude: [...unit, ...processes], stride: 50 }, mode),
       project("processes", { include: processes, exclude: [], stride: 10 }, mode),
       project("kafka", { include: eachProtocol, exclude: [], stride: 50, protocol: "kafka" }, mode),
     ],
     // Much of the time tests wait for sockets and timers, so a small machine needs more workers than it has cores.
     maxWorkers: Math.max(4, availableParallelism() - 1),
     reporters: [
-      "minimal",
+      new ShortReporter(),
       ...(reports === undefined ? [] : [new CiReporter(reports)]),
       ...(seed === undefined ? [] : [new ReplayReporter(seed)]),
     ],
@@ -74,15 +78,21 @@ function project(
       name,
       include,
       exclude: [...configDefaults.exclude, ...exclude, anyKafka, ...(mode === "long" ? [] : [long])],
-      env: { SWEEP_SEED: seed ?? "0", SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)), CLIENT_PROTOCOL: protocol },
+      env: {
+        SWEEP_SEED: seed ?? "0",
+        SWEEP_STRIDE: process.env["SWEEP_STRIDE"] ?? (mode === "long" ? "1" : String(stride)),
+        CLIENT_PROTOCOL: protocol,
+      },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
-      execArgv: [...TEST_V8_OPTIONS],
+      // Many tests provoke a warning on purpose. Listeners still get it.
+      execArgv: [...TEST_V8_OPTIONS, "--disable-warning=OttlaWarning"],
       // Only a test that hangs meets these: they are far above what a busy machine needs.
       testTimeout: 300_000,
       hookTimeout: 300_000,
       expect: { poll: { timeout: 60_000 } },
-      globalSetup: ["test/support/with-extras.ts"],
+      globalSetup: name === "unit" ? [] : ["test/support/with-extras.ts"],
+      tags: [{ name: "slow", description: "Takes more than about a third of a second, so `npm test` leaves it to `npm run suite slow`." }],
       setupFiles: ["test/support/seeded-properties.ts"],
     },
   };

@@ -1,32 +1,46 @@
-# How .ci/run runs its steps. The lanes "first" and "alone" run one after the other, and then "computing" beside "waiting".
-# From the end of the first lane on, the lane "idle" takes the processor time that the others leave.
-# Only a failure in the first lane ends the run. No step is retried.
+# shellcheck shell=bash
+# How .ci/run runs its steps. After the lane "first" come the stages "gate" and "all". In each, the lane "alone" runs first, and then
+# "computing" beside "waiting". Only a failure in the first lane ends the run. No step is retried.
 export CI=true CI_IS_BUILT=true
 # The last line of a step's output.
 export TIMEFORMAT='Processor time: %0U s in programs, %0S s in the kernel'
 logs=$PWD/.ci/logs
 names=()
+gate_names=()
 chosen=()
-declare -A command_of lane_of
+declare -A command_of lane_of needs_of
 
-lane() {
-  current_lane=$1
+stage() {
+  current_stage=$1
 }
 
-# step NAME COMMAND…
+lane() {
+  current_lane=$current_stage/$1
+}
+
+# step NAME [+NEED…] COMMAND…: the step "setup" installs each NEED of the chosen steps.
 step() {
-  names+=("$1")
-  command_of[$1]=$(printf '%q ' "${@:2}")
-  lane_of[$1]=$current_lane
+  local name=$1
+  shift
+  names+=("$name")
+  [ "$current_stage" != gate ] || gate_names+=("$name")
+  lane_of[$name]=$current_lane
+  while [[ $1 == +* ]]; do
+    needs_of[$name]+=" ${1#+}"
+    shift
+  done
+  command_of[$name]=$(printf '%q ' "$@")
 }
 
 run_steps() {
   local name
-  case "${1:-}" in
-    --help) echo 'Usage: .ci/run [STEP… | --failed | --list]' && return ;;
-    --list) printf '%s\n' "${names[@]}" && return ;;
+  case "$*" in
+    --help) sed -n '2,/^[^#]/s/^# //p' .ci/run && return ;;
+    --list) printf '%s\n' "${gate_names[@]}" && return ;;
+    "--all --list" | "--list --all") printf '%s\n' "${names[@]}" && return ;;
     --failed) for name in "${names[@]}"; do [ ! -d "$logs/$name" ] || has_passed "$name" || chosen+=("$name"); done ;;
-    "") chosen=("${names[@]}") ;;
+    "") chosen=("${gate_names[@]}") ;;
+    --all) chosen=("${names[@]}") ;;
     *) chosen=("$@") ;;
   esac
   [ ${#chosen[@]} -gt 0 ] || [ -d "$logs" ] || { echo "No step has run yet." >&2 && return 2; }
@@ -35,14 +49,14 @@ run_steps() {
     [ -n "${command_of[$name]:-}" ] || { echo "There is no step \"$name\"; there are: ${names[*]}" >&2 && return 2; }
   done
   is_chosen build || chosen=(build "${chosen[@]}")
+  for name in "${chosen[@]}"; do command_of[setup]+=${needs_of[$name]:-}; done
   lock_checkout
   for name in "${chosen[@]}"; do reset_logs "$name"; done
   trap stop_steps INT TERM
-  if run_lanes first; then
-    run_lane idle &
-    run_lanes alone || true
-    run_lanes computing waiting || true
-    wait
+  if run_lanes gate/first; then
+    run_stage gate
+    [ "$*" != --all ] || echo "==> $SECONDS s for the gate"
+    run_stage all
   fi
   report
 }
@@ -69,6 +83,11 @@ has_passed() {
   grep -qs '^passed' "$logs/$1/result"
 }
 
+run_stage() {
+  run_lanes "$1/alone" || true
+  run_lanes "$1/computing" "$1/waiting" || true
+}
+
 # run_lanes LANE…: runs them side by side, and succeeds if all their steps pass.
 run_lanes() {
   local each lanes=() code=0
@@ -91,10 +110,9 @@ run_lane() {
 
 # What a step cannot do on this machine it says in lines that begin with SKIPPED; those must be permitted.
 run_step() {
-  local folder=$logs/$1 started=$SECONDS result=passed rejected limit=30m niceness=0
-  if [ "${lane_of[$1]}" = idle ]; then limit=80m niceness=19; fi
+  local folder=$logs/$1 started=$SECONDS result=passed rejected
   echo "==> $1"
-  CI_REPORTS=$folder/counts timeout --kill-after=30s "$limit" nice -n "$niceness" bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 9>&- &
+  CI_REPORTS=$folder/counts timeout --kill-after=30s 30m bash -c "time ${command_of[$1]}" </dev/null >"$folder/output" 2>&1 9>&- &
   wait $! || result="FAILED (exit $?)"
   grep '^SKIPPED: ' "$folder/output" || true
   rejected=$(grep '^SKIPPED: ' "$folder/output" | grep -vF -f <(grep -v -e '^#' -e '^$' .ci/permitted-skips.txt)) || true
@@ -106,9 +124,15 @@ run_step() {
 
 # `timeout` gives each step a process group of its own, which Ctrl-C does not reach.
 stop_steps() {
+  # shellcheck disable=SC2046 # A list of process ids.
   kill $(jobs -p) 2>/dev/null || true
   wait
   exit 130
+}
+
+processor_seconds() {
+  local name
+  for name in "${chosen[@]}"; do tail -n 1 "$logs/$name/output" 2>/dev/null || true; done | awk '/^Processor time/ { sum += $3 + $7 } END { print sum + 0 }'
 }
 
 report() {
@@ -118,7 +142,7 @@ report() {
     echo "==> The last lines of .ci/logs/$name/output:"
     tail -n 80 "$logs/$name/output" | cut -c 1-300
   done
-  echo "==> $SECONDS s in all"
+  echo "==> $SECONDS s in all, and $(processor_seconds) s of processor time without that of containers and detached servers"
   node .ci/summary.mjs "$logs" "${chosen[@]}"
 }
 
@@ -137,9 +161,8 @@ on_node() {
   PATH="$folder/node_modules/node/bin:$PATH" "${@:2}"
 }
 
-# with_build COMMAND…
-with_build() {
-  npm run --silent build && "$@"
+lint_shell() {
+  git grep -lzE '^#!.*[/ ](ba)?sh$|^# shellcheck shell' -- '*.sh' .ci | xargs -0 shellcheck --external-sources
 }
 
 # loses_records COMMAND…: succeeds if the command fails, and reports lost records.
@@ -150,4 +173,4 @@ loses_records() {
   [ "$code" -ne 0 ] && grep -q ': lost [1-9]' <<<"$output"
 }
 
-export -f suite on_node with_build loses_records
+export -f suite on_node lint_shell loses_records

@@ -1,5 +1,6 @@
-// Prints the result of each step, says why tests were skipped, and adds up the counts that vitest left (scripts/ci-reporter.ts).
-// A step without such counts is one test. A skip that .ci/permitted-skips.txt does not permit counts as a failure.
+// Prints the result of each step, says which tests were skipped or have become slow, and adds up the counts that vitest left
+// (scripts/ci-reporter.ts). A step without such counts is one test. A skip that .ci/permitted-skips.txt does not permit
+// counts as a failure.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
@@ -21,6 +22,7 @@ for (const step of steps) {
   const hasPassed = result.startsWith("passed");
   console.log(`${step.padEnd(20)} ${result}`);
   for (const skip of skips) console.log(`  ${rejected.includes(skip) ? "NOT PERMITTED, skipped" : "skipped"}: ${skip}`);
+  for (const test of reports.flatMap((report) => report.slow)) console.log(`  shorten it, or give it { tags: "slow" }: ${test}`);
   total.passed += reports.length === 0 && hasPassed ? 1 : sum("passed");
   total.failed += Math.max(sum("failed") + rejected.length, hasPassed ? 0 : 1);
   total.skipped += skips.length - rejected.length;

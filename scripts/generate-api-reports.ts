@@ -26,7 +26,10 @@ const directories = packages.filter(({ manifest }) => REPORTED.includes(manifest
 const internal = packages.map(({ manifest }) => manifest.name).filter((name) => !REPORTED.includes(name));
 
 // API Extractor reads declarations, which must be those of the current sources.
-execFileSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b", "tsconfig.packages.json"], { cwd: root, stdio: "inherit" });
+execFileSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b", "tsconfig.packages.json"], {
+  cwd: root,
+  stdio: "inherit",
+});
 await publishTypes();
 
 // Inside the repository, where the names of the packages resolve.

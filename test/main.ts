@@ -1,6 +1,6 @@
 // npm run suite NAME -- [options]: runs one of the test suites that `npm test` leaves out. Without a name it lists them.
 import { execSync } from "node:child_process";
-import { runVitest } from "./support/run-vitest.ts";
+import { runVitest, testFilesWith } from "./support/run-vitest.ts";
 
 interface Suite {
   readonly about: string;
@@ -11,6 +11,12 @@ interface Suite {
 }
 
 const SUITES: Readonly<Record<string, Suite>> = {
+  slow: {
+    about: "the tests beside the code that are tagged as slow",
+    needsBuild: true,
+    run: () => runTests("--project", "unit", "--tagsFilter", "slow", ...testFilesWith('tags: "slow"')),
+  },
+  integration: { about: "the tests below test/ that start no process", needsBuild: true, run: () => runTests("--project", "integration") },
   processes: { about: "the tests that start processes or a browser", needsBuild: true, run: () => runTests("--project", "processes") },
   long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
   upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },

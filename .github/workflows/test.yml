@@ -12,7 +12,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - id: list
-        run: echo "names=$(.ci/run --list | grep -vx -e setup -e build | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(.ci/run --all --list | grep -vx -e setup -e build | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
 
   ci:
     needs: list-steps
@@ -56,7 +56,7 @@ jobs:
       - run: npm ci
       - run: npm test
         if: runner.os != 'Windows'
-      - run: npm run suite processes
+      - run: npm run suite slow && npm run suite integration && npm run suite processes
         if: runner.os != 'Windows'
       # Many other tests use what only POSIX systems have, such as signals and shell scripts.
       - run: npm run suite windows

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import * as module from "node:module";
 import { basename, dirname, join } from "node:path";
@@ -18,10 +19,12 @@ export async function buildCommand(): Promise<void> {
   await bundleCommand(join(unfinished, basename(bundle)));
   await mkdir(dirname(bundle), { recursive: true });
   const files = await readdir(unfinished);
+  const isUnchanged = await hasSameContent(bundle, join(unfinished, basename(bundle)));
   // Compiled code of former sources is removed first, for every version of Node.js: V8 would accept it for a new source of the same length.
   // Files that end in a process id belong to another build, which is about to rename them.
   for (const file of await readdir(dirname(bundle)))
-    if (!files.includes(file) && !/-\d+$/.test(file)) await rm(join(dirname(bundle), file), { recursive: true, force: true });
+    if (!isUnchanged && !files.includes(file) && !/-\d+$/.test(file))
+      await rm(join(dirname(bundle), file), { recursive: true, force: true });
   for (const file of files) await rename(join(unfinished, file), join(dirname(bundle), file));
   await rm(unfinished, { recursive: true });
 
@@ -37,4 +40,8 @@ export async function buildCommand(): Promise<void> {
   const cache = `${bundle}.cache-${process.version}-${process.arch}`;
   await writeFile(`${cache}-${process.pid}`, cachedData);
   await rename(`${cache}-${process.pid}`, cache);
+}
+
+async function hasSameContent(existing: string, built: string): Promise<boolean> {
+  return existsSync(existing) && (await readFile(existing)).equals(await readFile(built));
 }

@@ -22,7 +22,13 @@ const banner = { js: 'import { createRequire } from "node:module"; const require
 /** Bundles a program with the built packages. */
 async function bundle(contents: string, name: string, options: BuildOptions): Promise<string> {
   const outfile = join(await emptyFolder(), name);
-  const { warnings } = await build({ stdin: { contents, resolveDir: import.meta.dirname }, bundle: true, platform: "node", outfile, ...options });
+  const { warnings } = await build({
+    stdin: { contents, resolveDir: import.meta.dirname },
+    bundle: true,
+    platform: "node",
+    outfile,
+    ...options,
+  });
   expect(warnings).toEqual([]);
   return outfile;
 }

@@ -3,7 +3,8 @@ import type { Job } from "./simulator-worker.ts";
 /** The programs that use the cluster, in addition to those that every run has. */
 export type Load = Pick<
   Job,
-  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "windows" | "transport">;
+  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "incidents" | "windows" | "transport"
+>;
 
 const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
 const grpcLoads: readonly Load[] = [...groupLoads, { sharers: 3 }];

@@ -6,7 +6,10 @@ import { insert, numbered, usePGlite, world } from "./sql.test.kit.ts";
 
 usePGlite();
 const STEPS = 60;
-const seeds = Array.from({ length: Math.ceil(10 / Number(process.env["SWEEP_STRIDE"])) }, (_, at) => Number(process.env["SWEEP_SEED"]) + at + 1);
+const seeds = Array.from(
+  { length: Math.ceil(10 / Number(process.env["SWEEP_STRIDE"])) },
+  (_, at) => Number(process.env["SWEEP_SEED"]) + at + 1,
+);
 
 test.each(seeds)("records pass an outbox, a consumer and both again, once and in order (seed %i)", async (seed) => {
   await using w = await world();

@@ -10,38 +10,45 @@ async function withTopic(rig: BrokerRig): Promise<Uuid> {
   return topicId;
 }
 
-test("a full disk refuses writes and new topics by path and free bytes while reads and deletes go on; all resumes by itself", async () => {
-  const host = memoryHost({ capacityBytes: 64 << 20 });
-  const rig = await startBroker({ host });
-  const topicId = await withTopic(rig);
-  const client = rig.client();
-  const produce = async (sequence: number) =>
-    (await client.produce([{ topicId, partition: 0, records: batchOf(host, { producerId: 1, sequence }) }]))[0];
-  expect((await produce(0))?.errorCode).toBe(0);
-  const filler = await rig.run(host.disk.open("/filler", "create"));
-  await rig.run(filler.write([new Uint8Array((await rig.run(host.disk.space("/"))).freeBytes - 100_000)], 0));
-  await host.clock.advance(30_000);
-  const refused = await produce(1);
-  expect(refused).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, notAppended: true });
-  expect(refused?.errorMessage).toMatch(/\d+ bytes are free at \/data\/log, and log.min.free.bytes is 8388608/);
-  expect(await produce(0)).toMatchObject({ errorCode: 0, baseOffset: 0 });
-  const created = await client.call("createTopics", {
-    topics: [{ name: "more", partitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
-    validateOnly: false,
-  });
-  expect(created.errorCode).toBe(errors.KAFKA_STORAGE_ERROR.code);
-  expect(rig.broker.health.reasons).toEqual([expect.stringContaining("writes are refused")]);
-  expect((await client.fetch([{ topicId, partition: 0, from: 0 }])).partitions[0]?.records.length).toBeGreaterThan(0);
-  const deleted = await client.call("deleteRecords", {
-    partitions: [{ topicId: Buffer.from(topicId, "hex"), partition: 0, beforeOffset: -1 }],
-  });
-  expect(deleted.answer.case === "deleteRecords" && deleted.answer.value.partitions[0]).toMatchObject({ errorCode: 0, logStartOffset: 1 });
-  await rig.run(filler.close());
-  await rig.run(host.disk.remove("/filler"));
-  await host.clock.advance(30_000);
-  expect(await produce(1)).toMatchObject({ errorCode: 0, baseOffset: 1 });
-  expect(rig.fatal).toEqual([]);
-});
+test(
+  "a full disk refuses writes and new topics by path and free bytes while reads and deletes go on; all resumes by itself",
+  { tags: "slow" },
+  async () => {
+    const host = memoryHost({ capacityBytes: 64 << 20 });
+    const rig = await startBroker({ host });
+    const topicId = await withTopic(rig);
+    const client = rig.client();
+    const produce = async (sequence: number) =>
+      (await client.produce([{ topicId, partition: 0, records: batchOf(host, { producerId: 1, sequence }) }]))[0];
+    expect((await produce(0))?.errorCode).toBe(0);
+    const filler = await rig.run(host.disk.open("/filler", "create"));
+    await rig.run(filler.write([new Uint8Array((await rig.run(host.disk.space("/"))).freeBytes - 100_000)], 0));
+    await host.clock.advance(30_000);
+    const refused = await produce(1);
+    expect(refused).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, notAppended: true });
+    expect(refused?.errorMessage).toMatch(/\d+ bytes are free at \/data\/log, and log.min.free.bytes is 8388608/);
+    expect(await produce(0)).toMatchObject({ errorCode: 0, baseOffset: 0 });
+    const created = await client.call("createTopics", {
+      topics: [{ name: "more", partitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+      validateOnly: false,
+    });
+    expect(created.errorCode).toBe(errors.KAFKA_STORAGE_ERROR.code);
+    expect(rig.broker.health.reasons).toEqual([expect.stringContaining("writes are refused")]);
+    expect((await client.fetch([{ topicId, partition: 0, from: 0 }])).partitions[0]?.records.length).toBeGreaterThan(0);
+    const deleted = await client.call("deleteRecords", {
+      partitions: [{ topicId: Buffer.from(topicId, "hex"), partition: 0, beforeOffset: -1 }],
+    });
+    expect(deleted.answer.case === "deleteRecords" && deleted.answer.value.partitions[0]).toMatchObject({
+      errorCode: 0,
+      logStartOffset: 1,
+    });
+    await rig.run(filler.close());
+    await rig.run(host.disk.remove("/filler"));
+    await host.clock.advance(30_000);
+    expect(await produce(1)).toMatchObject({ errorCode: 0, baseOffset: 1 });
+    expect(rig.fatal).toEqual([]);
+  },
+);
 
 test("a log that failed at a write reopens by itself, and contains the batch that was sent again once", async () => {
   const rig = await startBroker();

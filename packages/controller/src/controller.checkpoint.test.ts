@@ -120,7 +120,7 @@ test("a checkpoint that another process has open is not damaged: the controller 
   await expect(committedOffset(cluster)).rejects.toThrow(`${open}: another process has it open`);
 });
 
-test("every value of the newest checkpoint is checked", async () => {
+test("every value of the newest checkpoint is checked", { tags: "slow" }, async () => {
   for (let value = 0; value < 8; value++) {
     const cluster = await oldCluster();
     const { newest: damaged } = await newest(cluster);
@@ -131,7 +131,7 @@ test("every value of the newest checkpoint is checked", async () => {
   }
 });
 
-test("a checkpoint that is written while entries are in flight holds what is committed and nothing else", async () => {
+test("a checkpoint that is written while entries are in flight holds what is committed and nothing else", { tags: "slow" }, async () => {
   for (let cut = 0; cut < 12; cut++) {
     const host = memoryHost({ seed: cut });
     host.disk.latencyMs = (operation) => (operation === "sync" ? 7 : operation === "store batch" ? 3 : 0);

@@ -127,7 +127,7 @@ class Operator {
   }
 }
 
-test("an empty controller gets its vote back after any history of recoveries, removals and restarts", async () => {
+test("an empty controller gets its vote back after any history of recoveries, removals and restarts", { tags: "slow" }, async () => {
   const baseSeed = Number(process.env["SWEEP_SEED"]);
   for (let seed = baseSeed + 1; seed <= baseSeed + 40; seed += Number(process.env["SWEEP_STRIDE"])) {
     const operator = new Operator(seed);

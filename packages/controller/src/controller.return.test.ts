@@ -89,7 +89,7 @@ test("controllers that join find the cluster although they found each other befo
   await cluster.close();
 });
 
-test("when two of three lost their disks all say that no leader can be elected, and the advice works", async () => {
+test("when two of three lost their disks all say that no leader can be elected, and the advice works", { tags: "slow" }, async () => {
   const cluster = await TestCluster.of([1, 2, 3]);
   const broker = await ClusterBroker.join(cluster);
   for (const nodeId of [1, 2, 3]) cluster.crash(nodeId);

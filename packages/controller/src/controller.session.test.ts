@@ -207,35 +207,39 @@ test("an invalid message ends only its own session", async () => {
   expect(fatal).toEqual([]);
 });
 
-test("a broker that does not read gets a whole image later, and the controller keeps little in memory for it", async () => {
-  const { host, controller, broker } = await oneBroker();
-  const session = dial(controller, services.metadata, { "ottla-node-id": "3" });
-  await session.send([pb.MetadataRequest.encode({ appliedIndex: 0 })]);
-  await broker.run(create("orders"));
-  const replicas = Array.from({ length: 25_000 }, (_, partition) => `${partition}:1`).join(",");
-  for (let at = 0; at < 40; at++) {
-    const changes = [{ name: "follower.replication.throttled.replicas", operation: 0, value: `${at}:2,${replicas}` }];
-    const { reply } = await broker.run({
-      case: "alterConfigs",
-      value: { resources: [{ type: 2, name: "orders", replace: false, changes }], validateOnly: false },
-    });
-    if (reply.case === "alterConfigs") expect(reply.value.resources[0]?.errorMessage).toBe("");
-  }
-  let bytes = 0;
-  let snapshots = 0;
-  const reader = (async () => {
-    for await (const frame of session.frames) {
-      bytes += frame.length;
-      const { snapshot, part } = pb.MetadataDelta.decode(frame);
-      if (snapshot && part === 0) snapshots++;
+test(
+  "a broker that does not read gets a whole image later, and the controller keeps little in memory for it",
+  { tags: "slow" },
+  async () => {
+    const { host, controller, broker } = await oneBroker();
+    const session = dial(controller, services.metadata, { "ottla-node-id": "3" });
+    await session.send([pb.MetadataRequest.encode({ appliedIndex: 0 })]);
+    await broker.run(create("orders"));
+    const replicas = Array.from({ length: 25_000 }, (_, partition) => `${partition}:1`).join(",");
+    for (let at = 0; at < 40; at++) {
+      const changes = [{ name: "follower.replication.throttled.replicas", operation: 0, value: `${at}:2,${replicas}` }];
+      const { reply } = await broker.run({
+        case: "alterConfigs",
+        value: { resources: [{ type: 2, name: "orders", replace: false, changes }], validateOnly: false },
+      });
+      if (reply.case === "alterConfigs") expect(reply.value.resources[0]?.errorMessage).toBe("");
     }
-  })();
-  await host.clock.advance(500);
-  expect(snapshots).toBeGreaterThan(1);
-  expect(bytes).toBeLessThan(7_000_000);
-  session.close();
-  await host.clock.run(reader);
-});
+    let bytes = 0;
+    let snapshots = 0;
+    const reader = (async () => {
+      for await (const frame of session.frames) {
+        bytes += frame.length;
+        const { snapshot, part } = pb.MetadataDelta.decode(frame);
+        if (snapshot && part === 0) snapshots++;
+      }
+    })();
+    await host.clock.advance(500);
+    expect(snapshots).toBeGreaterThan(1);
+    expect(bytes).toBeLessThan(7_000_000);
+    session.close();
+    await host.clock.run(reader);
+  },
+);
 
 test("on a full disk changes are refused by name, what was appended before waits, and service resumes when there is space", async () => {
   const { host, broker, fatal } = await oneBroker();

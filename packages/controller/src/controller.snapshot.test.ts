@@ -26,7 +26,7 @@ async function votesWithNewDirectory(cluster: TestCluster, nodeId: number): Prom
   await cluster.settled();
 }
 
-test("a controller that lost its disk gets a snapshot, votes again, and keeps a majority with one other", async () => {
+test("a controller that lost its disk gets a snapshot, votes again, and keeps a majority with one other", { tags: "slow" }, async () => {
   const { cluster, broker } = await trimmedCluster();
   const leader = await cluster.leader();
   const wiped = leader.nodeId === 3 ? 2 : 3;
@@ -75,30 +75,34 @@ test.each(damages)("a controller is rebuilt from the others under another direct
   await cluster.close();
 });
 
-test("after a power failure at any disk operation during a snapshot the controller restarts and gets the whole state", async () => {
-  for (let at = 1; at <= 90; at += stride) {
-    const { cluster } = await trimmedCluster(baseSeed + 1000 + at);
-    const leader = await cluster.leader();
-    const wiped = leader.nodeId === 3 ? 2 : 3;
-    cluster.crash(wiped);
-    await cluster.leader();
-    const node = await cluster.start(wiped);
-    const first = node.host.disk.count();
-    node.host.disk.fault = (_operation, _path, count) => (count === first + at ? "crash" : undefined);
-    await cluster.clock.runUntil(
-      () =>
-        node.host.crashed ||
-        node.controller.inspect()?.voters.some(({ directoryId }) => directoryId === node.controller.inspect()?.directoryId) === true,
-      60_000,
-    );
-    if (node.host.crashed) await cluster.restart(wiped);
-    await votesWithNewDirectory(cluster, wiped);
-    expect(digests(cluster).size, `cut at operation ${at}`).toBe(1);
-    cluster.node(wiped).host.disk.fault = () => undefined;
-    node.host.disk.fault = () => undefined;
-    await cluster.close();
-  }
-});
+test(
+  "after a power failure at any disk operation during a snapshot the controller restarts and gets the whole state",
+  { tags: "slow" },
+  async () => {
+    for (let at = 1; at <= 90; at += stride) {
+      const { cluster } = await trimmedCluster(baseSeed + 1000 + at);
+      const leader = await cluster.leader();
+      const wiped = leader.nodeId === 3 ? 2 : 3;
+      cluster.crash(wiped);
+      await cluster.leader();
+      const node = await cluster.start(wiped);
+      const first = node.host.disk.count();
+      node.host.disk.fault = (_operation, _path, count) => (count === first + at ? "crash" : undefined);
+      await cluster.clock.runUntil(
+        () =>
+          node.host.crashed ||
+          node.controller.inspect()?.voters.some(({ directoryId }) => directoryId === node.controller.inspect()?.directoryId) === true,
+        60_000,
+      );
+      if (node.host.crashed) await cluster.restart(wiped);
+      await votesWithNewDirectory(cluster, wiped);
+      expect(digests(cluster).size, `cut at operation ${at}`).toBe(1);
+      cluster.node(wiped).host.disk.fault = () => undefined;
+      node.host.disk.fault = () => undefined;
+      await cluster.close();
+    }
+  },
+);
 
 function digests(cluster: TestCluster): Set<string> {
   return new Set(cluster.alive.map(({ controller }) => Buffer.from(controller.inspect()?.digest() ?? []).toString("hex")));

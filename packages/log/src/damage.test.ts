@@ -51,7 +51,7 @@ test("after any flipped bit below the synced mark only the damaged batch cannot 
   }
 });
 
-test("a batch whose offset is damaged, behind another damaged one, is not taken for one of another offset", async () => {
+test("a batch whose offset is damaged, behind another damaged one, is not taken for one of another offset", { tags: "slow" }, async () => {
   for (let bit = 0; bit < 64; bit++) {
     const rig = new Rig();
     const content = await writeBatches(rig, 5, false);

@@ -120,7 +120,7 @@ test("freeSpace.low is true while the free space is below the limit", async () =
   expect(directory.freeSpace.low).toBe(false);
 });
 
-test("many writes cause a new measurement of the free space before the regular one", async () => {
+test("many writes cause a new measurement of the free space before the regular one", { tags: "slow" }, async () => {
   const rig = new Rig(1, { capacityBytes: 40 << 20, minFreeBytes: -1 });
   const directory = await rig.open();
   const log = await rig.openLog(directory, "t-0", { segmentBytes: 64 << 20 });

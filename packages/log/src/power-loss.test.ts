@@ -51,6 +51,7 @@ async function cutAt(
 
 test.each(powerFailures)(
   "on %s, no durable batch is lost when the power fails at any operation (unsynced changes kept: %s)",
+  { tags: "slow" },
   async (system, keep) => {
     const operations = await operationsOf(1, system);
     for (let n = 1; n <= operations; n += stride) {
@@ -63,7 +64,7 @@ test.each(powerFailures)(
   },
 );
 
-test.each(systems)("on %s, no durable batch is lost when the power fails again during recovery", async (system) => {
+test.each(systems)("on %s, no durable batch is lost when the power fails again during recovery", { tags: "slow" }, async (system) => {
   const operations = await operationsOf(1, system);
   for (let n = 5; n <= operations; n += stride) {
     const again = 2 + ((n * 7) % 40);

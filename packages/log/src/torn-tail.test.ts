@@ -34,7 +34,7 @@ test("recovery truncates a log that was cut at any byte beyond the synced mark a
   }
 });
 
-test("recovery truncates the log before a batch beyond the synced mark in which any bit is flipped", async () => {
+test("recovery truncates the log before a batch beyond the synced mark in which any bit is flipped", { tags: "slow" }, async () => {
   for (let at = 2 * size; at < 5 * size; at += step) {
     const rig = new Rig();
     const content = await fiveBatches(rig);

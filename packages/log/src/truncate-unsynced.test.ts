@@ -9,7 +9,7 @@ const os = { flush: { kind: "os" } } as const;
 test.each([
   ["one file", 1 << 20],
   ["several files", 2 * size],
-])("truncating a log that was never synced causes no damage after a power failure (%s)", async (_, segmentBytes) => {
+])("truncating a log that was never synced causes no damage after a power failure (%s)", { tags: "slow" }, async (_, segmentBytes) => {
   for (const keep of ["none", "random", "all"] as const) {
     for (let cut = 0; cut <= 7; cut++) {
       const rig = new Rig(cut + 1);
@@ -33,7 +33,7 @@ test.each([
   }
 });
 
-test("a sync that is requested during a truncation does not make the removed offsets durable", async () => {
+test("a sync that is requested during a truncation does not make the removed offsets durable", { tags: "slow" }, async () => {
   for (let afterMs = 0; afterMs < 12; afterMs += 0.5) {
     const rig = new Rig();
     const log = await rig.openLog(await rig.open(), "t-0", os);

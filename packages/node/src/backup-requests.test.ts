@@ -9,7 +9,7 @@ const ROUNDS = 3;
 const INTERVAL_MS = 5000;
 const NODE_IDS = [1, 2, 3];
 
-test("quiet partitions cost one upload for each broker and interval, and an idle cluster sends no requests", async () => {
+test("quiet partitions cost one upload for each broker and interval, and an idle cluster sends no requests", { tags: "slow" }, async () => {
   const hosts = machines();
   const [host] = hosts;
   const { clock } = host;

@@ -12,6 +12,7 @@ const passing: readonly ErrorName[] = ["NOT_COORDINATOR", "COORDINATOR_NOT_AVAIL
 // One of the three leads the controllers, and one is the coordinator of the group.
 test.each([1, 2, 3])(
   "when node %i is lost, members of a group go on without a rebalance, until they fall silent themselves",
+  { tags: "slow" },
   async (lost) => {
     const hosts = machines();
     const { clock } = hosts[0];

@@ -42,7 +42,7 @@ async function describeTopics(names: readonly string[], nodeId = 1) {
 }
 
 describe("topics", () => {
-  test("are created with their settings, and described at once by the broker that created them", async () => {
+  test("are created with their settings, and described at once by the broker that created them", { tags: "slow" }, async () => {
     const [created] = await create("flights", { configs: [{ name: "retention.ms", value: "60000" }] });
     expect(created).toMatchObject({ name: "flights", errorCode: 0, errorMessage: null, numPartitions: 3, replicationFactor: 3 });
     expect(created?.configs).toContainEqual({ name: "retention.ms", value: "60000", readOnly: false, configSource: 1, isSensitive: false });

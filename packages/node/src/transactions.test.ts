@@ -196,7 +196,7 @@ class Producer {
   }
 }
 
-test("readers of committed records see all of a transaction or nothing, in every partition", async () => {
+test("readers of committed records see all of a transaction or nothing, in every partition", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const [one, other] = [new Producer(cluster, "one"), new Producer(cluster, "other")];
   await one.begin();
@@ -218,7 +218,7 @@ test("readers of committed records see all of a transaction or nothing, in every
   expect(end.topics[0]?.partitions[0]?.offset).toBe(4);
 });
 
-test("producers of the former protocol add their partitions first, and keep their epoch", async () => {
+test("producers of the former protocol add their partitions first, and keep their epoch", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "old");
   await producer.begin();
@@ -231,18 +231,22 @@ test("producers of the former protocol add their partitions first, and keep thei
 });
 
 // One of the three leads the controllers, and each leads some of the partitions.
-test.each([1, 2, 3])("a transaction goes on when node %i is lost, and the next leaders write how it ended", async (lost) => {
-  await using cluster = await Cluster.start();
-  const producer = new Producer(cluster, "payments");
-  producer.via = 1 + (lost % 3);
-  await producer.begin();
-  expect([await producer.send(0, "a"), await producer.send(1, "b")]).toEqual(["NONE", "NONE"]);
-  cluster.lose(lost);
-  expect([await producer.send(0, "c"), await producer.end(true)]).toEqual(["NONE", "NONE"]);
-  expect([await producer.send(1, "d"), await producer.end(false)]).toEqual(["NONE", "NONE"]);
-  expect(await cluster.read(0, 1, producer.via)).toMatchObject({ values: ["a", "c"], stable: 3 });
-  expect(await cluster.read(1, 1, producer.via)).toMatchObject({ values: ["b"], stable: 4 });
-});
+test.each([1, 2, 3])(
+  "a transaction goes on when node %i is lost, and the next leaders write how it ended",
+  { tags: "slow" },
+  async (lost) => {
+    await using cluster = await Cluster.start();
+    const producer = new Producer(cluster, "payments");
+    producer.via = 1 + (lost % 3);
+    await producer.begin();
+    expect([await producer.send(0, "a"), await producer.send(1, "b")]).toEqual(["NONE", "NONE"]);
+    cluster.lose(lost);
+    expect([await producer.send(0, "c"), await producer.end(true)]).toEqual(["NONE", "NONE"]);
+    expect([await producer.send(1, "d"), await producer.end(false)]).toEqual(["NONE", "NONE"]);
+    expect(await cluster.read(0, 1, producer.via)).toMatchObject({ values: ["a", "c"], stable: 3 });
+    expect(await cluster.read(1, 1, producer.via)).toMatchObject({ values: ["b"], stable: 4 });
+  },
+);
 
 test("the transaction of a vanished producer is aborted after its timeout, and its offsets do not delay others", async () => {
   await using cluster = await Cluster.start();
@@ -378,7 +382,7 @@ test("every replica of a partition tells which transactions are open in it", asy
   }
 });
 
-test("readers go on after a power failure that took how transactions ended, and get all that was committed", async () => {
+test("readers go on after a power failure that took how transactions ended, and get all that was committed", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start({ "log.flush.policy": "os" });
   const [paid, cancelled] = [new Producer(cluster, "paid"), new Producer(cluster, "cancelled")];
   for (const producer of [paid, cancelled]) await producer.begin();

@@ -54,6 +54,7 @@ async function operationsOfAFullLife(system: System): Promise<number> {
 
 test.each(["linux", "windows"] as const)(
   "on %s, entries that were delivered before a power failure are delivered again, in a later term than every vote",
+  { tags: "slow" },
   async (system) => {
     const operations = await operationsOfAFullLife(system);
     expect(operations).toBeGreaterThan(40);

@@ -118,15 +118,19 @@ test("a proposal is refused before the listener knows that this node leads, when
   await expect(quorum.readIndex(AbortSignal.abort())).rejects.toThrow(NotLeaderError);
 });
 
-test("proposals are refused while more than 64 MiB are uncommitted, and accepted again once some are committed", async () => {
-  const host = await machine();
-  const one = await leader(host);
-  const large = new Uint8Array(16 << 20);
-  for (let i = 0; i < 4; i++) one.quorum.propose(large);
-  expect(() => one.quorum.propose(large)).toThrow(expect.objectContaining({ error: "THROTTLING_QUOTA_EXCEEDED" }));
-  await host.clock.runUntil(() => one.state.appliedIndex === 5, 10_000);
-  expect(one.quorum.propose(large)).toBe(6);
-});
+test(
+  "proposals are refused while more than 64 MiB are uncommitted, and accepted again once some are committed",
+  { tags: "slow" },
+  async () => {
+    const host = await machine();
+    const one = await leader(host);
+    const large = new Uint8Array(16 << 20);
+    for (let i = 0; i < 4; i++) one.quorum.propose(large);
+    expect(() => one.quorum.propose(large)).toThrow(expect.objectContaining({ error: "THROTTLING_QUOTA_EXCEEDED" }));
+    await host.clock.runUntil(() => one.state.appliedIndex === 5, 10_000);
+    expect(one.quorum.propose(large)).toBe(6);
+  },
+);
 
 test("readIndex returns at least the index that was committed before it, and ends when its signal is aborted", async () => {
   const host = await machine();

@@ -257,7 +257,7 @@ test("a second process with the same node id is refused even while the first one
   await expect(clock.run(dialAsTwo())).rejects.toThrow(/Node 2 is already connected, from node2:9095 with another controller directory/);
 });
 
-test("a voter that was away for long gets entries that the leader has only on disk", async () => {
+test("a voter that was away for long gets entries that the leader has only on disk", { tags: "slow" }, async () => {
   const nodes = await cluster();
   const leader = await leaderOf(nodes);
   const away = nodes.find((node) => node !== leader);

@@ -67,7 +67,7 @@ test("an item that shares its line is named by its position", async () => {
   await expect(readInput(json, '[{"value":1},{"value":2},{"vaule":3}]')).rejects.toThrow("input, line 1, item 3");
 });
 
-test("however a list is laid out, the lines after any item are exactly the remaining items", async () => {
+test("however a list is laid out, the lines after any item are exactly the remaining items", { tags: "slow" }, async () => {
   const gaps = fc.array(fc.constantFrom("", " ", "\n", "\r\n", "\n\n"), { minLength: 1, maxLength: 8 });
   await fc.assert(
     fc.asyncProperty(gaps, fc.constantFrom("list", "envelope", "two envelopes"), fc.nat(), async (before, kind, drawn) => {

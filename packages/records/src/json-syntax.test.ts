@@ -14,7 +14,7 @@ function parses(text: string): boolean {
 
 const pieces = fc.constantFrom(...'{}[],:"\\/ \t\n\r\0-+.019eEunx\u00e9\u00a0'.split(""), "true", "false", "null", '"a"', "\\u00e9", "");
 
-test("exactly what JSON.parse accepts is JSON", () => {
+test("exactly what JSON.parse accepts is JSON", { tags: "slow" }, () => {
   const damaged = fc
     .tuple(fc.json(), fc.nat(), fc.nat(2), pieces)
     .map(([text, at, removed, piece]) => text.slice(0, at % text.length) + piece + text.slice((at % text.length) + removed));

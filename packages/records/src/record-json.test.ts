@@ -65,7 +65,7 @@ test("whatever is read can be written again", async () => {
   );
 });
 
-test("a huge record comes in small pieces, which together have all its fields", () => {
+test("a huge record comes in small pieces, which together have all its fields", { tags: "slow" }, () => {
   const text = "\0\u20ac\u{1f600}a".repeat(300_000);
   const binary = Buffer.alloc(2_000_000, 0xff);
   const valueText = `${JSON.stringify({ text })}\n`;

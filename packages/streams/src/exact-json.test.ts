@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { losesParts, parseExactly, stringifyExactly } from "./exact-json.ts";
 
-test("every value comes back as it was, from text that is JSON", () => {
+test("every value comes back as it was, from text that is JSON", { tags: "slow" }, () => {
   const settings = { withBigInt: true, withDate: true, withMap: true, withSet: true, withNullPrototype: true, withTypedArray: true };
   const key = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("__proto__", "0", "7"));
   const values = fc.array(

@@ -73,7 +73,7 @@ test("a topic that validates schemas accepts, after a reset, the ids that it has
   await expect(calls.send("checked", foreign, 60_000)).rejects.toThrow("is not registered");
 });
 
-test("a schema with Debezium's names is registered, also from a capture", async () => {
+test("a schema with Debezium's names is registered, also from a capture", { tags: "slow" }, async () => {
   const text = record("shop-db.public.Row", "string");
   expect(await call("POST", "/subjects/rows-value/versions", { schema: text })).toMatchObject({ version: 1 });
   const captured = { topic: "captured", id: 900, subject: "captured-value", version: 1, type: "AVRO", references: [] } as const;

@@ -117,7 +117,7 @@ class Matrix {
   }
 }
 
-test("every request is allowed with the rights that the table names, and refused without them", async () => {
+test("every request is allowed with the rights that the table names, and refused without them", { tags: "slow" }, async () => {
   const matrix = await Matrix.start();
   const { requests } = matrix;
   const cells = new Map<string, { rules: readonly Rule[]; requests: Set<TestRequest> }>();

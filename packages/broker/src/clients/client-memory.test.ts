@@ -31,23 +31,27 @@ function fetchOf({ maxWaitMs = 0, minBytes = 1, rackId = "" } = {}) {
 const manyPartitions = { partitions: 3000, config: { queuedMaxRequestBytes: 1 << 20 } };
 const SHARE = (1 << 20) / 8;
 
-test("large answers without records count as memory of answers, and a client that does not take them starts no more", async () => {
-  const rig = await kafkaRig(manyPartitions);
-  const wire = await Wire.open(rig, { reads: false });
-  for (let i = 0; i < 100; i++) void wire.ask(metadata, 9, aboutTopics(null), i);
-  const other = await Wire.open(rig);
-  for (let i = 0; i < 10; i++) await other.ask(metadata, 9, aboutTopics(null), i);
-  await rig.host.clock.advance(20_000);
-  expect(gauge(rig, "ottla_broker_answer_bytes")).toBeGreaterThan(64 << 10);
-  expect(gauge(rig, "ottla_broker_answer_bytes")).toBeLessThanOrEqual(SHARE);
-  expect(other.answered).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
-  await rig.host.clock.advance(12_000);
-  expect(wire.ended).toBe(true);
-  expect(gauge(rig, "ottla_broker_answer_bytes")).toBe(0);
-  expect(gauge(rig, "ottla_broker_request_bytes")).toBe(0);
-});
+test(
+  "large answers without records count as memory of answers, and a client that does not take them starts no more",
+  { tags: "slow" },
+  async () => {
+    const rig = await kafkaRig(manyPartitions);
+    const wire = await Wire.open(rig, { reads: false });
+    for (let i = 0; i < 100; i++) void wire.ask(metadata, 9, aboutTopics(null), i);
+    const other = await Wire.open(rig);
+    for (let i = 0; i < 10; i++) await other.ask(metadata, 9, aboutTopics(null), i);
+    await rig.host.clock.advance(20_000);
+    expect(gauge(rig, "ottla_broker_answer_bytes")).toBeGreaterThan(64 << 10);
+    expect(gauge(rig, "ottla_broker_answer_bytes")).toBeLessThanOrEqual(SHARE);
+    expect(other.answered).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    await rig.host.clock.advance(12_000);
+    expect(wire.ended).toBe(true);
+    expect(gauge(rig, "ottla_broker_answer_bytes")).toBe(0);
+    expect(gauge(rig, "ottla_broker_request_bytes")).toBe(0);
+  },
+);
 
-test("a large answer is built only when there is memory for it", async () => {
+test("a large answer is built only when there is memory for it", { tags: "slow" }, async () => {
   const rig = await kafkaRig(manyPartitions);
   const wire = await Wire.open(rig, { reads: false });
   for (let i = 0; i < 30; i++) void wire.ask(metadata, 9, aboutTopics(null), i);
@@ -63,7 +67,7 @@ test("a large answer is built only when there is memory for it", async () => {
   expect(gauge(rig, "ottla_broker_answer_bytes")).toBe(0);
 });
 
-test("large answers and fetches share the memory, however they follow each other, and all are answered", async () => {
+test("large answers and fetches share the memory, however they follow each other, and all are answered", { tags: "slow" }, async () => {
   const rig = await kafkaRig(manyPartitions);
   await rig.kafkaClient.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x".repeat(100_000) }) }]));
   const wires = await opened(rig, 6);
@@ -79,7 +83,7 @@ test("large answers and fetches share the memory, however they follow each other
   expect(gauge(rig, "ottla_broker_answer_bytes")).toBe(0);
 });
 
-test("an answer that has memory for its records takes what its rows need without waiting", async () => {
+test("an answer that has memory for its records takes what its rows need without waiting", { tags: "slow" }, async () => {
   const rig = await kafkaRig(manyPartitions);
   await rig.kafkaClient.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x".repeat(100_000) }) }]));
   const partitions = Array.from({ length: 3000 }, (_, partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }));
@@ -122,21 +126,25 @@ test("fetches that wait are answered when others need the memory of the large re
 test.each([
   ["Metadata of very many names", metadata, 9, aboutTopics(Array.from({ length: 1900 }, (_, i) => `a name of thirty-six characters ${i}`))],
   ["Produce with very many partitions", produce, 7, produceOf(Array.from({ length: 9000 }, (_, index) => ({ index, records: null })))],
-] as const)("of all connections together one request with very many parts is started in a turn: %s", async (_, api, version, body) => {
-  const rig = await startBroker();
-  const many = await opened(rig, 50);
-  const frame = withSize(requestFrame(api as kafka.Api<unknown, never, unknown>, version, body, 1));
-  for (const wire of many) void wire.send(frame);
-  let [before, most] = [0, 0];
-  // Asked between any two turns.
-  await rig.host.clock.runUntil(() => {
-    const now = answeredRequests(rig, api.name);
-    most = Math.max(most, now - before);
-    before = now;
-    return now === 50;
-  });
-  expect(most).toBe(1);
-});
+] as const)(
+  "of all connections together one request with very many parts is started in a turn: %s",
+  { tags: "slow" },
+  async (_, api, version, body) => {
+    const rig = await startBroker();
+    const many = await opened(rig, 50);
+    const frame = withSize(requestFrame(api as kafka.Api<unknown, never, unknown>, version, body, 1));
+    for (const wire of many) void wire.send(frame);
+    let [before, most] = [0, 0];
+    // Asked between any two turns.
+    await rig.host.clock.runUntil(() => {
+      const now = answeredRequests(rig, api.name);
+      most = Math.max(most, now - before);
+      before = now;
+      return now === 50;
+    });
+    expect(most).toBe(1);
+  },
+);
 
 async function opened(rig: BrokerRig, count: number): Promise<Wire[]> {
   const wires = [];

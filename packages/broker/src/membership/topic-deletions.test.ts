@@ -27,7 +27,7 @@ async function deleteTopic(confirm: () => Promise<unknown>): Promise<TopicDeleti
   return deletions;
 }
 
-test("a broker does not keep the reply to each topic deletion in memory", async () => {
+test("a broker does not keep the reply to each topic deletion in memory", { tags: "slow" }, async () => {
   const replies: WeakRef<object>[] = [];
   const deletions = await deleteTopic(async () => {
     const reply = {};

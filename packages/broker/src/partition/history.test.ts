@@ -41,7 +41,7 @@ describe("listing offsets", () => {
     expect(await find(rig, first + 1)).toMatchObject({ offset: 3, timestamp: rig.host.clock.wallMs() });
   });
 
-  test("a search by timestamp finds the same record as a linear search", async () => {
+  test("a search by timestamp finds the same record as a linear search", { tags: "slow" }, async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.array(fc.nat(100), { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 12 }),

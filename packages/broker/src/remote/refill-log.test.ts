@@ -71,7 +71,7 @@ describe.each([
     expect((await refill(source)).open).toMatchObject(third);
   });
 
-  test("whenever the power fails", async () => {
+  test("whenever the power fails", { tags: "slow" }, async () => {
     const source = await withThirdTransaction(options);
     await source.upload();
     const host = memoryHost();

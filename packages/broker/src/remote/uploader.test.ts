@@ -10,6 +10,7 @@ const keyed = (key: string, value: string | null) =>
 
 test.each([1, 2, 3, 4])(
   "the store has every record and aborted transaction, whenever uploads and deletions happen (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const rig = await uploading(seed % 2 === 0 ? 1024 : 8192);
     const { host, partition, run } = rig;
@@ -52,7 +53,7 @@ test.each([1, 2, 3, 4])(
   },
 );
 
-test("a partition with a record a minute needs one object a minute, and few extents", async () => {
+test("a partition with a record a minute needs one object a minute, and few extents", { tags: "slow" }, async () => {
   const rig = await uploading(8 << 20, { "segment.bytes": "1000000" });
   const { shared } = rig.host.objectStores;
   const before = { ...shared.requests };
@@ -73,7 +74,7 @@ test("nothing is committed if an object may not be stored", async () => {
   expect(rig.state.remote).toBeUndefined();
 });
 
-test("a compacted log is uploaded again once the store has twice its size", async () => {
+test("a compacted log is uploaded again once the store has twice its size", { tags: "slow" }, async () => {
   const rig = await uploading(1024, { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" });
   for (let count = 0; count < 1000; count++) await rig.produce(keyed(`k${count % 250}`, `v${count}`));
   await rig.upload();
@@ -87,7 +88,7 @@ test("a compacted log is uploaded again once the store has twice its size", asyn
   );
 });
 
-test("a quiet compacted log does not keep the objects that it shares with other partitions", async () => {
+test("a quiet compacted log does not keep the objects that it shares with other partitions", { tags: "slow" }, async () => {
   const rig = await uploading(8 << 20, { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" });
   for (let count = 1; count <= 300; count++) {
     await rig.produce(keyed(`k${count % 5}`, `v${count}`));

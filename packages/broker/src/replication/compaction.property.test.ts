@@ -158,19 +158,23 @@ class CompactedCluster {
   }
 }
 
-test("C1, C2: whichever replica is compacted, crashes or leads, none loses the latest value of a key, and no deleted key comes back", async () => {
-  await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
-      const cluster = await CompactedCluster.start();
-      for (const one of steps) await cluster.take(one);
-      await cluster.boot();
-      await cluster.check();
-    }),
-    {
-      numRuns: 400 / Number(process.env["SWEEP_STRIDE"]),
-      endOnFailure: true,
-      // Tombstones go while a replica is away that has what they delete.
-      examples: [[[{ kind: "write", keys: [0, 1, 2, 3], deletes: false }, { kind: "crash", node: 3 }, { kind: "age" }]]],
-    },
-  );
-});
+test(
+  "C1, C2: whichever replica is compacted, crashes or leads, none loses the latest value of a key, and no deleted key comes back",
+  { tags: "slow" },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+        const cluster = await CompactedCluster.start();
+        for (const one of steps) await cluster.take(one);
+        await cluster.boot();
+        await cluster.check();
+      }),
+      {
+        numRuns: 400 / Number(process.env["SWEEP_STRIDE"]),
+        endOnFailure: true,
+        // Tombstones go while a replica is away that has what they delete.
+        examples: [[[{ kind: "write", keys: [0, 1, 2, 3], deletes: false }, { kind: "crash", node: 3 }, { kind: "age" }]]],
+      },
+    );
+  },
+);

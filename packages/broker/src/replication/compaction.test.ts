@@ -126,47 +126,51 @@ test.each([
   { name: "the leader", compactedNodes: [1] },
   { name: "the follower", compactedNodes: [2] },
   { name: "both at different times", compactedNodes: [1, 2] },
-])("what a leader's log has lost comes from a follower, though compaction made their bytes differ: $name", async ({ compactedNodes }) => {
-  for (const at of [0.1, 0.4, 0.8]) {
-    const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
-    // The second partition keeps the sessions between the brokers.
-    await cluster.createTopic([{ replicas: [1, 2] }, { replicas: [1, 2] }], compacted);
-    const values = (count: number): [string, string][] => Array.from({ length: count }, (_, n) => [`k${n % 9}`, `${n}`.padEnd(60, ".")]);
-    await produceAll(cluster, cluster.partition(1), values(30));
-    if (compactedNodes.includes(1)) await compact(cluster, 1);
-    await produceAll(cluster, cluster.partition(1), values(60));
-    if (compactedNodes.includes(2)) await compact(cluster, 2);
-    const expected = await tableOf(cluster, cluster.partition(1));
-    const hosts = [2, 1].map((nodeId) => cluster.crash(nodeId, "all").restart());
-    const [second, first] = hosts;
-    if (first === undefined || second === undefined) throw new Error("two nodes");
-    // Both are damaged, so that neither can take everything from the other.
-    const directory = `/data/log/${topicId}-0`;
-    for (const [host, segment, place] of [
-      [first, 0, at],
-      [second, -1, 0.5],
-    ] as const) {
-      const name = (await host.disk.list(directory)).filter((each) => each.endsWith(".log")).at(segment) ?? "";
-      const path = `${directory}/${name}`;
-      host.disk.flipBit(path, Math.floor(place * (await (await host.disk.open(path, "read")).size())));
+])(
+  "what a leader's log has lost comes from a follower, though compaction made their bytes differ: $name",
+  { tags: "slow" },
+  async ({ compactedNodes }) => {
+    for (const at of [0.1, 0.4, 0.8]) {
+      const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
+      // The second partition keeps the sessions between the brokers.
+      await cluster.createTopic([{ replicas: [1, 2] }, { replicas: [1, 2] }], compacted);
+      const values = (count: number): [string, string][] => Array.from({ length: count }, (_, n) => [`k${n % 9}`, `${n}`.padEnd(60, ".")]);
+      await produceAll(cluster, cluster.partition(1), values(30));
+      if (compactedNodes.includes(1)) await compact(cluster, 1);
+      await produceAll(cluster, cluster.partition(1), values(60));
+      if (compactedNodes.includes(2)) await compact(cluster, 2);
+      const expected = await tableOf(cluster, cluster.partition(1));
+      const hosts = [2, 1].map((nodeId) => cluster.crash(nodeId, "all").restart());
+      const [second, first] = hosts;
+      if (first === undefined || second === undefined) throw new Error("two nodes");
+      // Both are damaged, so that neither can take everything from the other.
+      const directory = `/data/log/${topicId}-0`;
+      for (const [host, segment, place] of [
+        [first, 0, at],
+        [second, -1, 0.5],
+      ] as const) {
+        const name = (await host.disk.list(directory)).filter((each) => each.endsWith(".log")).at(segment) ?? "";
+        const path = `${directory}/${name}`;
+        host.disk.flipBit(path, Math.floor(place * (await (await host.disk.open(path, "read")).size())));
+      }
+      await cluster.boot(1, first);
+      for (const index of [0, 1]) cluster.elect(1, [1], index);
+      await cluster.until(() => cluster.partition(1).role === "leader");
+      const { log } = cluster.partition(1);
+      if (!log.isDamaged) await tableOf(cluster, cluster.partition(1)).catch(() => {});
+      expect(log.isDamaged).toBe(true);
+      await cluster.boot(2, second);
+      await cluster.until(() => cluster.record().isr.length === 2 && !log.isDamaged);
+      expect(log.unreadableRanges).toEqual([]);
+      expect(cluster.logged.some(({ message }) => message.startsWith("Repaired damaged offsets"))).toBe(true);
+      for (const nodeId of [1, 2]) expect(await tableOf(cluster, cluster.partition(nodeId))).toEqual(expected);
+      await produceAll(cluster, cluster.partition(cluster.record().leader), values(30));
+      await compact(cluster, 1);
+      for (const nodeId of [1, 2]) expect(Object.keys(await tableOf(cluster, cluster.partition(nodeId)))).toHaveLength(9);
+      cluster.crash(1, "all");
     }
-    await cluster.boot(1, first);
-    for (const index of [0, 1]) cluster.elect(1, [1], index);
-    await cluster.until(() => cluster.partition(1).role === "leader");
-    const { log } = cluster.partition(1);
-    if (!log.isDamaged) await tableOf(cluster, cluster.partition(1)).catch(() => {});
-    expect(log.isDamaged).toBe(true);
-    await cluster.boot(2, second);
-    await cluster.until(() => cluster.record().isr.length === 2 && !log.isDamaged);
-    expect(log.unreadableRanges).toEqual([]);
-    expect(cluster.logged.some(({ message }) => message.startsWith("Repaired damaged offsets"))).toBe(true);
-    for (const nodeId of [1, 2]) expect(await tableOf(cluster, cluster.partition(nodeId))).toEqual(expected);
-    await produceAll(cluster, cluster.partition(cluster.record().leader), values(30));
-    await compact(cluster, 1);
-    for (const nodeId of [1, 2]) expect(Object.keys(await tableOf(cluster, cluster.partition(nodeId)))).toHaveLength(9);
-    cluster.crash(1, "all");
-  }
-});
+  },
+);
 
 test("a tombstone that the leader's log has lost, and its follower's has removed, still deletes its key", async () => {
   const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });

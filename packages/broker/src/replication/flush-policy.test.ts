@@ -82,7 +82,7 @@ test("batches appended under commit are acknowledged although the flush policy i
   await cluster.until(() => sent.outcome === "acknowledged");
 });
 
-test("a follower reports a small batch only after its sync, and receives further ones meanwhile", async () => {
+test("a follower reports a small batch only after its sync, and receives further ones meanwhile", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   await cluster.createTopic([{ replicas: [1, 2] }]);
   const first = produce(cluster.partition(1), "a");

@@ -27,7 +27,7 @@ test("a data frame decodes to what was encoded, its parts one after the other", 
   expect([...came.body]).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("bytes that are no frame are refused, whatever they are", () => {
+test("bytes that are no frame are refused, whatever they are", { tags: "slow" }, () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 64 }),
     fc

@@ -23,7 +23,7 @@ async function writeToEach(cluster: ReplicationCluster): Promise<void> {
   await cluster.until(() => sent.every(({ outcome }) => outcome === "acknowledged"));
 }
 
-test("idle partitions are not reviewed, and a follower that lags later still leaves the ISR", async () => {
+test("idle partitions are not reviewed, and a follower that lags later still leaves the ISR", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   await createTopic(cluster, [1, 2]);
   await writeToEach(cluster);
@@ -48,7 +48,7 @@ test("a leader that opens its logs slowly does not go through all waiting follow
   expect(waits.mock.calls.length).toBeLessThan(3 * PARTITIONS);
 });
 
-test("a leader that catches a follower up from its disk does not go through all partitions for each read", async () => {
+test("a leader that catches a follower up from its disk does not go through all partitions for each read", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   await createTopic(cluster, [1]);
   await writeToEach(cluster);

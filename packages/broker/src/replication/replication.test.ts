@@ -35,7 +35,7 @@ describe("the main path", () => {
     expect(cluster.partition(3).log.durableOffset).toBe(1);
   });
 
-  test("a batch larger than a frame goes in chunks, and many small ones travel together", async () => {
+  test("a batch larger than a frame goes in chunks, and many small ones travel together", { tags: "slow" }, async () => {
     const cluster = await ReplicationCluster.start(2);
     await cluster.createTopic([{ replicas: [1, 2] }], { "max.message.bytes": String(8 << 20) });
     const leader = cluster.partition(1);
@@ -243,7 +243,7 @@ describe("replicas come and go", () => {
   });
 });
 
-test("a follower that reads nothing costs its leader two frames, and delays no other partition or follower", async () => {
+test("a follower that reads nothing costs its leader two frames, and delays no other partition or follower", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(3, { logCacheBytes: 1 << 20 });
   await cluster.createTopic([{ replicas: [1, 2, 3], isr: [1, 2] }]);
   cluster.node(1).host.network.setFault({ stalled: true }, "n3");

@@ -29,7 +29,7 @@ async function caughtUpMs(cluster: ReplicationCluster, follower: number, leaders
   return cluster.clock.monotonicMs() - beganMs;
 }
 
-test("the leader's throttle is shared by all replicas that catch up", async () => {
+test("the leader's throttle is shared by all replicas that catch up", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(3);
   cluster.commit(throttled(1, "leader", "2000000"));
   await written(cluster, [1], { "leader.replication.throttled.replicas": "0:1" });
@@ -41,7 +41,7 @@ test("the leader's throttle is shared by all replicas that catch up", async () =
   expect(tookMs).toBeLessThan(8_000);
 });
 
-test("the follower's throttle is shared by all of its leaders", async () => {
+test("the follower's throttle is shared by all of its leaders", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(3);
   cluster.commit(throttled(3, "follower", "2000000"));
   await written(cluster, [1, 2], { "follower.replication.throttled.replicas": "0:3,1:3" });
@@ -64,7 +64,7 @@ test("partitions that the topic does not list, and in-sync replicas, are not thr
   expect(cluster.clock.monotonicMs() - beganMs).toBeLessThan(1_000);
 });
 
-test("a throttle that was removed has no effect any more", async () => {
+test("a throttle that was removed has no effect any more", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   cluster.commit(throttled(1, "leader", "1"));
   await written(cluster, [1], { "leader.replication.throttled.replicas": "*" });

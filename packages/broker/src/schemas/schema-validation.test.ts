@@ -76,7 +76,7 @@ test.each([
   expect([await next(rig), await next(rig)]).toEqual(["INVALID_RECORD 7 8 9 10 11 12", 0]);
 });
 
-test("keys have their own subject, and the message says what to do", async () => {
+test("keys have their own subject, and the message says what to do", { tags: "slow" }, async () => {
   const rig = await validatingRig({ "confluent.key.schema.validation": "true" });
   await send(rig, [{ key: withId(2), value: plain }, { value: plain }, { key: plain, headers: [header(withId(2), "__key_schema_id")] }]);
   expect(await next(rig)).toBe(0);

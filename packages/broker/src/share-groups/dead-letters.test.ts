@@ -89,7 +89,7 @@ test("they are copied if the group says so, also where rules decide who may writ
   expect((await deadLetters(rig, deadTopicId)).map(({ value }) => value)).toEqual(["xxxxx0", "xxxxx0"]);
 });
 
-test("a topic whose schema validation rejects the copies gets their headers", async () => {
+test("a topic whose schema validation rejects the copies gets their headers", { tags: "slow" }, async () => {
   const { rig, deadTopicId } = await rejecting({ copies: true, configs: { ...ALLOWED, "confluent.value.schema.validation": "true" } });
   await rig.host.clock.advance(500);
   expect(await deadLetters(rig, deadTopicId)).toEqual([

@@ -67,7 +67,7 @@ test("a corrupt batch that claims two billion records does not hold up the group
   expect((await fetch()).ranges).toEqual([[count, count]]);
 });
 
-test("a batch that is too large to open is delivered as it is stored, between the records around it", async () => {
+test("a batch that is too large to open is delivered as it is stored, between the records around it", { tags: "slow" }, async () => {
   const oversized = oversizedBatch(timestamp);
   const { fetch, deadLetters, logged } = await groupBehind(plain(), oversized, plain());
   const fetched = [await fetch(), await fetch(), await fetch()];
@@ -83,13 +83,17 @@ test("a batch that is too large to open is delivered as it is stored, between th
   expect(await deadLetters()).toMatchObject([{ offset: 1, value: null }]);
 });
 
-test("a fetch gets no more headers than one record may have, and a dead letter leaves out headers beyond the limit", async () => {
-  const stored = rawBatch(gzipSync(rawRecords({ count: 3, headers: 1_000_000 })), { timestamp, count: 3 });
-  const { fetch, deadLetters } = await groupBehind(stored);
-  expect(await fetch()).toEqual({ ranges: [[0, 0]], sizes: [stored.length] });
-  await fetch([0]);
-  expect(await deadLetters()).toMatchObject([{ offset: 0, value: "v" }]);
-});
+test(
+  "a fetch gets no more headers than one record may have, and a dead letter leaves out headers beyond the limit",
+  { tags: "slow" },
+  async () => {
+    const stored = rawBatch(gzipSync(rawRecords({ count: 3, headers: 1_000_000 })), { timestamp, count: 3 });
+    const { fetch, deadLetters } = await groupBehind(stored);
+    expect(await fetch()).toEqual({ ranges: [[0, 0]], sizes: [stored.length] });
+    await fetch([0]);
+    expect(await deadLetters()).toMatchObject([{ offset: 0, value: "v" }]);
+  },
+);
 
 test("a group keeps only the beginning of a batch of very many records in memory", async () => {
   const count = 150_000;
@@ -124,7 +128,7 @@ test("the byte limit of a fetch counts records as they are after decompression, 
   expect(responses[0]?.partitions.flatMap(({ acquiredRecords }) => acquiredRecords)).toHaveLength(2);
 });
 
-test("a batch of very many records that cannot be opened does not keep out the records after it", async () => {
+test("a batch of very many records that cannot be opened does not keep out the records after it", { tags: "slow" }, async () => {
   const count = 300_000;
   const { rig, fetch, deadLetters } = await groupBehind(
     rawBatch(oversizedBatch(timestamp).subarray(BATCH_HEADER_BYTES), { timestamp, count }),
@@ -142,7 +146,7 @@ test("a batch of very many records that cannot be opened does not keep out the r
   expect((await fetch()).ranges).toEqual([[1000, 1099]]);
 });
 
-test("a group whose unreadable records keep out later ones says so in its description", async () => {
+test("a group whose unreadable records keep out later ones says so in its description", { tags: "slow" }, async () => {
   const unreadable = rawBatch(oversizedBatch(timestamp).subarray(BATCH_HEADER_BYTES), { timestamp, count: 20_000_000 });
   const { rig, fetch, warned } = await groupBehind(unreadable, plain());
   await fetch();

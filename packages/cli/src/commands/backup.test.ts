@@ -94,40 +94,44 @@ async function damagedCopy(name: string, text: string): Promise<{ url: string; r
   return { url: pathToFileURL(copy).href, repair };
 }
 
-test("a deleted topic comes back with its records and settings, but without the retention that would delete them", async () => {
-  const records = [
-    { partition: 0, key: "a", value: "first", headers: [["h", "1"] as const, ["h", null] as const] },
-    { partition: 0, key: "a", value: null },
-    { partition: 2, key: "b", value: "x".repeat(500) },
-  ];
-  const configs = {
-    "cleanup.policy": "compact",
-    "message.timestamp.type": "LogAppendTime",
-    "compression.type": "gzip",
-    "max.message.bytes": "2000",
-  };
-  await createWith("orders", records, { ...configs, "retention.ms": "3600000" }, 3);
-  await node.ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "confluent.value.schema.validation": "true" } }]);
-  const before = await read("orders");
-  await createWith("later", [{ value: "1" }]);
-  await backedUp("later", 1);
-  await node.ottla.admin().deleteTopics(["orders"]);
-  await backedUp("orders", undefined);
+test(
+  "a deleted topic comes back with its records and settings, but without the retention that would delete them",
+  { tags: "slow" },
+  async () => {
+    const records = [
+      { partition: 0, key: "a", value: "first", headers: [["h", "1"] as const, ["h", null] as const] },
+      { partition: 0, key: "a", value: null },
+      { partition: 2, key: "b", value: "x".repeat(500) },
+    ];
+    const configs = {
+      "cleanup.policy": "compact",
+      "message.timestamp.type": "LogAppendTime",
+      "compression.type": "gzip",
+      "max.message.bytes": "2000",
+    };
+    await createWith("orders", records, { ...configs, "retention.ms": "3600000" }, 3);
+    await node.ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "confluent.value.schema.validation": "true" } }]);
+    const before = await read("orders");
+    await createWith("later", [{ value: "1" }]);
+    await backedUp("later", 1);
+    await node.ottla.admin().deleteTopics(["orders"]);
+    await backedUp("orders", undefined);
 
-  const { code, output, errors } = await restore("orders", "orders-back");
-  expect([code, errors]).toEqual([0, ""]);
-  expect(output).toContain("3 records in 3 partitions");
-  expect(output).toContain("Offsets are renumbered from 0");
-  expect(output).toMatch(/retention\.ms=-1 +was 3600000/);
-  expect(output).toMatch(/schema\.validation=\(default\) +was true/);
-  expect(await read("orders-back")).toEqual(before);
-  expect(await ownConfigs("orders-back")).toEqual({ ...configs, "retention.ms": "-1", "retention.bytes": "-1" });
-  expect(await node.ottla.admin().listGroups()).toEqual([]);
-  expect(await restore("orders", "orders-back")).toMatchObject({
-    code: 1,
-    errors: expect.stringMatching(/that topic exists; choose another name with --as$/m),
-  });
-});
+    const { code, output, errors } = await restore("orders", "orders-back");
+    expect([code, errors]).toEqual([0, ""]);
+    expect(output).toContain("3 records in 3 partitions");
+    expect(output).toContain("Offsets are renumbered from 0");
+    expect(output).toMatch(/retention\.ms=-1 +was 3600000/);
+    expect(output).toMatch(/schema\.validation=\(default\) +was true/);
+    expect(await read("orders-back")).toEqual(before);
+    expect(await ownConfigs("orders-back")).toEqual({ ...configs, "retention.ms": "-1", "retention.bytes": "-1" });
+    expect(await node.ottla.admin().listGroups()).toEqual([]);
+    expect(await restore("orders", "orders-back")).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/that topic exists; choose another name with --as$/m),
+    });
+  },
+);
 
 test("deleted records, and those of aborted and open transactions, are left out", async () => {
   await createWith("payments", [{ value: "deleted" }, { value: "plain" }]);
@@ -150,7 +154,7 @@ test("deleted records, and those of aborted and open transactions, are left out"
   ]);
 });
 
-test("for a topic that was created again, the output says how to get the earlier one", async () => {
+test("for a topic that was created again, the output says how to get the earlier one", { tags: "slow" }, async () => {
   await createWith("carts", [{ value: "old" }]);
   await backedUp("carts", 1);
   await node.ottla.admin().deleteTopics(["carts"]);
@@ -184,7 +188,7 @@ describe("a damaged object", () => {
     expect(await run("backup", "verify", "--from", url, "--all")).toMatchObject({ code: 0, output: expect.stringContaining("intact") });
   });
 
-  test("stops a restore, which continues without duplicates once it is repaired", async () => {
+  test("stops a restore, which continues without duplicates once it is repaired", { tags: "slow" }, async () => {
     const { url, repair } = await damagedCopy("resumed", "click-30-");
     const args = ["restore", "--from", url, "--as", "clicks-back", "--topic"];
     expect(await run(...args, "clicks")).toMatchObject({
@@ -206,7 +210,7 @@ describe("a damaged object", () => {
     expect(await beginnings("clicks-left")).toEqual((await beginnings("clicks")).toSpliced(from, to + 1 - from));
   });
 
-  test("is uploaded again by the time that the repair ends", async () => {
+  test("is uploaded again by the time that the repair ends", { tags: "slow" }, async () => {
     // Waits for the uploads of the tests before, which would race with the removal.
     await run("backup", "repair");
     const logs = join(directory, "store", "logs");
@@ -224,7 +228,7 @@ describe("a damaged object", () => {
     expect(given).toMatchObject({ code: 0, output: expect.stringContaining("nothing was given up") });
   });
 
-  test("stops a restore, which does not continue after someone else has written to the topic", async () => {
+  test("stops a restore, which does not continue after someone else has written to the topic", { tags: "slow" }, async () => {
     const { url, repair } = await damagedCopy("written", "click-30-");
     const args = ["restore", "--from", url, "--topic", "clicks", "--as", "clicks-used"];
     await run(...args);

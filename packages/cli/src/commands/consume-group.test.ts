@@ -26,7 +26,7 @@ async function send(topic: string): Promise<void> {
 const everything = (from: number): string[] =>
   [0, 1].flatMap((partition) => Array.from({ length: sent - from }, (_, n) => `${partition}:${from + n}`)).toSorted();
 
-test("readers of one group share the partitions, and when one ends the other prints what comes next", async () => {
+test("readers of one group share the partitions, and when one ends the other prints what comes next", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "shared", partitions: 2 });
   const from = sent;
   const [one, other] = [consume("shared", "--follow", "-g", "team"), consume("shared", "--follow", "-g", "team")];

@@ -39,7 +39,7 @@ test("a topic is copied with all that its records have, to one that does not exi
   expect(stdout.split(/(?<=\n)/).toSorted()).toEqual(printed("copy"));
 });
 
-test("a line that the topic refuses is named, and going on from there loses and doubles nothing", async () => {
+test("a line that the topic refuses is named, and going on from there loses and doubles nothing", { tags: "slow" }, async () => {
   const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at + 1}`);
   lines[1000] = "x".repeat(1_200_000);
   const failed = await produce("long", lines.join("\n"));

@@ -10,7 +10,7 @@ beforeAll(async () => {
 
 afterAll(() => node[Symbol.asyncDispose]());
 
-test("the group that is behind is found among more than a thousand, whatever its name", async () => {
+test("the group that is behind is found among more than a thousand, whatever its name", { tags: "slow" }, async () => {
   const admin = node.ottla.admin();
   await admin.createTopic({ name: "orders", partitions: 1 });
   await node.ottla.producer().send("orders", { value: "1" });

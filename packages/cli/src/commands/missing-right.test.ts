@@ -66,7 +66,7 @@ test("a user who may see all topics gets an empty list without an error", async 
   expect(await as("carl", "topic", "list", "--json")).toEqual({ code: 0, output: "[]\n", errors: "" });
 });
 
-test("the status does not call a cluster unhealthy, or healthy, that the user may not see", async () => {
+test("the status does not call a cluster unhealthy, or healthy, that the user may not see", { tags: "slow" }, async () => {
   for (const user of ["alice", "dora", "carl"]) {
     const { code, output } = await as(user, "cluster", "status");
     expect([code, output]).toEqual([0, expect.stringMatching(/^Nothing is wrong, as far as this user may see\n/)]);

@@ -54,47 +54,51 @@ async function produce(topic: string, input: string, ...args: string[]): ReturnT
   return run("produce", topic, "-f", join(directory, "input"), ...args);
 }
 
-test.each(["AVRO", "PROTOBUF", "JSON"])("%s is written from CSV and lines, printed in every format, copied and masked", async (topic) => {
-  const table = "id,zip,active,level\n1,10115,true,HIGH\n";
-  expect(await produce(topic, table, "--format", "csv", "--encode", "--key-column", "id", "--key-schema", "keys")).toMatchObject({
-    code: 0,
-  });
-  expect(await run("consume", topic, "--decode", "--format", "csv")).toEqual({ code: 0, output: table, errors: "" });
-  expect((await run("consume", topic, "--decode", "--format", "%k %S %v")).output).toMatch(/^1 (shop\.)?Person#\d+ \{"id":1,/);
-  expect((await run("consume", topic)).errors).toContain("--decode");
+test.each(["AVRO", "PROTOBUF", "JSON"])(
+  "%s is written from CSV and lines, printed in every format, copied and masked",
+  { tags: "slow" },
+  async (topic) => {
+    const table = "id,zip,active,level\n1,10115,true,HIGH\n";
+    expect(await produce(topic, table, "--format", "csv", "--encode", "--key-column", "id", "--key-schema", "keys")).toMatchObject({
+      code: 0,
+    });
+    expect(await run("consume", topic, "--decode", "--format", "csv")).toEqual({ code: 0, output: table, errors: "" });
+    expect((await run("consume", topic, "--decode", "--format", "%k %S %v")).output).toMatch(/^1 (shop\.)?Person#\d+ \{"id":1,/);
+    expect((await run("consume", topic)).errors).toContain("--decode");
 
-  const wrong = await produce(
-    topic,
-    `${JSON.stringify(person)}\n{"id":"x","zip":"","active":true,"level":"LOW"}`,
-    "--encode",
-    "--ids-in-headers",
-  );
-  expect(wrong).toMatchObject({ code: 1, errors: expect.stringMatching(/line 2: the value does not fit.*\bid\b.*\n.*--lines 2-/) });
+    const wrong = await produce(
+      topic,
+      `${JSON.stringify(person)}\n{"id":"x","zip":"","active":true,"level":"LOW"}`,
+      "--encode",
+      "--ids-in-headers",
+    );
+    expect(wrong).toMatchObject({ code: 1, errors: expect.stringMatching(/line 2: the value does not fit.*\bid\b.*\n.*--lines 2-/) });
 
-  const { output: decoded } = await run("consume", topic, "--decode", "--json");
-  expect((await produce(`${topic}-copy`, decoded, "--format", "json")).errors).toContain("add --encode");
-  await produce(`${topic}-copy`, decoded, "--format", "json", "--encode");
-  const stored = async (name: string): Promise<string> => (await run("consume", name, "--format", "%k|%v|%h")).output;
-  expect(await stored(`${topic}-copy`)).toBe(await stored(topic));
+    const { output: decoded } = await run("consume", topic, "--decode", "--json");
+    expect((await produce(`${topic}-copy`, decoded, "--format", "json")).errors).toContain("add --encode");
+    await produce(`${topic}-copy`, decoded, "--format", "json", "--encode");
+    const stored = async (name: string): Promise<string> => (await run("consume", name, "--format", "%k|%v|%h")).output;
+    expect(await stored(`${topic}-copy`)).toBe(await stored(topic));
 
-  const { output: captured } = await run("capture", topic, "--schemas", "--mask", "id,zip", "--mask-keys");
-  await produce(`${topic}-masked`, captured, "--format", "json");
-  const { output } = await run("consume", `${topic}-masked`, "--decode", "--json");
-  const [first, second] = output
-    .trim()
-    .split("\n")
-    .map((line): { key: string; value: typeof person } => JSON.parse(line));
-  expect(first?.value).toEqual({ ...person, id: Number(first?.key), zip: expect.not.stringMatching(/^10115$/) });
-  expect(first?.value.id).not.toBe(1);
-  expect(second?.value).toEqual(first?.value);
+    const { output: captured } = await run("capture", topic, "--schemas", "--mask", "id,zip", "--mask-keys");
+    await produce(`${topic}-masked`, captured, "--format", "json");
+    const { output } = await run("consume", `${topic}-masked`, "--decode", "--json");
+    const [first, second] = output
+      .trim()
+      .split("\n")
+      .map((line): { key: string; value: typeof person } => JSON.parse(line));
+    expect(first?.value).toEqual({ ...person, id: Number(first?.key), zip: expect.not.stringMatching(/^10115$/) });
+    expect(first?.value.id).not.toBe(1);
+    expect(second?.value).toEqual(first?.value);
 
-  expect(await run("capture", topic, "--schemas", "--mask", "level")).toMatchObject({
-    code: 1,
-    output: "",
-    errors: expect.stringMatching(/level/i),
-  });
-  expect((await run("capture", topic, "--mask", "zip")).errors).toContain("NOT masked: add --schemas");
-});
+    expect(await run("capture", topic, "--schemas", "--mask", "level")).toMatchObject({
+      code: 1,
+      output: "",
+      errors: expect.stringMatching(/level/i),
+    });
+    expect((await run("capture", topic, "--mask", "zip")).errors).toContain("NOT masked: add --schemas");
+  },
+);
 
 test("another Protobuf message is chosen by name, and masked by the name of its field", async () => {
   const args = ["--value-schema", "PROTOBUF-value@1", "--value-message"];

@@ -45,7 +45,7 @@ async function withFirstFault(program: string): Promise<{ code: number; errors: 
   return { code, errors };
 }
 
-test.skipIf(process.platform === "win32")("faults count only if they meet a client", async () => {
+test.skipIf(process.platform === "win32")("faults count only if they meet a client", { tags: "slow" }, async () => {
   expect(await withFirstFault("ready()")).toEqual({ code: 1, errors: expect.stringMatching(/^0 faults injected/m) });
   const client = `
     const [host, port] = process.env.KAFKA_BOOTSTRAP_SERVERS.split(",").at(-1).split(":");

@@ -31,22 +31,26 @@ function read(ends: EndOffsetTracker | null): AsyncIterator<{ records: readonly 
   ]();
 }
 
-test("reading ends when all records before its end have been deleted", async () => {
+test("reading ends when all records before its end have been deleted", { tags: "slow" }, async () => {
   const { ends } = await findEndOffsets(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" });
   await ottla.admin().deleteRecords([{ topic: "orders", partition: 0, before: "end" }]);
   expect(await read(ends).next()).toMatchObject({ done: true });
 });
 
-test("a leader that is gone is an error when reading has an end; with --follow it is reported and waited for", async () => {
-  const bounded = read((await findEndOffsets(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" })).ends);
-  const following = read(null);
-  await Promise.all([bounded.next(), following.next()]);
-  await node.stop();
-  const next = following.next();
-  await expect(bounded.next()).rejects.toThrow("Cannot list the offsets of");
-  await expect.poll(() => printed).toEqual([expect.stringMatching(/^Some partitions cannot be read now; waiting for them\. /)]);
-  await node.startAgain();
-  await ottla.producer().send("orders", { value: "after" });
-  expect((await next).value).toMatchObject({ records: [{ offset: 1 }] });
-  expect(printed.slice(1)).toEqual(["Reading has resumed\n"]);
-});
+test(
+  "a leader that is gone is an error when reading has an end; with --follow it is reported and waited for",
+  { tags: "slow" },
+  async () => {
+    const bounded = read((await findEndOffsets(ottla, assigned, { kind: "end" }, { signal: never, isolation: "read_committed" })).ends);
+    const following = read(null);
+    await Promise.all([bounded.next(), following.next()]);
+    await node.stop();
+    const next = following.next();
+    await expect(bounded.next()).rejects.toThrow("Cannot list the offsets of");
+    await expect.poll(() => printed).toEqual([expect.stringMatching(/^Some partitions cannot be read now; waiting for them\. /)]);
+    await node.startAgain();
+    await ottla.producer().send("orders", { value: "after" });
+    expect((await next).value).toMatchObject({ records: [{ offset: 1 }] });
+    expect(printed.slice(1)).toEqual(["Reading has resumed\n"]);
+  },
+);

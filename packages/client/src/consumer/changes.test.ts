@@ -76,7 +76,7 @@ describe("a consumer", () => {
     for (const [at, asked] of seen.slice(0, -2).entries()) expect(asked).toBeGreaterThan(at + 1);
   });
 
-  test("reads each record once while streams break and leaders move", async () => {
+  test("reads each record once while streams break and leaders move", { tags: "slow" }, async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.integer(),

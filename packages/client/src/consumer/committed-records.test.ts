@@ -109,24 +109,28 @@ test("a reader begins where an open transaction leaves the group, once that is d
   await expect(cluster.run(refused)).rejects.toThrow("create it with autoCommit: false");
 });
 
-test("that a group waits for a transaction is logged at once and then every minute, however many partitions wait", async () => {
-  await using cluster = await FakeCluster.start();
-  cluster.addTopic("t", 3);
-  for (const partition of [0, 1, 2]) await fill(cluster, "t", ["a"], { partition });
-  const warnings: string[] = [];
-  const logger: Logger = { ...silentLogger, warn: (_, message) => void warnings.push(message) };
-  const producer = cluster.client().producer({ transactionalId: "p", transactionTimeoutMs: 120_000 });
-  const former = cluster.client().consumer({ group: "g", assign: [{ topic: "t", offset: "beginning" }], autoCommit: false });
-  const transaction = producer.transaction(async (tx) => {
-    const records = former[Symbol.asyncIterator]();
-    for (let record = 0; record < 3; record++) await records.next();
-    await tx.commitOffsets(former);
-    const member = cluster.client({ logger }).consumer({ group: "g", topics: ["t"] });
-    void member.run({ eachRecord: () => {} });
-    await new Promise<void>((resolve) => cluster.clock.after(90_000, resolve));
-  });
-  await cluster.run(transaction);
-  const text =
-    'group "g" waits for the end of a transaction that commits its offsets; ottla transaction list --open shows it, and ottla transaction abort ends it';
-  expect(warnings).toEqual([text, text]);
-});
+test(
+  "that a group waits for a transaction is logged at once and then every minute, however many partitions wait",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t", 3);
+    for (const partition of [0, 1, 2]) await fill(cluster, "t", ["a"], { partition });
+    const warnings: string[] = [];
+    const logger: Logger = { ...silentLogger, warn: (_, message) => void warnings.push(message) };
+    const producer = cluster.client().producer({ transactionalId: "p", transactionTimeoutMs: 120_000 });
+    const former = cluster.client().consumer({ group: "g", assign: [{ topic: "t", offset: "beginning" }], autoCommit: false });
+    const transaction = producer.transaction(async (tx) => {
+      const records = former[Symbol.asyncIterator]();
+      for (let record = 0; record < 3; record++) await records.next();
+      await tx.commitOffsets(former);
+      const member = cluster.client({ logger }).consumer({ group: "g", topics: ["t"] });
+      void member.run({ eachRecord: () => {} });
+      await new Promise<void>((resolve) => cluster.clock.after(90_000, resolve));
+    });
+    await cluster.run(transaction);
+    const text =
+      'group "g" waits for the end of a transaction that commits its offsets; ottla transaction list --open shows it, and ottla transaction abort ends it';
+    expect(warnings).toEqual([text, text]);
+  },
+);

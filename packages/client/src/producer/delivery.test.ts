@@ -81,7 +81,7 @@ function expectOrder(numbers: readonly number[]): void {
 }
 
 describe("whatever happens to streams, answers and leaders", () => {
-  test("an idempotent producer gets each record into the log once and in order", async () => {
+  test("an idempotent producer gets each record into the log once and in order", { tags: "slow" }, async () => {
     const faults = fc.oneof(
       { weight: 4, arbitrary: noFault },
       { weight: 3, arbitrary: breaks },
@@ -105,7 +105,7 @@ describe("whatever happens to streams, answers and leaders", () => {
     );
   });
 
-  test("records that are refused or time out leave no gap, and each outcome agrees with the log", async () => {
+  test("records that are refused or time out leave no gap, and each outcome agrees with the log", { tags: "slow" }, async () => {
     const faults = fc.oneof(
       { weight: 3, arbitrary: noFault },
       { weight: 3, arbitrary: breaks },

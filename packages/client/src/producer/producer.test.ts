@@ -199,7 +199,7 @@ describe("a producer", () => {
     expect(huge).toMatchObject({ error: "MESSAGE_TOO_LARGE", outcome: "not-appended" });
   });
 
-  test("splits a batch of hundreds of thousands of records", async () => {
+  test("splits a batch of hundreds of thousands of records", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const producer = cluster.client().producer({ batchBytes: 4_000_000 });

@@ -230,7 +230,7 @@ describe("the status", () => {
 describe("collection", () => {
   const config = { remoteBackupIntervalMs: 1000, remoteBackupRetentionMs: 14_000 };
 
-  test("keeps the points of the retention time, and counts the stored bytes", async () => {
+  test("keeps the points of the retention time, and counts the stored bytes", { tags: "slow" }, async () => {
     const cluster = await BackedUpCluster.start(config);
     for (let offset = 0; offset < 30; offset++) {
       await cluster.commitOffset(offset);

@@ -249,17 +249,21 @@ test("a broker that runs or has replicas cannot be removed; a stopped one withou
   expect(events(decisions, "removed")).toEqual(["Broker 3 was removed from the cluster"]);
 });
 
-test("the loss of a broker with thousands of partitions gives one event for each new leader, not one for each partition", () => {
-  const decisions = cluster(3, { partitions: 6000, replicationFactor: 3 });
-  const before = decisions.state.events.lastNumber;
-  const entry = fenceNode(decisions, 1);
-  expect(entry.records.filter(({ record }) => record.case === "partition").length).toBe(6000);
-  expect(decisions.state.partitions.leaderless.size).toBe(0);
-  expect([...decisions.state.events.after(before)].map(({ kind }) => kind)).toEqual(["fenced", "elected"]);
-  expect(events(decisions, "elected")).toEqual([
-    expect.stringMatching(/^Broker 2 now also leads 2000 partitions \((?:t-\d+, ){5}…\): broker 1 is fenced$/),
-  ]);
-});
+test(
+  "the loss of a broker with thousands of partitions gives one event for each new leader, not one for each partition",
+  { tags: "slow" },
+  () => {
+    const decisions = cluster(3, { partitions: 6000, replicationFactor: 3 });
+    const before = decisions.state.events.lastNumber;
+    const entry = fenceNode(decisions, 1);
+    expect(entry.records.filter(({ record }) => record.case === "partition").length).toBe(6000);
+    expect(decisions.state.partitions.leaderless.size).toBe(0);
+    expect([...decisions.state.events.after(before)].map(({ kind }) => kind)).toEqual(["fenced", "elected"]);
+    expect(events(decisions, "elected")).toEqual([
+      expect.stringMatching(/^Broker 2 now also leads 2000 partitions \((?:t-\d+, ){5}…\): broker 1 is fenced$/),
+    ]);
+  },
+);
 
 function present(decisions: Decisions, nodeId: number): pb.BrokerRecord {
   const broker = decisions.state.brokers.get(nodeId);

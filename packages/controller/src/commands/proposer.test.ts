@@ -187,7 +187,7 @@ test("when leadership is lost, uncommitted entries are undone and their commands
   expect(b.failures).toEqual([]);
 });
 
-test("bytes in flight are limited: further commands wait for a commit, and expire at their deadline", async () => {
+test("bytes in flight are limited: further commands wait for a commit, and expire at their deadline", { tags: "slow" }, async () => {
   const b = bench();
   const value = "x".repeat(1 << 20);
   const large = (name: string): Task =>

@@ -227,7 +227,7 @@ test("kept replies are limited: they are dropped once the broker has confirmed t
   expect(send(2600, 2500)).toBe("NONE");
 });
 
-test("a command that exceeds the size of an entry is refused as a whole", () => {
+test("a command that exceeds the size of an entry is refused as a whole", { tags: "slow" }, () => {
   const decisions = cluster();
   const topicId = decisions.topicId("t");
   const group = "g".repeat(249);

@@ -373,7 +373,7 @@ test("the history ends with the latest hundred events, and a group that was neve
   expect(rig.ask("groupHistory", { group: "nobody" })).toBe("GROUP_ID_NOT_FOUND");
 });
 
-test("with very many events in the cluster a group keeps only its latest ten", () => {
+test("with very many events in the cluster a group keeps only its latest ten", { tags: "slow" }, () => {
   const { rig, leader } = alone();
   const group = rig.decisions.state.groups.get("g");
   const event = group && [...group.history.after(0)][0];

@@ -320,12 +320,16 @@ function sameSet(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((each) => b.includes(each));
 }
 
-test("whatever comes, whoever is in sync or eligible has every acknowledged record, and no epoch has two leaders (P1, P3, P6, P8-P11, P18, P21)", () => {
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
-      const model = new Model();
-      for (const each of steps) model.run(each);
-    }),
-    { numRuns: 300 / Number(process.env["SWEEP_STRIDE"]) },
-  );
-});
+test(
+  "whatever comes, whoever is in sync or eligible has every acknowledged record, and no epoch has two leaders (P1, P3, P6, P8-P11, P18, P21)",
+  { tags: "slow" },
+  () => {
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
+        const model = new Model();
+        for (const each of steps) model.run(each);
+      }),
+      { numRuns: 300 / Number(process.env["SWEEP_STRIDE"]) },
+    );
+  },
+);

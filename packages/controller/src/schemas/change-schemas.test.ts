@@ -140,7 +140,7 @@ test("a resent command gets its first reply, even if the version has been delete
   expect(catalog.versions("a")).toHaveLength(1);
 });
 
-test("a subject has a limit on its versions, and can still be deleted with one command", () => {
+test("a subject has a limit on its versions, and can still be deleted with one command", { tags: "slow" }, () => {
   const { decisions, register, purge } = registry();
   const subject = "s".repeat(catalogLimits.nameBytes);
   register(subject, "one");
@@ -152,7 +152,7 @@ test("a subject has a limit on its versions, and can still be deleted with one c
   expect(purge(subject).map(({ length }) => length)).toEqual([catalogLimits.versionsPerSubject, catalogLimits.versionsPerSubject]);
 });
 
-test("when too many deleted schemas are remembered, the lowest ids are closed to imports", () => {
+test("when too many deleted schemas are remembered, the lowest ids are closed to imports", { tags: "slow" }, () => {
   const { decisions, register, purge, catalog } = registry();
   const lastId = catalogLimits.deletedSchemas;
   decisions.entry((entry) => {

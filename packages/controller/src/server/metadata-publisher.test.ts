@@ -45,7 +45,7 @@ function setUp(): {
 const text = (image: ClusterImage): string[] =>
   [...image.records()].map((record) => Buffer.from(pb.MetadataRecord.encode(record)).toString("hex")).sort();
 
-test("an image that followed every delta equals one that began with a whole image later", async () => {
+test("an image that followed every delta equals one that began with a whole image later", { tags: "slow" }, async () => {
   const { host, ...s } = { host: memoryHost(), ...setUp() };
   const early = await s.follow(0);
   await host.clock.advance(1);

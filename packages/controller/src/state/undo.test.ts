@@ -139,7 +139,7 @@ function replayed(entries: readonly PendingEntry[]): State {
   return state;
 }
 
-test("losing leadership with entries in flight returns to the state of what was committed", () => {
+test("losing leadership with entries in flight returns to the state of what was committed", { tags: "slow" }, () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(30), (steps, committed) => {
       const decisions = liveCluster();

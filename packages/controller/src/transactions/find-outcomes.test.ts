@@ -247,7 +247,7 @@ test.each([true, false])("the outcome of a transaction is unknown once two more 
   }
 });
 
-test("whatever a producer does, a transaction is never reported with the opposite outcome", () => {
+test("whatever a producer does, a transaction is never reported with the opposite outcome", { tags: "slow" }, () => {
   const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
   const history = fc.array(step, { maxLength: 10, size: "max" });
   const property = fc.property(fc.constantFrom(0, 32_764), fc.constantFrom(14, 15), fc.boolean(), history, (epoch, level, isV2, steps) => {

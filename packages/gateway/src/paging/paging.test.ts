@@ -77,22 +77,26 @@ const anyLogs = (minStep: number): fc.Arbitrary<Log[]> => {
 };
 const runs = { numRuns: 40 };
 
-test("from any page, the older and the newer pages together have every record once, in the order of its partition", async () => {
-  const sizes = fc.tuple(fc.integer({ min: 5, max: 60 }), fc.constantFrom(400, Infinity));
-  const direction = fc.constantFrom<Direction>("newer", "older");
-  await fc.assert(
-    fc.asyncProperty(anyLogs(-3), sizes, direction, fc.nat(), async (logs, [records, bytes], first, turn) => {
-      const { cursors } = await walk(logs, first, first === "newer" ? BEGINNING : END, records, bytes);
-      for (const cursor of [cursors[0] ?? "", cursors[turn % cursors.length] ?? ""]) {
-        const [older, newer] = [await walk(logs, "older", cursor, records, bytes), await walk(logs, "newer", cursor, records, bytes)];
-        expect(byPartition([...older.found.toReversed(), ...newer.found])).toEqual(matchesOf(logs));
-      }
-    }),
-    runs,
-  );
-});
+test(
+  "from any page, the older and the newer pages together have every record once, in the order of its partition",
+  { tags: "slow" },
+  async () => {
+    const sizes = fc.tuple(fc.integer({ min: 5, max: 60 }), fc.constantFrom(400, Infinity));
+    const direction = fc.constantFrom<Direction>("newer", "older");
+    await fc.assert(
+      fc.asyncProperty(anyLogs(-3), sizes, direction, fc.nat(), async (logs, [records, bytes], first, turn) => {
+        const { cursors } = await walk(logs, first, first === "newer" ? BEGINNING : END, records, bytes);
+        for (const cursor of [cursors[0] ?? "", cursors[turn % cursors.length] ?? ""]) {
+          const [older, newer] = [await walk(logs, "older", cursor, records, bytes), await walk(logs, "newer", cursor, records, bytes)];
+          expect(byPartition([...older.found.toReversed(), ...newer.found])).toEqual(matchesOf(logs));
+        }
+      }),
+      runs,
+    );
+  },
+);
 
-test("if timestamps never fall within a partition, both directions sort by timestamp, partition and offset", async () => {
+test("if timestamps never fall within a partition, both directions sort by timestamp, partition and offset", { tags: "slow" }, async () => {
   await fc.assert(
     fc.asyncProperty(anyLogs(0), fc.integer({ min: 5, max: 60 }), async (logs, records) => {
       const sorted = matchesOf(logs).toSorted((one, other) => one.timestamp - other.timestamp);

@@ -156,7 +156,7 @@ test("removed ranges are split where a leader epoch begins", async () => {
   await keyed.check();
 });
 
-test("a compaction leaves appends the space that they need, and begins with segments that take less", async () => {
+test("a compaction leaves appends the space that they need, and begins with segments that take less", { tags: "slow" }, async () => {
   const MiB = 1 << 20;
   const keyed = new KeyedLog(1, { segmentBytes: 16 * MiB }, { capacityBytes: 150 * MiB, minFreeBytes: 8 * MiB });
   const { rig, log } = await keyed.open().then(() => keyed);

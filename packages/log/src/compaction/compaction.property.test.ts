@@ -59,14 +59,18 @@ async function take(keyed: KeyedLog, step: Step, n: number): Promise<void> {
   }
 }
 
-test("after any sequence of appends, compactions, truncations and crashes no latest value is lost and no deleted one is back", async () => {
-  await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), fc.integer({ min: 1, max: 1_000_000 }), async (steps, seed) => {
-      const keyed = new KeyedLog(seed, { segmentBytes: 400 });
-      await keyed.open();
-      for (const [n, one] of steps.entries()) await take(keyed, one, n);
-      await keyed.check();
-    }),
-    { numRuns: 2_000 / Number(process.env["SWEEP_STRIDE"]) },
-  );
-});
+test(
+  "after any sequence of appends, compactions, truncations and crashes no latest value is lost and no deleted one is back",
+  { tags: "slow" },
+  async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), fc.integer({ min: 1, max: 1_000_000 }), async (steps, seed) => {
+        const keyed = new KeyedLog(seed, { segmentBytes: 400 });
+        await keyed.open();
+        for (const [n, one] of steps.entries()) await take(keyed, one, n);
+        await keyed.check();
+      }),
+      { numRuns: 2_000 / Number(process.env["SWEEP_STRIDE"]) },
+    );
+  },
+);

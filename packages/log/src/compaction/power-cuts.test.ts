@@ -62,6 +62,7 @@ async function cutAt(
 
 test.each(powerFailures)(
   "on %s, a power failure at any operation leaves the old segments or the new one, whole (unsynced changes kept: %s)",
+  { tags: "slow" },
   async (system, keep) => {
     const operations = await operationsOf(system);
     for (let n = 1; n <= operations; n += stride)

@@ -101,6 +101,7 @@ async function sweep(
 
 test.each(powerFailures.map((failure, at) => [...failure, baseSeed + at + 1] as const))(
   "on %s, a power failure at any operation loses nothing acknowledged and brings nothing back (unsynced changes kept: %s)",
+  { tags: "slow" },
   (system, keep, seed) => sweep(seed, system, keep, () => "crash"),
 );
 

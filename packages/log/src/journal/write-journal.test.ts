@@ -297,24 +297,28 @@ test("the journal keeps the records of a failed log until that is removed", asyn
   expect(directory.journalBytes).toBe(0);
 });
 
-test("a full disk recovers; if the space that the power failure freed is taken too, nothing is lost until there is more", async () => {
-  for (const isFilledAgain of [false, true]) {
-    const rig = new Rig(1, { capacityBytes: 64 << 20 });
-    const { logs } = await start(rig, 12, 32 << 20);
-    await rig.host.clock.advance(10_000);
-    await (await rig.disk.open("/data/log/reserve.space", "write")).sync();
-    await rig.disk.syncDirectory("/data/log");
-    for (let round = 0; round < 15; round++) await write(rig, logs, "record", 50_000);
-    rig.disk.fill();
-    rig.restart("none");
-    if (isFilledAgain) {
+test(
+  "a full disk recovers; if the space that the power failure freed is taken too, nothing is lost until there is more",
+  { tags: "slow" },
+  async () => {
+    for (const isFilledAgain of [false, true]) {
+      const rig = new Rig(1, { capacityBytes: 64 << 20 });
+      const { logs } = await start(rig, 12, 32 << 20);
+      await rig.host.clock.advance(10_000);
+      await (await rig.disk.open("/data/log/reserve.space", "write")).sync();
+      await rig.disk.syncDirectory("/data/log");
+      for (let round = 0; round < 15; round++) await write(rig, logs, "record", 50_000);
       rig.disk.fill();
-      await expect(rig.open()).rejects.toThrow("the disk is full. Free 10 MiB and start again");
-      rig.disk.unfill();
+      rig.restart("none");
+      if (isFilledAgain) {
+        rig.disk.fill();
+        await expect(rig.open()).rejects.toThrow("the disk is full. Free 10 MiB and start again");
+        rig.disk.unfill();
+      }
+      for (const log of (await start(rig, 12)).logs) expect(log.endOffset).toBe(15);
     }
-    for (const log of (await start(rig, 12)).logs) expect(log.endOffset).toBe(15);
-  }
-});
+  },
+);
 
 test("a damaged header flags the logs too, even if the power failure has lost the mark", async () => {
   const rig = new Rig();

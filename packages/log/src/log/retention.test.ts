@@ -20,6 +20,7 @@ test("retention deletes old segments, oldest first, up to the given offset, and 
 
 test.each(["keeps running", "is shut down cleanly", "crashes"])(
   "records without timestamps age from the last write when the node %s",
+  { tags: "slow" },
   async (event) => {
     const rig = new Rig();
     const settings = { retentionMs: 2 * day, segmentMs: 100 * day };

@@ -17,7 +17,7 @@ async function closed(rig: Rig): Promise<[number, string][]> {
   return content;
 }
 
-test.each([index, timeIndex])("with any bit flipped in %s, reads are correct and the index is rebuilt", async (path) => {
+test.each([index, timeIndex])("with any bit flipped in %s, reads are correct and the index is rebuilt", { tags: "slow" }, async (path) => {
   const first = new Rig();
   const content = await closed(first);
   const size = (await first.bytesOf(path)).length;

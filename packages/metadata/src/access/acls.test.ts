@@ -110,7 +110,7 @@ function decideByLoop(rules: readonly pb.Acl[], { superUsers, allowWithoutAcl }:
   return matching.length > 0 && !matching.some(({ deny }) => deny);
 }
 
-test("rules are found as by a loop over all of them, also after changes", () => {
+test("rules are found as by a loop over all of them, also after changes", { tags: "slow" }, () => {
   const names = fc.constantFrom("*", "a", "ab", "abc", "b", "ba");
   const principals = fc.constantFrom("User:alice", "User:bob", "User:root");
   const operations = fc.constantFrom(read, write, create, remove, alter, describe, describeConfigs, alterConfigs);

@@ -142,7 +142,7 @@ test("an unexpected error fails only the request that caused it", async () => {
   await listener.close();
 });
 
-test("idle connections are kept longer than a proxy keeps them, but never lock out a probe", async () => {
+test("idle connections are kept longer than a proxy keeps them, but never lock out a probe", { tags: "slow" }, async () => {
   const listener = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, undefined);
   const sockets = [];
   for (let count = 0; count < 450; count++) {

@@ -55,7 +55,7 @@ test("invalid UTF-8 in the key of a header is read as U+FFFD", () => {
   expect(decodeBatchSync(batch)).toMatchObject([{ headers: [{ key: "caf\ufffd" }] }]);
 });
 
-test("text is written as its bytes would be, wherever it is not ASCII", () => {
+test("text is written as its bytes would be, wherever it is not ASCII", { tags: "slow" }, () => {
   const texts = fc.array(fc.oneof(fc.string({ maxLength: 90 }), fc.string({ unit: "binary", maxLength: 90 })), {
     minLength: 2,
     maxLength: 8,
@@ -194,7 +194,7 @@ test("invalid records are refused at encoding", () => {
   ).toThrow("Cannot encode record 1");
 });
 
-test("damaged batches and random bytes cause only ProtocolErrors", async () => {
+test("damaged batches and random bytes cause only ProtocolErrors", { tags: "slow" }, async () => {
   const codec = fc.constantFrom("none" as const, "gzip" as const, "snappy" as const);
   await fc.assert(
     fc.asyncProperty(

@@ -151,7 +151,7 @@ describe("a value that is read and written again keeps its branch", () => {
     expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
   });
 
-  test("among thousands of branches", () => {
+  test("among thousands of branches", { tags: "slow" }, () => {
     collectWarnings();
     const items = Array.from({ length: 2000 }, (_, at) => ({ type: "enum", name: `E${at}`, symbols: [`S${at}`, "ANY"] }));
     const codec = avro({ type: "array", items });
@@ -324,7 +324,7 @@ describe("hostile input", () => {
     expect(() => avro(record({ self: "R" })).decode(hex(""))).toThrow("nested more than 200 deep");
   });
 
-  test("a long chain of types does not overflow the stack", () => {
+  test("a long chain of types does not overflow the stack", { tags: "slow" }, () => {
     const chain = Array.from({ length: 3000 }, (_, at) => record({ next: at === 0 ? "null" : `T${at - 1}` }, `T${at}`));
     const schema = parseSchema({ type: "AVRO", text: JSON.stringify(chain), references: [] });
     expect(schema.incompatibilities(schema, "STRICT")).toEqual([]);

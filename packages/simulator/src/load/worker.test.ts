@@ -4,7 +4,7 @@ import { TestCluster } from "../cluster/cluster.test.kit.ts";
 import { damageAllCopies } from "../faults/damage-all-copies.ts";
 import { Worker } from "./worker.ts";
 
-test("a worker passes over records that are damaged in every copy", async () => {
+test("a worker passes over records that are damaged in every copy", { tags: "slow" }, async () => {
   await using at = await TestCluster.start(1);
   const { cluster, ottla, trace } = at;
   const { clock } = at.driver;

@@ -37,7 +37,7 @@ test("a value that moves from one group to another is counted once, and a group 
   expect(await tasks.all(perCountry)).toEqual([["FR", 1]]);
 });
 
-test("groups have the results of a plain loop over the whole table, for random changes and tasks that move", async () => {
+test("groups have the results of a plain loop over the whole table, for random changes and tasks that move", { tags: "slow" }, async () => {
   const change = fc.record({
     key: fc.constantFrom("a", "b", "c", "d", "e", null),
     value: fc.option(fc.record({ country: fc.constantFrom("DE", "FR", "IT", null), orders: fc.nat(9) })),

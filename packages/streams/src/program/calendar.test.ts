@@ -34,7 +34,7 @@ describe("a calendar", () => {
     expect(around(unit, timeZone, at)).toEqual(expected);
   });
 
-  test("has the days that clocks show, in any time zone", () => {
+  test("has the days that clocks show, in any time zone", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.constantFrom(...Intl.supportedValuesOf("timeZone")), fc.nat(2_200_000_000_000), (timeZone, ms) => {
         const calendar = new Calendar("day", timeZone);

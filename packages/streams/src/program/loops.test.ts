@@ -73,7 +73,7 @@ describe("a program that writes what it reads", () => {
     expect(program.received("done")).toMatchObject([{ value: { tries: 3 } }]);
   });
 
-  test("fails in `testProgram` if a loop with a filter never ends", async () => {
+  test("fails in `testProgram` if a loop with a filter never ends", { tags: "slow" }, async () => {
     const program = testProgram(
       jobs
         .filter(() => true)

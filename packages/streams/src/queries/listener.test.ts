@@ -39,7 +39,7 @@ test.each([
   expect(await send(request)).toEqual({ status, error: expect.stringMatching(error) });
 });
 
-test("another process may pause while it reads an answer, but the connection of a page is closed", async () => {
+test("another process may pause while it reads an answer, but the connection of a page is closed", { tags: "slow" }, async () => {
   await using server = {
     listener: await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost"),
     [Symbol.asyncDispose]: () => server.listener.close(),

@@ -69,28 +69,32 @@ for (let seed = 1; seed <= 20; seed++)
       expect([key, get(key)].map((bytes) => bytes && brief(bytes))).toEqual([brief(key), expected.get(String(key))]);
   });
 
-test("a large copy continues after the process was killed, and an earlier version restores it from the beginning", async () => {
-  let host = memoryHost();
-  const value = Buffer.alloc(1 << 20, "value");
-  const copyOf = async (): Promise<{ copy: StoreRestorer; state: LevelState }> => {
-    const state = await LevelState.open(host, "/state", "one");
-    const copy = new StoreRestorer({ clock: host.clock, state, part, ...cluster });
-    await copy.begin(endingAt(20_000));
-    return { copy, state };
-  };
-  const { copy } = await copyOf();
-  for (let at = 1; at <= 70; at++) await copy.applyRecords(recordsUntil([{ key: Buffer.from([at]), value }], at * 100));
-  host.kill();
-  host = host.restart();
-  const store = await host.stores.openCache("/state/1");
-  expect(JSON.parse(Buffer.from((await store.get(Buffer.from("@position/counts/0"))) ?? []).toString())).toMatchObject({ changelog: "" });
-  await store.close();
-  const { copy: next, state } = await copyOf();
-  expect(next.offset).toBe(6_400);
-  await next.applyRecords(recordsUntil([{ key: Buffer.from([65]), value: null }], 20_000));
-  const { get } = state.committedEntries(part);
-  expect([1, 64].map((at) => Buffer.compare(get(Buffer.from([at])) ?? Buffer.alloc(0), value))).toEqual([0, 0]);
-});
+test(
+  "a large copy continues after the process was killed, and an earlier version restores it from the beginning",
+  { tags: "slow" },
+  async () => {
+    let host = memoryHost();
+    const value = Buffer.alloc(1 << 20, "value");
+    const copyOf = async (): Promise<{ copy: StoreRestorer; state: LevelState }> => {
+      const state = await LevelState.open(host, "/state", "one");
+      const copy = new StoreRestorer({ clock: host.clock, state, part, ...cluster });
+      await copy.begin(endingAt(20_000));
+      return { copy, state };
+    };
+    const { copy } = await copyOf();
+    for (let at = 1; at <= 70; at++) await copy.applyRecords(recordsUntil([{ key: Buffer.from([at]), value }], at * 100));
+    host.kill();
+    host = host.restart();
+    const store = await host.stores.openCache("/state/1");
+    expect(JSON.parse(Buffer.from((await store.get(Buffer.from("@position/counts/0"))) ?? []).toString())).toMatchObject({ changelog: "" });
+    await store.close();
+    const { copy: next, state } = await copyOf();
+    expect(next.offset).toBe(6_400);
+    await next.applyRecords(recordsUntil([{ key: Buffer.from([65]), value: null }], 20_000));
+    const { get } = state.committedEntries(part);
+    expect([1, 64].map((at) => Buffer.compare(get(Buffer.from([at])) ?? Buffer.alloc(0), value))).toEqual([0, 0]);
+  },
+);
 
 /** A change of one of thirty keys: the values are small, large or gone, and lie in memory as those of a batch do. */
 function change(random: SeededRandom): Write {

@@ -21,7 +21,7 @@ function readAgain(count: number, valueBytes: number): number {
   return reads;
 }
 
-test("the cache has many small values, or a few large ones", () => {
+test("the cache has many small values, or a few large ones", { tags: "slow" }, () => {
   expect(readAgain(5_000, 100)).toBe(0);
   expect(readAgain(500, 100_000)).toBeGreaterThan(400);
 });

@@ -172,7 +172,7 @@ stage 2
     ).toThrow(/"count-clicks": its keys are windowed; .*groupBy/);
   });
 
-  test("answers all subscribers after crashes that have lost a part of the state", async () => {
+  test("answers all subscribers after crashes that have lost a part of the state", { tags: "slow" }, async () => {
     const change = fc.record({ order: fc.constantFrom("1", "2", "3"), customer: fc.constantFrom("a", "b", null) });
     await fc.assert(
       fc.asyncProperty(fc.array(change, { maxLength: 30 }), fc.infiniteStream(fc.nat()), async (changes, draws) => {
@@ -191,7 +191,7 @@ stage 2
     );
   });
 
-  test("has what a plain loop over both whole tables finds, for any changes in tasks that move", async () => {
+  test("has what a plain loop over both whole tables finds, for any changes in tasks that move", { tags: "slow" }, async () => {
     const ids = fc.constantFrom("a", "b", "c", "d", null);
     const change = fc.oneof(
       fc.record({

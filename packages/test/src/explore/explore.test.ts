@@ -33,7 +33,7 @@ function eachOrderHasAnInvoice({ check }: Scene): void {
   });
 }
 
-test("a service that waits for its invoices loses none, whatever dies", async () => {
+test("a service that waits for its invoices loses none, whatever dies", { tags: "slow" }, async () => {
   const wanted = Math.ceil(50 / Number(process.env["SWEEP_STRIDE"]));
   const { seeds } = await explore({ topics, seeds: wanted, seconds: 600 }, (scene) => {
     scene.spawn("shop", shop, { dies: false });
@@ -43,7 +43,7 @@ test("a service that waits for its invoices loses none, whatever dies", async ()
   expect(seeds).toBe(wanted);
 });
 
-test("a service that commits before the work is done is found out, and the seed repeats it", async () => {
+test("a service that commits before the work is done is found out, and the seed repeats it", { tags: "slow" }, async () => {
   const scenario = (scene: Scene): void => {
     scene.spawn("shop", shop, { dies: false });
     scene.spawn("billing", (ottla) => bill(ottla, false));

@@ -33,7 +33,7 @@ test("a member of @ottla/client is thrown out, joins again and goes on", async (
   await running;
 });
 
-test("a worker of @ottla/client does its jobs while each of the failed answers for share groups meets it", async () => {
+test("a worker of @ottla/client does its jobs while each of the failed answers for share groups meets it", { tags: "slow" }, async () => {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
   for (const answer of shareGroupFaults) cluster.faults.add({ ...answer, times: 1, topic: null, clientId: null });
   const consumer = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });

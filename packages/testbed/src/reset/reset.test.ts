@@ -5,31 +5,35 @@ import { Calls } from "../calls.ts";
 
 const TIMEOUT_MS = 60_000;
 
-test("a reset after a kill keeps the share group of a running worker, whose jobs run once, and deletes it after the worker", async () => {
-  await using cluster = await BrokerCluster.start(1, {});
-  const calls = new Calls(cluster, () => {});
-  const groups = async (): Promise<string[]> => (await cluster.ottla.admin().listGroups()).map(({ group }) => group);
-  await calls.createTopics([{ name: "jobs" }]);
-  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
-  const worker = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });
-  const done: string[] = [];
-  const running = worker.run({ eachRecord: ({ value }) => void done.push(String(value)) });
-  for (const value of ["first", "second"]) {
-    await calls.send("jobs", [{ value }], TIMEOUT_MS);
-    await calls.caughtUp("workers", TIMEOUT_MS);
-    await calls.broker(1, "kill", undefined);
+test(
+  "a reset after a kill keeps the share group of a running worker, whose jobs run once, and deletes it after the worker",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await BrokerCluster.start(1, {});
+    const calls = new Calls(cluster, () => {});
+    const groups = async (): Promise<string[]> => (await cluster.ottla.admin().listGroups()).map(({ group }) => group);
+    await calls.createTopics([{ name: "jobs" }]);
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
+    const worker = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });
+    const done: string[] = [];
+    const running = worker.run({ eachRecord: ({ value }) => void done.push(String(value)) });
+    for (const value of ["first", "second"]) {
+      await calls.send("jobs", [{ value }], TIMEOUT_MS);
+      await calls.caughtUp("workers", TIMEOUT_MS);
+      await calls.broker(1, "kill", undefined);
+      await calls.reset();
+      expect(await groups()).toEqual(["workers"]);
+    }
+    expect(done).toEqual(["first", "second"]);
+
+    await worker.close();
+    await running;
     await calls.reset();
-    expect(await groups()).toEqual(["workers"]);
-  }
-  expect(done).toEqual(["first", "second"]);
+    expect(await groups()).toEqual([]);
+  },
+);
 
-  await worker.close();
-  await running;
-  await calls.reset();
-  expect(await groups()).toEqual([]);
-});
-
-test("a reset deletes the share group of a worker that could not leave it, with its settings", async () => {
+test("a reset deletes the share group of a worker that could not leave it, with its settings", { tags: "slow" }, async () => {
   await using cluster = await BrokerCluster.start(1, {});
   const calls = new Calls(cluster, () => {});
   await calls.createTopics([{ name: "jobs" }]);

@@ -126,7 +126,7 @@ describe("produce over gRPC", () => {
     expect([...rig.broker.inspect().replicas][0]?.log.endOffset).toBe(10);
   });
 
-  test("a client that does not take large answers starts no more calls until it does", async () => {
+  test("a client that does not take large answers starts no more calls until it does", { tags: "slow" }, async () => {
     const rig = await startBroker({ config: { queuedMaxRequestBytes: 1 << 20 } });
     const client = rig.client();
     // The answer repeats each name in an error.

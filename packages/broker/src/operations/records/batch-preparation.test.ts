@@ -92,15 +92,19 @@ test.each(["none", "gzip"] as const)("a record may have as many headers as the l
   expect(await sendAll(await kafkaRig(), ...all)).toEqual([0, "INVALID_RECORD", "INVALID_RECORD"]);
 });
 
-test("a batch that expands to the limit is checked; a larger one is stored and counted, except in a compacted topic", async () => {
-  const rig = await kafkaRig();
-  const atLimit = rawBatch(gzipSync(Buffer.alloc(MAX_DECOMPRESSED_BYTES)), { timestamp });
-  expect(await sendAll(rig, atLimit, oversizedBatch(timestamp))).toEqual(["INVALID_RECORD", 0]);
-  expect(uncheckedCount(rig)).toBe(1);
-  expect(await sendAll(await kafkaRig({ configs: { "cleanup.policy": "compact" } }), oversizedBatch(timestamp))).toEqual([
-    "INVALID_RECORD",
-  ]);
-});
+test(
+  "a batch that expands to the limit is checked; a larger one is stored and counted, except in a compacted topic",
+  { tags: "slow" },
+  async () => {
+    const rig = await kafkaRig();
+    const atLimit = rawBatch(gzipSync(Buffer.alloc(MAX_DECOMPRESSED_BYTES)), { timestamp });
+    expect(await sendAll(rig, atLimit, oversizedBatch(timestamp))).toEqual(["INVALID_RECORD", 0]);
+    expect(uncheckedCount(rig)).toBe(1);
+    expect(await sendAll(await kafkaRig({ configs: { "cleanup.policy": "compact" } }), oversizedBatch(timestamp))).toEqual([
+      "INVALID_RECORD",
+    ]);
+  },
+);
 
 test("a batch whose codec is missing is stored and counted", async () => {
   const missing = (): never => {
@@ -171,7 +175,7 @@ test("batches are not appended if the leadership has ended during their check, e
   expect(await sendAll(rig, gzipped(1))).toEqual([0]);
 });
 
-test("the records of a rejected batch are freed while other batches of its request are still being checked", async () => {
+test("the records of a rejected batch are freed while other batches of its request are still being checked", { tags: "slow" }, async () => {
   const expanded: WeakRef<Uint8Array>[] = [];
   let resume = (): void => {};
   const codecs: Codecs = {

@@ -168,7 +168,7 @@ function put({ partition, host }: Rig, key: string, value: string | null): void 
 test.each([
   ["tombstones", async (rig: Rig, number: number) => put(rig, `gone-${number}`, null)],
   ["end markers", (rig: Rig, number: number) => transact(rig, number, "k", true, 1)],
-])("a steady flow of %s does not make a compacted log grow, even across restarts", async (_, write) => {
+])("a steady flow of %s does not make a compacted log grow, even across restarts", { tags: "slow" }, async (_, write) => {
   let rig = await openRig(undefined, { overrides: compacted });
   for (let key = 0; key < 10; key++) put(rig, `live-${key}`, ".".repeat(LIVE_BYTES / 10));
   let largestBytes = 0;

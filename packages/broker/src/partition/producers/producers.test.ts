@@ -262,59 +262,66 @@ describe("idempotence", () => {
   });
 });
 
-test("random streams of batches, resends and gaps are judged as by a simple model, also across restarts (P17)", async () => {
-  const step = fc.oneof(
-    { weight: 6, arbitrary: fc.record({ kind: fc.constant("next" as const), producer: fc.nat(2), count: fc.integer({ min: 1, max: 3 }) }) },
-    { weight: 3, arbitrary: fc.record({ kind: fc.constant("resend" as const), producer: fc.nat(2), back: fc.nat(7) }) },
-    { weight: 2, arbitrary: fc.record({ kind: fc.constant("gap" as const), producer: fc.nat(2), by: fc.integer({ min: 1, max: 4 }) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant("epoch" as const), producer: fc.nat(2) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("restart" as const, "crash" as const) }) },
-  );
-  await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
-      let rig = await openRig(memoryHost());
-      const log: { producer: number; epoch: number; sequence: number; count: number; offset: number }[] = [];
-      const twins = [0, 1, 2].map(() => ({ epoch: 0, next: 0, known: false, since: 0 }));
-      let end = 0;
-      for (const each of steps) {
-        if (!("producer" in each)) {
-          // Only what was acknowledged has to survive.
-          await rig.host.clock.advance(100);
-          if (each.kind === "restart") await rig.close();
-          rig = await openRig(rig.host.restart());
-          continue;
-        }
-        const twin = twins[each.producer] ?? { epoch: 0, next: 0, known: false, since: 0 };
-        const own = log.filter(({ producer, epoch }) => producer === each.producer && epoch === twin.epoch);
-        if (each.kind === "resend") {
-          const original = own.at(-1 - each.back);
-          if (original === undefined) continue;
-          expect(send(rig, { producerId: each.producer, epoch: twin.epoch, sequence: original.sequence, count: original.count })).toBe(
-            each.back < 5 ? original.offset : "OUT_OF_ORDER_SEQUENCE_NUMBER",
+test(
+  "random streams of batches, resends and gaps are judged as by a simple model, also across restarts (P17)",
+  { tags: "slow" },
+  async () => {
+    const step = fc.oneof(
+      {
+        weight: 6,
+        arbitrary: fc.record({ kind: fc.constant("next" as const), producer: fc.nat(2), count: fc.integer({ min: 1, max: 3 }) }),
+      },
+      { weight: 3, arbitrary: fc.record({ kind: fc.constant("resend" as const), producer: fc.nat(2), back: fc.nat(7) }) },
+      { weight: 2, arbitrary: fc.record({ kind: fc.constant("gap" as const), producer: fc.nat(2), by: fc.integer({ min: 1, max: 4 }) }) },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constant("epoch" as const), producer: fc.nat(2) }) },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("restart" as const, "crash" as const) }) },
+    );
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+        let rig = await openRig(memoryHost());
+        const log: { producer: number; epoch: number; sequence: number; count: number; offset: number }[] = [];
+        const twins = [0, 1, 2].map(() => ({ epoch: 0, next: 0, known: false, since: 0 }));
+        let end = 0;
+        for (const each of steps) {
+          if (!("producer" in each)) {
+            // Only what was acknowledged has to survive.
+            await rig.host.clock.advance(100);
+            if (each.kind === "restart") await rig.close();
+            rig = await openRig(rig.host.restart());
+            continue;
+          }
+          const twin = twins[each.producer] ?? { epoch: 0, next: 0, known: false, since: 0 };
+          const own = log.filter(({ producer, epoch }) => producer === each.producer && epoch === twin.epoch);
+          if (each.kind === "resend") {
+            const original = own.at(-1 - each.back);
+            if (original === undefined) continue;
+            expect(send(rig, { producerId: each.producer, epoch: twin.epoch, sequence: original.sequence, count: original.count })).toBe(
+              each.back < 5 ? original.offset : "OUT_OF_ORDER_SEQUENCE_NUMBER",
+            );
+            continue;
+          }
+          if (each.kind === "epoch") {
+            twin.epoch++;
+            twin.next = 0;
+          }
+          const sequence = each.kind === "gap" ? twin.next + each.by : twin.next;
+          const count = each.kind === "next" ? each.count : 1;
+          const accepted = each.kind !== "gap" || !twin.known;
+          expect(send(rig, { producerId: each.producer, epoch: twin.epoch, sequence, count })).toBe(
+            accepted ? end : "OUT_OF_ORDER_SEQUENCE_NUMBER",
           );
-          continue;
+          if (!accepted) continue;
+          log.push({ producer: each.producer, epoch: twin.epoch, sequence, count, offset: end });
+          Object.assign(twin, { next: sequence + count, known: true });
+          end += count;
         }
-        if (each.kind === "epoch") {
-          twin.epoch++;
-          twin.next = 0;
-        }
-        const sequence = each.kind === "gap" ? twin.next + each.by : twin.next;
-        const count = each.kind === "next" ? each.count : 1;
-        const accepted = each.kind !== "gap" || !twin.known;
-        expect(send(rig, { producerId: each.producer, epoch: twin.epoch, sequence, count })).toBe(
-          accepted ? end : "OUT_OF_ORDER_SEQUENCE_NUMBER",
-        );
-        if (!accepted) continue;
-        log.push({ producer: each.producer, epoch: twin.epoch, sequence, count, offset: end });
-        Object.assign(twin, { next: sequence + count, known: true });
-        end += count;
-      }
-      await rig.host.clock.advance(100);
-      expect((await valuesOf(rig)).map(({ offset }) => offset)).toEqual(Array.from({ length: end }, (_, i) => i));
-    }),
-    { numRuns: 60 },
-  );
-});
+        await rig.host.clock.advance(100);
+        expect((await valuesOf(rig)).map(({ offset }) => offset)).toEqual(Array.from({ length: end }, (_, i) => i));
+      }),
+      { numRuns: 60 },
+    );
+  },
+);
 
 test("the second batch of a transaction is not appended while the first one is refused for a temporary reason", () => {
   const producers = new Producers(10);

@@ -131,17 +131,21 @@ test("retention does not touch the disk while only a part of the oldest segment 
   expect(touched).toEqual([]);
 });
 
-test("a snapshot that is due waits while other partitions write theirs, and records are acknowledged meanwhile", async () => {
-  const rig = await openRig();
-  let finishOther = (): void => {};
-  void rig.snapshotSlots.run(() => new Promise<void>((resolve) => (finishOther = resolve)));
-  const sent = Array.from({ length: 20_001 }, (_, sequence) => send(rig, sequence).acknowledged);
-  expect(await rig.run(Promise.all(sent))).not.toContainEqual(expect.any(ProtocolError));
-  const snapshots = async (): Promise<string[]> =>
-    (await rig.run(rig.host.disk.list(rig.partition.log.directory))).filter((name) => name.endsWith(".snapshot"));
-  await rig.host.clock.advance(1_000);
-  expect(await snapshots()).toEqual([]);
-  finishOther();
-  await rig.host.clock.advance(1_000);
-  expect(await snapshots()).toHaveLength(1);
-});
+test(
+  "a snapshot that is due waits while other partitions write theirs, and records are acknowledged meanwhile",
+  { tags: "slow" },
+  async () => {
+    const rig = await openRig();
+    let finishOther = (): void => {};
+    void rig.snapshotSlots.run(() => new Promise<void>((resolve) => (finishOther = resolve)));
+    const sent = Array.from({ length: 20_001 }, (_, sequence) => send(rig, sequence).acknowledged);
+    expect(await rig.run(Promise.all(sent))).not.toContainEqual(expect.any(ProtocolError));
+    const snapshots = async (): Promise<string[]> =>
+      (await rig.run(rig.host.disk.list(rig.partition.log.directory))).filter((name) => name.endsWith(".snapshot"));
+    await rig.host.clock.advance(1_000);
+    expect(await snapshots()).toEqual([]);
+    finishOther();
+    await rig.host.clock.advance(1_000);
+    expect(await snapshots()).toHaveLength(1);
+  },
+);

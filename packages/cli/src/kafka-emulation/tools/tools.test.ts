@@ -68,7 +68,7 @@ test("topics get more partitions and are deleted, by name or by pattern", async 
   expect((await kafka("kafka-topics", ...server(), "--delete", "--topic", "gone", "--if-exists")).code).toBe(0);
 });
 
-test("the console consumer prints what Kafka's prints, from the beginning or for a group", async () => {
+test("the console consumer prints what Kafka's prints, from the beginning or for a group", { tags: "slow" }, async () => {
   await using producer = node.ottla.producer();
   await producer.send("leaves", { key: "ann", value: "oolong", headers: { shop: "north" } });
   await producer.send("leaves", { value: "assam" });

@@ -11,7 +11,7 @@ import { committed, member } from "./group.test.kit.ts";
 const values = (partition: number, count: number, from = 0): string[] => numbers(count, from).map((value) => `${partition}:${value}`);
 
 describe("the members of a group", () => {
-  test("share the partitions, and when one closes the others go on where it stopped", async () => {
+  test("share the partitions, and when one closes the others go on where it stopped", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start({ brokers: 2 });
     cluster.addTopic("t", 4);
     const one = member(cluster);
@@ -113,7 +113,7 @@ describe("the members of a group", () => {
     expect(reader.processed.toSorted()).toEqual(["0:b", "1:a"]);
   });
 
-  test("finish the record that they are processing before another gets its partition", async () => {
+  test("finish the record that they are processing before another gets its partition", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     for (let partition = 0; partition < 2; partition++) await fill(cluster, "t", numbers(10), { partition });
@@ -129,7 +129,7 @@ describe("the members of a group", () => {
     expect(slow.events.filter((event) => event.startsWith("lost"))).toEqual([]);
   });
 
-  test("that take longer than rebalanceTimeoutMs lose their partitions, cannot commit, and join again", async () => {
+  test("that take longer than rebalanceTimeoutMs lose their partitions, cannot commit, and join again", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     for (let partition = 0; partition < 2; partition++) await fill(cluster, "t", numbers(3), { partition });
@@ -157,7 +157,7 @@ describe("the members of a group", () => {
     expect(committed(cluster)).toEqual([3, 3]);
   });
 
-  test("that could not be heard for longer than their session learn that they lost their partitions", async () => {
+  test("that could not be heard for longer than their session learn that they lost their partitions", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     const frozen = member(cluster);
@@ -253,7 +253,7 @@ describe("the members of a group", () => {
     expect(await failure(cluster, consumer.assignment())).toMatchObject({ error: "UNRELEASED_INSTANCE_ID", group: "g" });
   });
 
-  test("say which topics do not exist, at once and every minute, and read them when they do", async () => {
+  test("say which topics do not exist, at once and every minute, and read them when they do", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const errors: string[] = [];

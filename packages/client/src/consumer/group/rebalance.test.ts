@@ -7,7 +7,7 @@ import { committed, member, type TestMember } from "./group.test.kit.ts";
 const PARTITIONS = 3;
 const RECORDS = 60;
 
-test("each record is processed once and in order while members come and go, leaders move and streams break", async () => {
+test("each record is processed once and in order while members come and go, leaders move and streams break", { tags: "slow" }, async () => {
   const change = fc.record({
     afterMs: fc.integer({ min: 0, max: 600 }),
     kind: fc.constantFrom("join", "join", "close", "move", "break", "extend"),

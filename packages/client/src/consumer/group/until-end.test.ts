@@ -94,7 +94,7 @@ describe("a job that reads a group until the end", () => {
     expect(committed(cluster)).toEqual([1, 1]);
   });
 
-  test("says so when all programs commit only after their last record, and so wait for each other", async () => {
+  test("says so when all programs commit only after their last record, and so wait for each other", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     for (let partition = 0; partition < 2; partition++) await fill(cluster, "t", numbers(5), { partition });

@@ -170,7 +170,7 @@ test.each(["lost", "silent"] as const)("after a commit without an answer (%s) it
   expect(await payments(cluster)).toEqual(numbers(15));
 });
 
-test("each record has its result once, although members come and go, are taken for dead, and brokers fail", async () => {
+test("each record has its result once, although members come and go, are taken for dead, and brokers fail", { tags: "slow" }, async () => {
   const fault = fc.constantFrom("none", "none", "lost", "silent", "NOT_CONTROLLER", "expel", "join", "leave", "break");
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.array(fault, { minLength: 10, maxLength: 30 }), async (seed, faults) => {

@@ -201,61 +201,69 @@ test("a slow record does not hold up those with other keys, the commit stays bef
   expect(committed(cluster)).toEqual([20]);
 });
 
-test("records of one key are processed in order and once, while members come, or callbacks fail, and partitions are paused", async () => {
-  const afterMs = fc.integer({ min: 1, max: 400 });
-  const troublesOf = (...kinds: ("pause" | "member" | "throw")[]) =>
-    fc.array(fc.record({ afterMs, kind: fc.constantFrom(...kinds) }), { maxLength: 4 });
-  const anyTroubles = fc.oneof(troublesOf("pause", "member"), troublesOf("pause", "throw"));
-  await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.integer({ min: 1, max: 8 }), anyTroubles, async (seed, concurrency, troubles) => {
-      await using cluster = await FakeCluster.start({ seed });
-      cluster.addTopic("t", 2);
-      const sent = Array.from({ length: 80 }, (_, n) => ({ key: `k${cluster.host.random.below(6)}`, value: String(n), partition: n % 2 }));
-      await cluster.run(cluster.client().producer({ batchBytes: 300 }).sendAll("t", sent));
-      const seen = new Map<string, number[]>();
-      const busy = new Set<string>();
-      let throws = 0;
-      const start = (): Promise<void> => {
-        const consumer = cluster.client({ logger: silentLogger }).consumer({ group: "g", topics: ["t"], maxPartitionBytes: 500 });
-        consumers.push(consumer);
-        const run = (): Promise<void> =>
-          consumer.run({
-            concurrency,
-            order: "key",
-            retry: { attempts: 10, backoffMs: 10 },
-            eachRecord: async ({ key, value, partition }) => {
-              const lane = `${partition} ${String(key)}`;
-              expect(busy.has(lane)).toBe(false);
-              busy.add(lane);
-              await delay(cluster.clock, cluster.host.random.below(40));
-              busy.delete(lane);
-              if (throws > 0 && throws-- > 0) throw new Error("for once");
-              seen.set(lane, [...(seen.get(lane) ?? []), Number(value)]);
-            },
-          });
-        return run();
-      };
-      const consumers: { pause(): void; resume(): void; close(): Promise<void> }[] = [];
-      const runs = [start()];
-      for (const { afterMs, kind } of troubles) {
-        await cluster.clock.advance(afterMs);
-        if (kind === "throw") throws += 3;
-        else if (kind === "member") runs.push(start());
-        else {
-          consumers[0]?.pause();
-          await cluster.clock.advance(50);
-          consumers[0]?.resume();
+test(
+  "records of one key are processed in order and once, while members come, or callbacks fail, and partitions are paused",
+  { tags: "slow" },
+  async () => {
+    const afterMs = fc.integer({ min: 1, max: 400 });
+    const troublesOf = (...kinds: ("pause" | "member" | "throw")[]) =>
+      fc.array(fc.record({ afterMs, kind: fc.constantFrom(...kinds) }), { maxLength: 4 });
+    const anyTroubles = fc.oneof(troublesOf("pause", "member"), troublesOf("pause", "throw"));
+    await fc.assert(
+      fc.asyncProperty(fc.integer(), fc.integer({ min: 1, max: 8 }), anyTroubles, async (seed, concurrency, troubles) => {
+        await using cluster = await FakeCluster.start({ seed });
+        cluster.addTopic("t", 2);
+        const sent = Array.from({ length: 80 }, (_, n) => ({
+          key: `k${cluster.host.random.below(6)}`,
+          value: String(n),
+          partition: n % 2,
+        }));
+        await cluster.run(cluster.client().producer({ batchBytes: 300 }).sendAll("t", sent));
+        const seen = new Map<string, number[]>();
+        const busy = new Set<string>();
+        let throws = 0;
+        const start = (): Promise<void> => {
+          const consumer = cluster.client({ logger: silentLogger }).consumer({ group: "g", topics: ["t"], maxPartitionBytes: 500 });
+          consumers.push(consumer);
+          const run = (): Promise<void> =>
+            consumer.run({
+              concurrency,
+              order: "key",
+              retry: { attempts: 10, backoffMs: 10 },
+              eachRecord: async ({ key, value, partition }) => {
+                const lane = `${partition} ${String(key)}`;
+                expect(busy.has(lane)).toBe(false);
+                busy.add(lane);
+                await delay(cluster.clock, cluster.host.random.below(40));
+                busy.delete(lane);
+                if (throws > 0 && throws-- > 0) throw new Error("for once");
+                seen.set(lane, [...(seen.get(lane) ?? []), Number(value)]);
+              },
+            });
+          return run();
+        };
+        const consumers: { pause(): void; resume(): void; close(): Promise<void> }[] = [];
+        const runs = [start()];
+        for (const { afterMs, kind } of troubles) {
+          await cluster.clock.advance(afterMs);
+          if (kind === "throw") throws += 3;
+          else if (kind === "member") runs.push(start());
+          else {
+            consumers[0]?.pause();
+            await cluster.clock.advance(50);
+            consumers[0]?.resume();
+          }
         }
-      }
-      await cluster.clock.runUntil(() => [...seen.values()].flat().length >= sent.length);
-      await cluster.run(Promise.all([...consumers.map((consumer) => consumer.close()), ...runs]));
-      for (const [lane, values] of seen)
-        expect(values).toEqual(sent.filter(({ key, partition }) => `${partition} ${key}` === lane).map(({ value }) => Number(value)));
-      expect(committed(cluster)).toEqual([40, 40]);
-    }),
-    { numRuns: 25 },
-  );
-});
+        await cluster.clock.runUntil(() => [...seen.values()].flat().length >= sent.length);
+        await cluster.run(Promise.all([...consumers.map((consumer) => consumer.close()), ...runs]));
+        for (const [lane, values] of seen)
+          expect(values).toEqual(sent.filter(({ key, partition }) => `${partition} ${key}` === lane).map(({ value }) => Number(value)));
+        expect(committed(cluster)).toEqual([40, 40]);
+      }),
+      { numRuns: 25 },
+    );
+  },
+);
 
 test.each([
   [{}, "Cannot run without a function"],

@@ -23,7 +23,7 @@ const callFault = fc.oneof(
   fc.constantFrom("lost" as const, "silent" as const, "CONCURRENT_TRANSACTIONS" as const, "NOT_CONTROLLER" as const),
 );
 
-test("readers of committed records get all of a transaction or nothing, once and in order, whatever fails", async () => {
+test("readers of committed records get all of a transaction or nothing, once and in order, whatever fails", { tags: "slow" }, async () => {
   const script = fc.record({
     seed: fc.integer(),
     produceFaults: fc.array(produceFault, { maxLength: 40 }),

@@ -291,39 +291,43 @@ test("offsets of topics that a live group reads neither expire nor can be delete
   expect([left(9), left(2)]).toEqual([1, 0]);
 });
 
-test("whatever members do, a partition has one owner; once they are quiet all are shared evenly, and nothing moves any more", () => {
-  const step = fc.tuple(fc.nat(5), fc.constantFrom("beat", "beat", "beat", "leave", "crash", "both", "grow"));
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const rig = new Rig(5);
-      rig.decisions.create({ name: "u", partitions: 3 });
-      const members = new Map<number, Member>();
-      let [made, partitions] = [0, 5];
-      const both = { subscription: { ...names, topics: ["t", "u"] } };
-      for (const [at, action] of steps) {
-        const member = members.get(at) ?? new Member(rig, `m${at}.${made++}`);
-        members.set(at, member);
-        if (action === "grow" && partitions < 12) rig.grow((partitions += 2));
-        else if (action === "leave" && member.epoch > 0) member.beat({ memberEpoch: -1 });
-        else member.beat(action === "both" ? both : {});
-        if (action === "leave" || action === "crash") members.delete(at);
-        expectOneOwner(rig);
-      }
-      const alive = [...members.values()].filter(({ epoch }) => epoch > 0);
-      const known = rig.decisions.state.groups.get("g")?.members ?? new Map();
-      for (const id of [...known.keys()]) if (!alive.some((member) => member.id === id)) new Member(rig, id).beat({ memberEpoch: -1 });
-      if (alive.length === 0) return;
-      for (let round = 0; round < 4; round++) for (const member of alive) member.beat(both);
-      const shares = alive.map(({ held }) => held.size);
-      expect(shares.reduce((sum, size) => sum + size, 0)).toBe(partitions + 3);
-      expect(Math.max(...shares) - Math.min(...shares)).toBeLessThanOrEqual(1);
-      const before = alive.map(({ held }) => [...held].sort());
-      for (const member of alive) member.beat();
-      expect(alive.map(({ held }) => [...held].sort())).toEqual(before);
-    }),
-    { numRuns: 60 },
-  );
-});
+test(
+  "whatever members do, a partition has one owner; once they are quiet all are shared evenly, and nothing moves any more",
+  { tags: "slow" },
+  () => {
+    const step = fc.tuple(fc.nat(5), fc.constantFrom("beat", "beat", "beat", "leave", "crash", "both", "grow"));
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+        const rig = new Rig(5);
+        rig.decisions.create({ name: "u", partitions: 3 });
+        const members = new Map<number, Member>();
+        let [made, partitions] = [0, 5];
+        const both = { subscription: { ...names, topics: ["t", "u"] } };
+        for (const [at, action] of steps) {
+          const member = members.get(at) ?? new Member(rig, `m${at}.${made++}`);
+          members.set(at, member);
+          if (action === "grow" && partitions < 12) rig.grow((partitions += 2));
+          else if (action === "leave" && member.epoch > 0) member.beat({ memberEpoch: -1 });
+          else member.beat(action === "both" ? both : {});
+          if (action === "leave" || action === "crash") members.delete(at);
+          expectOneOwner(rig);
+        }
+        const alive = [...members.values()].filter(({ epoch }) => epoch > 0);
+        const known = rig.decisions.state.groups.get("g")?.members ?? new Map();
+        for (const id of [...known.keys()]) if (!alive.some((member) => member.id === id)) new Member(rig, id).beat({ memberEpoch: -1 });
+        if (alive.length === 0) return;
+        for (let round = 0; round < 4; round++) for (const member of alive) member.beat(both);
+        const shares = alive.map(({ held }) => held.size);
+        expect(shares.reduce((sum, size) => sum + size, 0)).toBe(partitions + 3);
+        expect(Math.max(...shares) - Math.min(...shares)).toBeLessThanOrEqual(1);
+        const before = alive.map(({ held }) => [...held].sort());
+        for (const member of alive) member.beat();
+        expect(alive.map(({ held }) => [...held].sort())).toEqual(before);
+      }),
+      { numRuns: 60 },
+    );
+  },
+);
 
 function expectOneOwner(rig: Rig): void {
   const owners = [...(rig.decisions.state.groups.get("g")?.members.values() ?? [])].flatMap(({ consumer }) =>

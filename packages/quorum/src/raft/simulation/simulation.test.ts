@@ -7,20 +7,24 @@ const STEPS = 3000;
 const seeds = Math.max(30, 300 / Number(process.env["SWEEP_STRIDE"]));
 
 for (const voters of [3, 5]) {
-  test(`${voters} voters keep every rule while messages, disks and processes fail, and agree once they stop failing`, () => {
-    const results = Array.from({ length: seeds }, (_, i) => runSeed({ seed: i + 1, voters, steps: STEPS, sabotage: null }));
-    expect(results.filter((result) => "failure" in result)).toEqual([]);
-    const done = results.filter((result) => "committed" in result);
-    const sum = (of: (outcome: (typeof done)[number]) => number): number => done.reduce((total, outcome) => total + of(outcome), 0);
-    expect(sum(({ committed }) => committed)).toBeGreaterThan(30 * seeds);
-    expect(sum(({ elections }) => elections)).toBeGreaterThan(2 * seeds);
-    for (const count of ["reads", "crashes", "wipes", "changes", "transfers", "installs"] as const)
-      expect(
-        sum((outcome) => outcome[count]),
-        count,
-      ).toBeGreaterThan(seeds / 3);
-    expect(sum(({ suspensions }) => suspensions)).toBeGreaterThan(0);
-  });
+  test(
+    `${voters} voters keep every rule while messages, disks and processes fail, and agree once they stop failing`,
+    { tags: "slow" },
+    () => {
+      const results = Array.from({ length: seeds }, (_, i) => runSeed({ seed: i + 1, voters, steps: STEPS, sabotage: null }));
+      expect(results.filter((result) => "failure" in result)).toEqual([]);
+      const done = results.filter((result) => "committed" in result);
+      const sum = (of: (outcome: (typeof done)[number]) => number): number => done.reduce((total, outcome) => total + of(outcome), 0);
+      expect(sum(({ committed }) => committed)).toBeGreaterThan(30 * seeds);
+      expect(sum(({ elections }) => elections)).toBeGreaterThan(2 * seeds);
+      for (const count of ["reads", "crashes", "wipes", "changes", "transfers", "installs"] as const)
+        expect(
+          sum((outcome) => outcome[count]),
+          count,
+        ).toBeGreaterThan(seeds / 3);
+      expect(sum(({ suspensions }) => suspensions)).toBeGreaterThan(0);
+    },
+  );
 }
 
 test("seeds that once found a bug pass", () => {
@@ -34,7 +38,7 @@ test("two runs of a seed are equal", () => {
 });
 
 for (const sabotage of SABOTAGES) {
-  test(`the checks notice a caller with "${sabotage}" and say how to see it again`, () => {
+  test(`the checks notice a caller with "${sabotage}" and say how to see it again`, { tags: "slow" }, () => {
     for (let seed = 1; seed <= 1000; seed++) {
       const result = runSeed({ seed, voters: 3, steps: STEPS, sabotage });
       // Voters that have lost data may also just stop making progress. The test needs a seed that breaks a rule.

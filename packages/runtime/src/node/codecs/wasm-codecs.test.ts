@@ -23,7 +23,7 @@ test("the native add-ons that these tests compare with are installed", () => {
 describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) => {
   const wasm = wasmCodec(name);
 
-  test("reads what the native codec writes, and writes what it reads", async () => {
+  test("reads what the native codec writes, and writes what it reads", { tags: "slow" }, async () => {
     await fc.assert(
       fc.asyncProperty(content, async (data) => {
         expect(data.equals(wasm.decompress(await native.compress(name, data), data.length))).toBe(true);
@@ -33,7 +33,7 @@ describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) =>
     );
   });
 
-  test("rejects data that expands beyond the limit, and accepts it at the limit", async () => {
+  test("rejects data that expands beyond the limit, and accepts it at the limit", { tags: "slow" }, async () => {
     const size = 64 << 20;
     const bomb = await native.compress(name, new Uint8Array(size));
     const before = process.memoryUsage().rss;
@@ -43,7 +43,7 @@ describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) =>
     expect(wasm.decompress(bomb, size)).toHaveLength(size);
   });
 
-  test("damaged data stays within the limit or fails clearly, and does not affect the next call", () => {
+  test("damaged data stays within the limit or fails clearly, and does not affect the next call", { tags: "slow" }, () => {
     const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 4 });
     fc.assert(
       fc.property(content, damage, (data, changes) => {

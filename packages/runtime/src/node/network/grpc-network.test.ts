@@ -47,7 +47,7 @@ async function relay(port: number): Promise<{ port: number; silence: () => void;
   };
 }
 
-test("a connection that goes silent ends the session on both sides within seconds", async () => {
+test("a connection that goes silent ends the session on both sides within seconds", { tags: "slow" }, async () => {
   const listening = new GrpcNetwork();
   const dialling = new GrpcNetwork();
   const accepted: Session[] = [];
@@ -151,7 +151,7 @@ test("a broken connection resets the session without the code that a silent peer
   await listener.close(0);
 });
 
-test("a peer that does not read loses its connection when the session is closed", async () => {
+test("a peer that does not read loses its connection when the session is closed", { tags: "slow" }, async () => {
   const network = new GrpcNetwork();
   const service = {
     name: "test.v1.Test/Stream",
@@ -171,7 +171,7 @@ test("a peer that does not read loses its connection when the session is closed"
   await network.close();
 });
 
-test("a listener that closes with grace keeps its connections through the pings between requests", async () => {
+test("a listener that closes with grace keeps its connections through the pings between requests", { tags: "slow" }, async () => {
   const network = new GrpcNetwork();
   const accepted: Session[] = [];
   const service = {
@@ -270,7 +270,7 @@ test("a call that is cancelled in the same packet that opens it does not end the
   await listener.close(0);
 });
 
-test("one connection carries 128 sessions at a time, and a network that needs more opens others", async () => {
+test("one connection carries 128 sessions at a time, and a network that needs more opens others", { tags: "slow" }, async () => {
   const network = new GrpcNetwork();
   const service = { name: "test.v1.Test/Stream", accept: () => ({}) };
   const listener = await network.listen({ host: "127.0.0.1", port: 0 }, [service], { maxFrameBytes: 1 << 20, maxSessions: 1000 });

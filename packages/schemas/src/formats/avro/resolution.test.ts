@@ -97,7 +97,7 @@ const parse = (schema: unknown): ReturnType<typeof parseAvroSchema> =>
 const model = (schema: unknown): AvroType => parse(schema).root;
 const seeds = fc.sample(fc.integer(), { numRuns: 400 });
 
-test("a reader is compatible exactly if avsc resolves it, and then reads the same value", () => {
+test("a reader is compatible exactly if avsc resolves it, and then reads the same value", { tags: "slow" }, () => {
   let [compatible, incompatible] = [0, 0];
   for (const seed of seeds) {
     const writer = sample(choices(seed, 1), "T", ["record"]);
@@ -125,7 +125,7 @@ test("a reader is compatible exactly if avsc resolves it, and then reads the sam
   expect(Math.min(compatible, incompatible)).toBeGreaterThan(seeds.length / 5);
 });
 
-test("damaged bytes give a value or a ValueError, and cut bytes never a value", () => {
+test("damaged bytes give a value or a ValueError, and cut bytes never a value", { tags: "slow" }, () => {
   for (const seed of seeds.slice(0, 150)) {
     const { schema, value } = sample(choices(seed, 1), "T", ["record"]);
     const bytes = avsc.Type.forSchema(schema as avsc.Schema, { wrapUnions: true }).toBuffer(value);

@@ -81,13 +81,13 @@ test("a change within a branch of a union names the field", () => {
   expect(reasons(event(integer), event(string))).toContain('Field "id": the writer allows integer');
 });
 
-test("a comparison that would take exponential time ends with a reason", () => {
+test("a comparison that would take exponential time ends with a reason", { tags: "slow" }, () => {
   const unions = Array.from({ length: 40 }, (_, index) => ({ anyOf: [{ required: [`a${index}`] }, { required: [`b${index}`] }] }));
   expect(reasons({ allOf: unions }, { required: ["z"] })).toContain("cannot be compared within");
   expect(reasons({ allOf: unions }, { allOf: unions, description: "changed" })).toBe("");
 });
 
-test("a thousand fields and a union of a hundred events are within the limits", () => {
+test("a thousand fields and a union of a hundred events are within the limits", { tags: "slow" }, () => {
   const fields = (type: object, count: number) => Object.fromEntries(Array.from({ length: count }, (_, index) => [`f${index}`, type]));
   expect(reasons(open(fields(integer, 1000)), open(fields(number, 1000)))).toBe("");
   const events = (type: object) => ({ oneOf: Array.from({ length: 100 }, (_, index) => tagged(`e${index}`, fields(type, 20))) });
@@ -153,7 +153,7 @@ function generators(seed: number) {
   return { value, schema, changed };
 }
 
-test.each([1, 2])("whenever STRICT says compatible, the reader accepts what the writer accepts (seed %i)", (seed) => {
+test.each([1, 2])("whenever STRICT says compatible, the reader accepts what the writer accepts (seed %i)", { tags: "slow" }, (seed) => {
   const { value, schema, changed } = generators(seed);
   const values = Array.from({ length: 400 }, () => value(2));
   const ajv = new Ajv2020({ strict: false, meta: false, validateSchema: false, allErrors: true, code: { optimize: false } });

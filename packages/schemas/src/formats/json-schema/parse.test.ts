@@ -68,7 +68,7 @@ test("JSON keeps its digits in both directions", () => {
   expect(() => schema.toJson(Buffer.from("[".repeat(300) + "]".repeat(300)), [])).toThrow("the limit is 200");
 });
 
-test("validation ends for any pattern and any union", () => {
+test("validation ends for any pattern and any union", { tags: "slow" }, () => {
   expect(() => parse({ pattern: "^(a+)+$" }).fromJson(`"${"a".repeat(100)}!"`, [])).toThrow("must match pattern");
   expect(parse({ pattern: "^(?!a)" }).fromJson('"a"', []).length).toBe(3);
   for (const keyword of ["allOf", "anyOf"]) {
@@ -79,7 +79,7 @@ test("validation ends for any pattern and any union", () => {
   }
 });
 
-test("wide objects, patterns beside a union and short tuples are validated", () => {
+test("wide objects, patterns beside a union and short tuples are validated", { tags: "slow" }, () => {
   const properties = Object.fromEntries(Array.from({ length: 2500 }, (_, index) => [`f${index}`, { type: "string" }]));
   expect(() => parse({ properties }).fromJson('{"f2499":1}', [])).toThrow('field "f2499" must be string');
   const schema = parse({ anyOf: [{ properties: { a: false } }, { required: ["a"] }], patternProperties: { "^a": { type: "number" } } });

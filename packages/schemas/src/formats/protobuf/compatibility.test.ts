@@ -70,50 +70,56 @@ const samples = new Map<string, unknown>([
   ["E", "Y"],
 ]);
 
-test.each([1, 2, 3, 4])("a reader that is called compatible gets every field that both schemas have (seed %i)", (seed) => {
-  let state = seed * 7919;
-  const pick = <T>(choices: readonly T[]): T => choices[(state = (state * 48_271) % 2_147_483_647) % choices.length] as T;
-  const types = [...samples.keys()];
-  const labels = ["optional", "optional", "repeated", "required", "map", "oneof", "oneof", "absent"];
+test.each([1, 2, 3, 4])(
+  "a reader that is called compatible gets every field that both schemas have (seed %i)",
+  { tags: "slow" },
+  (seed) => {
+    let state = seed * 7919;
+    const pick = <T>(choices: readonly T[]): T => choices[(state = (state * 48_271) % 2_147_483_647) % choices.length] as T;
+    const types = [...samples.keys()];
+    const labels = ["optional", "optional", "repeated", "required", "map", "oneof", "oneof", "absent"];
 
-  function schemaOf(fields: readonly Field[], syntax: string): ParsedSchema {
-    const lines = (wanted: (label: string) => boolean): string =>
-      fields
-        .filter(({ label }) => label !== "absent" && wanted(label))
-        .map(({ label, type, number }) => {
-          const rule = label === "oneof" ? "" : label === "required" && syntax === "proto3" ? "optional" : label;
-          return `${label === "map" ? `map<string, ${type}>` : `${rule} ${type}`} f${number} = ${number};`;
-        })
-        .join(" ");
-    const oneof = lines((label) => label === "oneof");
-    const body = `${lines((label) => label !== "oneof")} ${oneof && `oneof o { ${oneof} }`} message A {}`;
-    return parse(`syntax = "${syntax}"; message M { ${body} } enum E { X = 0; Y = 1; }`);
-  }
+    function schemaOf(fields: readonly Field[], syntax: string): ParsedSchema {
+      const lines = (wanted: (label: string) => boolean): string =>
+        fields
+          .filter(({ label }) => label !== "absent" && wanted(label))
+          .map(({ label, type, number }) => {
+            const rule = label === "oneof" ? "" : label === "required" && syntax === "proto3" ? "optional" : label;
+            return `${label === "map" ? `map<string, ${type}>` : `${rule} ${type}`} f${number} = ${number};`;
+          })
+          .join(" ");
+      const oneof = lines((label) => label === "oneof");
+      const body = `${lines((label) => label !== "oneof")} ${oneof && `oneof o { ${oneof} }`} message A {}`;
+      return parse(`syntax = "${syntax}"; message M { ${body} } enum E { X = 0; Y = 1; }`);
+    }
 
-  const verdicts = { compatible: 0, incompatible: 0 };
-  for (let round = 0; round < 100; round++) {
-    const written = [1, 2, 3].map((number): Field => ({ label: pick(labels), type: pick(types), number }));
-    const read = written.map((field) => pick([field, field, { ...field, label: pick(labels) }, { ...field, type: pick(types) }]));
-    const [writer, reader] = [schemaOf(written, pick(["proto2", "proto3"])), schemaOf(read, pick(["proto2", "proto3"]))];
-    const same = parse(parse(writer.normalized()).serialized?.() ?? "");
-    expect(same.incompatibilities(writer, "STRICT"), writer.text).toEqual([]);
-    expect(same.recordName([0, written.filter(({ label }) => label === "map").length])).toBe("M.A");
-    if (reader.incompatibilities(writer, "STRICT").length > 0) {
-      verdicts.incompatible++;
-      continue;
+    const verdicts = { compatible: 0, incompatible: 0 };
+    for (let round = 0; round < 100; round++) {
+      const written = [1, 2, 3].map((number): Field => ({ label: pick(labels), type: pick(types), number }));
+      const read = written.map((field) => pick([field, field, { ...field, label: pick(labels) }, { ...field, type: pick(types) }]));
+      const [writer, reader] = [schemaOf(written, pick(["proto2", "proto3"])), schemaOf(read, pick(["proto2", "proto3"]))];
+      const same = parse(parse(writer.normalized()).serialized?.() ?? "");
+      expect(same.incompatibilities(writer, "STRICT"), writer.text).toEqual([]);
+      expect(same.recordName([0, written.filter(({ label }) => label === "map").length])).toBe("M.A");
+      if (reader.incompatibilities(writer, "STRICT").length > 0) {
+        verdicts.incompatible++;
+        continue;
+      }
+      verdicts.compatible++;
+      const chosen = pick(written.filter(({ label }) => label === "oneof"));
+      const full = written.filter((field) => field.label !== "absent" && (field.label !== "oneof" || field === chosen));
+      for (const set of [full, full.filter(({ label }) => label === "required")]) {
+        const value = set.map(({ label, type, number }) => {
+          const sample = samples.get(type);
+          return [`f${number}`, label === "repeated" ? [sample, sample] : label === "map" ? { key: sample } : sample];
+        });
+        const json = reader.toJson(writer.fromJson(JSON.stringify(Object.fromEntries(value)), [0]), [0]);
+        for (const { number } of set.filter(({ number }) => read[number - 1]?.label !== "absent"))
+          expect(json, `${writer.text}${reader.text}`).toMatch(
+            new RegExp(`"f${number}":(\\[|\\{"key":)?(1|"1"|true|"Y"|"[\\w=]*"|\\{\\})`),
+          );
+      }
     }
-    verdicts.compatible++;
-    const chosen = pick(written.filter(({ label }) => label === "oneof"));
-    const full = written.filter((field) => field.label !== "absent" && (field.label !== "oneof" || field === chosen));
-    for (const set of [full, full.filter(({ label }) => label === "required")]) {
-      const value = set.map(({ label, type, number }) => {
-        const sample = samples.get(type);
-        return [`f${number}`, label === "repeated" ? [sample, sample] : label === "map" ? { key: sample } : sample];
-      });
-      const json = reader.toJson(writer.fromJson(JSON.stringify(Object.fromEntries(value)), [0]), [0]);
-      for (const { number } of set.filter(({ number }) => read[number - 1]?.label !== "absent"))
-        expect(json, `${writer.text}${reader.text}`).toMatch(new RegExp(`"f${number}":(\\[|\\{"key":)?(1|"1"|true|"Y"|"[\\w=]*"|\\{\\})`));
-    }
-  }
-  expect(Math.min(verdicts.compatible, verdicts.incompatible)).toBeGreaterThan(20);
-});
+    expect(Math.min(verdicts.compatible, verdicts.incompatible)).toBeGreaterThan(20);
+  },
+);

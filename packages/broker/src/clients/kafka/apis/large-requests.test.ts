@@ -11,7 +11,7 @@ const unknown = errors.UNKNOWN_TOPIC_OR_PARTITION.code;
 describe("an unknown topic with a long name and a hundred thousand partitions does not repeat the name in every error", () => {
   const name = "x".repeat(32_000);
 
-  test("by DescribeProducers", async () => {
+  test("by DescribeProducers", { tags: "slow" }, async () => {
     const rig = await kafkaRig();
     const { topics } = await rig.kafkaClient.ask(describeProducers, 0, { topics: [{ name, partitionIndexes: many }] });
     const partitions = topics[0]?.partitions ?? [];
@@ -20,7 +20,7 @@ describe("an unknown topic with a long name and a hundred thousand partitions do
     expect(textsOf(partitions)).toBeLessThanOrEqual(1 << 20);
   });
 
-  test("by ElectLeaders", async () => {
+  test("by ElectLeaders", { tags: "slow" }, async () => {
     const rig = await kafkaRig();
     const asked = { electionType: 0, topicPartitions: [{ topic: name, partitions: many }], timeoutMs: 1000 };
     const { replicaElectionResults } = await rig.kafkaClient.ask(electLeaders, 2, asked);
@@ -28,7 +28,7 @@ describe("an unknown topic with a long name and a hundred thousand partitions do
     expect(textsOf(replicaElectionResults[0]?.partitionResult ?? [])).toBeLessThanOrEqual(1 << 20);
   });
 
-  test("by AlterPartitionReassignments", async () => {
+  test("by AlterPartitionReassignments", { tags: "slow" }, async () => {
     const rig = await kafkaRig();
     const partitions = many.map((partitionIndex) => ({ partitionIndex, replicas: [1] }));
     const { responses } = await rig.kafkaClient.ask(alterPartitionReassignments, 0, { timeoutMs: 1000, topics: [{ name, partitions }] });

@@ -200,7 +200,7 @@ describe("a fetch session", () => {
   });
 });
 
-test("whatever a client does, a session tells it what full fetches would", async () => {
+test("whatever a client does, a session tells it what full fetches would", { tags: "slow" }, async () => {
   type Step = { kind: "produce" | "take" | "drop" | "read"; partition: number };
   const step: fc.Arbitrary<Step> = fc.record({
     kind: fc.constantFrom<Step["kind"]>("produce", "produce", "take", "drop", "read", "read"),

@@ -103,7 +103,7 @@ describe("offsets by time", () => {
   });
 });
 
-test("a request may name a hundred thousand partitions, and no more, and delays others only a little", async () => {
+test("a request may name a hundred thousand partitions, and no more, and delays others only a little", { tags: "slow" }, async () => {
   const rig = await kafkaRig();
   const ask = (count: number) => ({
     replicaId: -1,

@@ -235,17 +235,21 @@ test("a missing topic that cannot be created because the controllers do not answ
   expect((await client.ask(metadata, 9, asked([{ name: "later" }], true))).topics).toMatchObject([{ errorCode: 0 }]);
 });
 
-test("one request creates only a part of very many missing topics, so that the controllers can serve others", async () => {
-  const rig = await startBroker({ config: { autoCreateTopicsEnable: true } });
-  const client = await KafkaClient.connect(rig);
-  const many = Array.from({ length: 1500 }, (_, i) => ({ name: `t${i}` }));
-  const { topics } = await client.ask(metadata, 9, asked(many, true));
-  const count = (code: number): number => topics.filter(({ errorCode }) => errorCode === code).length;
-  expect([count(0), count(errors.LEADER_NOT_AVAILABLE.code)]).toEqual([1000, 500]);
-  expect((await client.ask(metadata, 9, asked(many, true))).topics.every(({ errorCode }) => errorCode === 0)).toBe(true);
-});
+test(
+  "one request creates only a part of very many missing topics, so that the controllers can serve others",
+  { tags: "slow" },
+  async () => {
+    const rig = await startBroker({ config: { autoCreateTopicsEnable: true } });
+    const client = await KafkaClient.connect(rig);
+    const many = Array.from({ length: 1500 }, (_, i) => ({ name: `t${i}` }));
+    const { topics } = await client.ask(metadata, 9, asked(many, true));
+    const count = (code: number): number => topics.filter(({ errorCode }) => errorCode === code).length;
+    expect([count(0), count(errors.LEADER_NOT_AVAILABLE.code)]).toEqual([1000, 500]);
+    expect((await client.ask(metadata, 9, asked(many, true))).topics.every(({ errorCode }) => errorCode === 0)).toBe(true);
+  },
+);
 
-test("a request may name a hundred thousand topics, and no more", async () => {
+test("a request may name a hundred thousand topics, and no more", { tags: "slow" }, async () => {
   const rig = await kafkaRig();
   const many = (count: number) => asked(Array.from({ length: count }, (_, i) => ({ name: `t${i}` })));
   expect((await rig.kafkaClient.ask(metadata, 9, many(100_000))).topics).toHaveLength(100_000);
