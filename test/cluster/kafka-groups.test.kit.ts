@@ -22,6 +22,8 @@ export class Worker {
   readonly eventLoop = new Gate();
   /** Holds its SyncGroup requests. */
   readonly syncs = new Gate();
+  /** Holds its Heartbeat requests. */
+  readonly heartbeats = new Gate();
   /** Holds the request at which the process froze, as a slow network does. */
   readonly lateRequest = new Gate();
   /** The event loop is held from the next request with this API key on. */
@@ -78,7 +80,7 @@ export class Worker {
   }
 
   #held(connection: DialledConnection): DialledConnection {
-    const { eventLoop, syncs, lateRequest } = this;
+    const { eventLoop, syncs, heartbeats, lateRequest } = this;
     async function* frames(): AsyncGenerator<Uint8Array, void> {
       for await (const frame of connection.frames) {
         await eventLoop.pass();
@@ -91,10 +93,11 @@ export class Worker {
       closed: connection.closed.then((reason) => eventLoop.pass().then(() => reason)),
       close: (reason) => connection.close(reason),
       send: async (frame) => {
-        if (syncs.isOpen && this.freezesAt === null) return connection.send(frame);
+        if (syncs.isOpen && heartbeats.isOpen && this.freezesAt === null) return connection.send(frame);
         const copy = Buffer.concat(frame);
         const { apiKey } = kafka.decodeRequestHeader(copy);
         if (apiKey === kafka.apis.syncGroup.key) await syncs.pass();
+        if (apiKey === kafka.apis.heartbeat.key) await heartbeats.pass();
         if (apiKey === this.freezesAt) {
           this.freezesAt = null;
           eventLoop.hold();
