@@ -83,6 +83,42 @@ test("a failed sync is never repeated: the log refuses appends, and onFatal is c
   expect(log.durableOffset).toBe(0);
 });
 
+test("a file whose sync fails while its log is reopened is not synced again when it is closed", async () => {
+  const rig = new Rig();
+  const directory = await rig.open();
+  const log = await rig.openLog(directory);
+  log.append(batchOf("a"), 0);
+  await rig.run(log.whenDurable(1));
+  rig.disk.failNext("write", "EIO");
+  log.append(batchOf("b"), 0);
+  await expect(rig.run(log.whenDurable(2))).rejects.toThrow(LogFailedError);
+  let syncs = 0;
+  rig.disk.fault = (operation, path) =>
+    operation === "sync" && path.endsWith(".log") && ++syncs === 1 ? new DiskError(operation, path, "EIO") : undefined;
+
+  await expect(rig.run(log.reopen())).rejects.toThrow("a failed sync cannot be repeated");
+  await rig.run(directory.close());
+
+  expect({ syncs, fatalErrors: rig.fatal.length }).toEqual({ syncs: 1, fatalErrors: 1 });
+});
+
+test("once a log is closed, a power failure brings back no part of a failed write", async () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const rig = new Rig(seed);
+    const directory = await rig.open();
+    const log = await rig.openLog(directory);
+    const kept = batchOf("kept");
+    log.append(kept, 0);
+    await rig.run(log.flush());
+    rig.disk.failNext("write", "EIO");
+    log.append(batchOf("failed", 1, { valueBytes: 5_000 }), 0);
+    await expect(rig.run(log.whenDurable(2))).rejects.toThrow(LogFailedError);
+    await rig.run(directory.close());
+    rig.restart("random");
+    expect(await rig.bytesOf("/data/log/t-0/00000000000000000000.log"), `disk ${seed}`).toHaveLength(kept.length);
+  }
+});
+
 test("with appendsMayUseReserve a log on a full disk goes on with the reserve, part by part, which is made whole again when there is space", async () => {
   const rig = new Rig(1, { capacityBytes: 16 << 20, appendsMayUseReserve: true });
   const log = await rig.openLog(await rig.open());
