@@ -206,6 +206,21 @@ describe("damage of the only copy", () => {
     expect(found).toEqual([]);
   });
 
+  test("the leader does not read the damaged offsets again while its slow disk stores that they are lost", async () => {
+    const cluster = await damaged(2);
+    cluster.node(1).host.disk.latencyMs = 5;
+    const { log } = cluster.partition(1);
+    const read = log.read.bind(log);
+    let damagedReads = 0;
+    // Reads without a pause would keep the virtual time from advancing, so they are cut off.
+    log.read = (request) => (request.from === 2 && ++damagedReads > 20 ? new Promise(() => {}) : read(request));
+    cluster.change({ replicas: [1, 2], adding: [2] });
+    await cluster.clock.advance(1000);
+    expect(damagedReads).toBe(1);
+    expect(linesOf(cluster, "no other replica has them")).toHaveLength(1);
+    expect(cluster.record().isr).toEqual([1, 2]);
+  });
+
   test("all replicas that ask for it learn that it is lost", async () => {
     const cluster = await damaged(3);
     cluster.node(3).host.network.setFault({ delayMs: 20 });
