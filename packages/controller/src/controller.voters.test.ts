@@ -86,6 +86,26 @@ test("a voter is not removed when the majority would depend on one that has just
   await cluster.close();
 });
 
+test("a voter that lost its disk is not replaced when the majority would depend on one that has just become silent", async () => {
+  const cluster = await TestCluster.of([1, 2, 3]);
+  const leader = await cluster.leader();
+  await cluster.settled();
+  const [emptied = 0, silent = 0] = [1, 2, 3].filter((nodeId) => nodeId !== leader.nodeId);
+  const { clock } = cluster;
+  const voters = leader.controller.inspect()?.voters;
+  // The leader looks for voters to replace at each full second. The disk is lost after one check, and the silence begins before the next.
+  await clock.advance(1000 - (clock.monotonicMs() % 1000));
+  cluster.node(emptied).host.kill();
+  await cluster.start(emptied);
+  await cluster.settled();
+  await clock.advance(900 - (clock.monotonicMs() % 1000));
+  for (const { host } of cluster.alive) host.network.setFault({ stalled: true }, `node${silent}`);
+  cluster.node(silent).host.network.setFault({ stalled: true });
+  await clock.advance(3000);
+  expect(leader.controller.inspect()?.voters).toEqual(voters);
+  await cluster.close();
+});
+
 test("a learner that is silent or lacks entries is not added, and the error says what it has", async () => {
   const cluster = await TestCluster.of([1, 2, 3]);
   const broker = await ClusterBroker.join(cluster);
