@@ -131,6 +131,13 @@ class BusyController {
     return this.#clock.advance(ms);
   }
 
+  /** Like {@link standStill}, but ends early if timers keep setting new ones.
+   * @returns whether they did */
+  async spinsWithin(ms: number): Promise<boolean> {
+    let timers = 0;
+    return await this.#clock.timeline.play(this.#clock.monotonicMs() + ms, () => ++timers > 100);
+  }
+
   catchUp(): void {
     for (const run of this.#queue.splice(0)) this.decisions.entry(run);
   }
@@ -194,6 +201,22 @@ test("sessions that end shortly after each other each end on time", async () => 
   busy.catchUp();
   expect(busy.members).toEqual([second]);
   await busy.standStill(1);
+  busy.catchUp();
+  expect(busy.members).toEqual([]);
+});
+
+test("a session ends even if rounding leaves less of it than the clock can advance by", async () => {
+  const busy = new BusyController();
+  const member = busy.join();
+  await busy.pass(5_000);
+  busy.catchUp();
+  // In floating point, 5000.3 + 6000 - 5000.3 is a trillionth less than 6000.
+  await busy.standStill(0.3);
+  busy.heartbeat(member);
+  await busy.pass(5_900);
+  busy.catchUp();
+  expect(busy.members).toEqual([member]);
+  expect(await busy.spinsWithin(102)).toBe(false);
   busy.catchUp();
   expect(busy.members).toEqual([]);
 });
