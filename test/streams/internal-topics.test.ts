@@ -1,12 +1,28 @@
 import { string } from "@ottla/client";
-import { stream } from "@ottla/streams";
+import { stream, tumbling } from "@ottla/streams";
 import { describe, expect, test } from "vitest";
 import { PROTOCOLS, simulated } from "./simulated.test.kit.ts";
 
+const HOUR_MS = 3_600_000;
 const counts = stream("in", string())
   .groupBy((letter) => letter)
   .count({ name: "counts" })
   .to("out");
+
+test.each(PROTOCOLS)("over %s, a program runs although the broker's clock is two hours behind its own", (protocol) =>
+  simulated({ protocol, clockAheadMs: 2 * HOUR_MS }, async (s) => {
+    // A window after a repartition topic makes the program publish its progress.
+    const windows = stream("in", string())
+      .groupBy((letter) => letter)
+      .window(tumbling("1m"))
+      .count()
+      .to("out");
+    await using app = await s.start(windows);
+    await s.send({ value: "a" });
+    await s.wait(1_000);
+    expect([app.status.state, s.logged, await s.values()]).toEqual(["running", [], ["1"]]);
+  }),
+);
 
 describe.each(PROTOCOLS)("over %s, on a cluster that auto-creates topics", (protocol) => {
   test.each(["p-counts-changelog", "p-counts-input"])("a program ends when %s is deleted, and does not create it again", (name) =>

@@ -1,5 +1,5 @@
 import type { Ottla, OutgoingRecord } from "@ottla/client";
-import { delay, type Logger, silentLogger } from "@ottla/host";
+import { delay, type Logger, ManualClock, silentLogger } from "@ottla/host";
 import { type Program, run, type RunOptions } from "@ottla/streams";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
@@ -11,6 +11,8 @@ interface SimulatedOptions {
   readonly hasAcls?: boolean;
   /** Whether the node auto-creates topics, as it does by default. */
   readonly createsTopics?: boolean;
+  /** How far the wall clock of the programs is ahead of the node's. */
+  readonly clockAheadMs?: number;
 }
 
 const ACL_SETTINGS = {
@@ -56,11 +58,13 @@ class Scene implements AsyncDisposable {
   }
 
   start(program: Program, options: Partial<RunOptions> = {}): ReturnType<typeof run> {
-    const { protocol = "grpc", hasAcls = false } = this.#options;
+    const { protocol = "grpc", hasAcls = false, clockAheadMs = 0 } = this.#options;
+    const clock = new ManualClock(this.#host.clock.timeline);
+    clock.wallMs = () => this.#host.clock.wallMs() + clockAheadMs;
     const log = (_: object, text: string): void => void this.logged.push(text);
     const logger: Logger = { ...silentLogger, warn: log, error: log };
     const cluster = { bootstrap: protocol === "grpc" ? "node-1:9093" : "node-1:9092", ...(hasAcls && { user: "app", password: "crayon" }) };
-    return run(program, { ...cluster, host: this.#host, logger, id: "p", stateDirectory: "/state", ...options });
+    return run(program, { ...cluster, host: { ...this.#host, clock }, logger, id: "p", stateDirectory: "/state", ...options });
   }
 
   async send(...records: OutgoingRecord[]): Promise<void> {

@@ -6,7 +6,7 @@ import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { MissingTopicError } from "../errors.ts";
 import { ChangelogEnds } from "./lost-topics.ts";
-import { createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
+import { ALLOW_FUTURE_TIMESTAMPS, createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
 /**
@@ -72,7 +72,7 @@ const TOMBSTONE_RETENTION_MS = 7 * 86_400_000;
  * The records that a program writes keep the timestamps of its input. So internal topics and changelogs must accept any timestamp that the
  * input topic accepted, even one that is in the future by their leader's clock.
  */
-const anyTimestamp = { "message.timestamp.type": "CreateTime", "message.timestamp.after.max.ms": "9223372036854775807" };
+const anyTimestamp = { "message.timestamp.type": "CreateTime", ...ALLOW_FUTURE_TIMESTAMPS };
 /**
  * Internal topics have unlimited retention, whatever the cluster's defaults: their records may have old timestamps, and the program itself
  * deletes them once they are processed (see `RepartitionPurger`).

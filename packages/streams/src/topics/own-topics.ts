@@ -14,15 +14,15 @@ export interface ExistingTopic {
   readonly partitions: number;
 }
 
-/**
- * Progress is written all the time, and only the last record of each key matters, so segments are small and compacted soon. Timestamps in
- * the future are allowed without limit: otherwise a broker whose clock is behind would reject records, and the program would fail.
- */
+/** Otherwise a broker whose clock is behind would reject the program's own records, and the program would fail. */
+export const ALLOW_FUTURE_TIMESTAMPS = { "message.timestamp.after.max.ms": "9223372036854775807" } as const;
+
+/** Progress is written all the time, and only the last record of each key matters, so segments are small and compacted soon. */
 export const PROGRESS_TOPIC_CONFIGS = {
   "cleanup.policy": "compact",
   "segment.bytes": String(1 << 20),
   "min.cleanable.dirty.ratio": "0.1",
-  "message.timestamp.after.max.ms": "9223372036854775807",
+  ...ALLOW_FUTURE_TIMESTAMPS,
 } as const;
 
 /** The errors with which managed services reject topics, settings or replication factors that they do not allow. */

@@ -1,6 +1,6 @@
 import { json, type Ottla, type Topic, topic } from "@ottla/client";
 import { streamTopic } from "@ottla/protocol";
-import { createOwnTopics, type OwnTopic } from "./own-topics.ts";
+import { ALLOW_FUTURE_TIMESTAMPS, createOwnTopics, type OwnTopic } from "./own-topics.ts";
 
 /**
  * The compacted topic `ID-program`. One key for each process describes the program that it runs (see `checkSameId`); other keys describe
@@ -13,7 +13,11 @@ export function programTopic<V>(id: string): Topic<V, string> {
 
 /** Creates the topic if it does not exist. */
 export async function createProgramTopic(ottla: Ottla, id: string): Promise<OwnTopic> {
-  const wanted: OwnTopic = { name: programTopic(id).name, partitions: 1, configs: { "cleanup.policy": "compact" } };
+  const wanted: OwnTopic = {
+    name: programTopic(id).name,
+    partitions: 1,
+    configs: { "cleanup.policy": "compact", ...ALLOW_FUTURE_TIMESTAMPS },
+  };
   await createOwnTopics(ottla, [wanted]);
   return wanted;
 }
