@@ -1,4 +1,4 @@
-import type { Ottla, OutgoingRecord } from "@ottla/client";
+import { type Codec, type Ottla, type OutgoingRecord, string } from "@ottla/client";
 import { delay, type Logger, ManualClock, silentLogger } from "@ottla/host";
 import { type Program, run, type RunOptions } from "@ottla/streams";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
@@ -27,6 +27,16 @@ const ACL_SETTINGS = {
 export async function simulated(options: SimulatedOptions, test: (scene: Scene) => Promise<void>): Promise<void> {
   await using scene = new Scene(options);
   await scene.run(test);
+}
+
+/** Text whose value "unknown" cannot be decoded until `release` is called, like a record whose schema the registry does not return. */
+export function slowCodec(): { codec: Codec<string>; release(): void } {
+  let release = (): void => {};
+  let released: Promise<void> | null = new Promise<void>((resolve) => (release = resolve)).then(() => void (released = null));
+  const text = string();
+  const prepareDecode = (bytes: Uint8Array) =>
+    released !== null && text.decode(bytes) === "unknown" ? async () => await (released ?? undefined) : null;
+  return { codec: { ...text, forTopic: () => ({ ...text, headers: [], prepareDecode }) }, release };
 }
 
 class Scene implements AsyncDisposable {

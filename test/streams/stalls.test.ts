@@ -1,19 +1,9 @@
 import * as opentelemetry from "@opentelemetry/api";
-import { type Codec, string } from "@ottla/client";
+import { string } from "@ottla/client";
 import { stream } from "@ottla/streams";
 import { expect, test } from "vitest";
 import { Sdk } from "../cluster/opentelemetry.test.kit.ts";
-import { simulated } from "./simulated.test.kit.ts";
-
-/** Text whose value "unknown" cannot be decoded until `release` is called, like a record whose schema the registry does not return. */
-function slowCodec(): { codec: Codec<string>; release(): void } {
-  let release = (): void => {};
-  let released: Promise<void> | null = new Promise<void>((resolve) => (release = resolve)).then(() => void (released = null));
-  const text = string();
-  const prepareDecode = (bytes: Uint8Array) =>
-    released !== null && text.decode(bytes) === "unknown" ? async () => await (released ?? undefined) : null;
-  return { codec: { ...text, forTopic: () => ({ ...text, headers: [], prepareDecode }) }, release };
-}
+import { simulated, slowCodec } from "./simulated.test.kit.ts";
 
 test("a partition that waits with a full buffer does not stop the others, and says why it waits", () =>
   simulated({}, async (s) => {

@@ -157,9 +157,6 @@ export class Assignments {
   }
 }
 
-/**
- * Whether the start offset of each input is known: the input has a position (negative means unknown), or its first records have arrived.
- */
 function hasStartOffsets({ inputs }: OpenableTask): boolean {
-  return inputs.every(({ input }) => input.position >= 0 || !input.isEmpty);
+  return inputs.every(({ input }) => input.position >= 0);
 }

@@ -445,6 +445,6 @@ export class Session implements AsyncDisposable {
  *   {@link Input.committed}.
  */
 function hasWork({ task, inputs, isAhead, nextMs }: RunningTask): boolean {
-  const needsFirstCommit = inputs.some(({ input }) => input.committed < 0 && input.position >= 0);
+  const needsFirstCommit = inputs.some(({ input }) => input.committed < 0);
   return task.time.hasAdvanced || (!isAhead && nextMs < Infinity) || needsFirstCommit;
 }

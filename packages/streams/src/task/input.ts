@@ -34,7 +34,7 @@ export class Input implements TopicPartition {
   #bufferedBytes = 0;
   /** The end offset of the partition when it was assigned, or when its latest records arrived. */
   endOffset: number;
-  /** The offset of the next record to process. */
+  /** The offset of the next record to process; -1 until the consumer knows the start offset or the first record arrives. */
   position: number;
   /**
    * The offset that this process has committed; -1 before its first commit. The first commit includes idle inputs too. That makes the
@@ -126,7 +126,11 @@ export class Input implements TopicPartition {
   #findNext(): void {
     for (let [batch] = this.#batches; batch !== undefined; [batch] = this.#batches) {
       this.#record = batch.next();
-      if (this.#record !== null) return this.prepare === null ? undefined : this.#holdUntil(this.prepare(this.#record));
+      if (this.#record !== null) {
+        if (this.position < 0) this.position = this.#record.offset;
+        if (this.prepare !== null) this.#holdUntil(this.prepare(this.#record));
+        return;
+      }
       this.#batches.shift();
       // Processed records were subtracted one by one. Subtract those that `next` has skipped.
       this.#bufferedRecords -= batch.recordCount - this.#processedInBatch;
