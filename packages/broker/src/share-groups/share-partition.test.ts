@@ -1,7 +1,10 @@
+import assert from "node:assert";
 import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
 import { kafka, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { KafkaClient, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
+import { DownloadPendingError } from "../partition/reading/download-errors.ts";
+import { ShareRecordReader } from "./record-reading.ts";
 
 test("records that were removed from the log while a group had no leader count as finished", async () => {
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });
@@ -121,4 +124,22 @@ test.each([
   });
   const written = controller.commands.flatMap(({ command }) => (command.case === "writeShareProgress" ? command.value.changes : []));
   expect(written.at(-1)?.blocks.map(({ pausedUntilMs }) => pausedUntilMs.length)).toEqual([count]);
+});
+
+test("a fetch that needs a download waits for it, also while another fetch looks for the same records", async () => {
+  const { broker, host, kafkaClient, topicId } = await kafkaRig({ batches: 1 });
+  const download = new DownloadPendingError("orders", 0, { ended: new Promise(() => {}), startedMs: 0 });
+  const scan = vi.spyOn(ShareRecordReader.prototype, "find").mockRejectedValue(download);
+  onTestFinished(() => scan.mockRestore());
+  await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
+  const [partition] = broker.inspect().shareGroups.all();
+  assert(partition !== undefined);
+  // A fetch tries again at once while this is true. Two that do so in turns would block the event loop for ever.
+  const mayHaveRecords = [partition.mayHaveRecords];
+  scan.mockImplementation(async () => {
+    mayHaveRecords.push(partition.mayHaveRecords);
+    throw download;
+  });
+  await host.clock.run(partition.acquire("two", { maxRecords: 1, maxBytes: 1024, fetchedBefore: 0 }, () => false));
+  expect(mayHaveRecords).toEqual([false, false]);
 });
