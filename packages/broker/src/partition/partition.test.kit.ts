@@ -25,6 +25,8 @@ export interface Rig {
   readonly environment: PartitionEnvironment;
   readonly fatal: Error[];
   readonly snapshotSlots: Limiter;
+  /** Opens and leads another partition of the topic. */
+  openPartition(index: number): Promise<Partition>;
   /** Runs virtual time until the promise settles. */
   run<T>(promise: Promise<T>): Promise<T>;
   /** Closes the partition and its log directory, as at a clean stop. */
@@ -91,22 +93,26 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
   };
   const settings = topicSettings(config, new Map(Object.entries(options.overrides ?? {})));
   const snapshotSlots = new Limiter(1);
-  const partition = await run(
-    Partition.open(
-      {
-        topicId,
-        index: 0,
-        topicName: "orders",
-        settings,
-        metrics: new TopicMetrics("orders"),
-        snapshotSlots,
-        onFailed: () => {},
-        requestReview: () => {},
-      },
-      environment,
-    ),
-  );
-  partition.lead(recordOf(options.record));
+  const openPartition = async (index: number): Promise<Partition> => {
+    const opened = await run(
+      Partition.open(
+        {
+          topicId,
+          index,
+          topicName: "orders",
+          settings,
+          metrics: new TopicMetrics("orders"),
+          snapshotSlots,
+          onFailed: () => {},
+          requestReview: () => {},
+        },
+        environment,
+      ),
+    );
+    opened.lead(recordOf({ partition: index, ...options.record }));
+    return opened;
+  };
+  const partition = await openPartition(0);
   return {
     host,
     partition,
@@ -114,6 +120,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     environment,
     fatal,
     snapshotSlots,
+    openPartition,
     run,
     close: async () => {
       await run(partition.saveProducers());

@@ -10,11 +10,13 @@ import { RemoteStorage } from "./remote-storage.ts";
 
 const storeId = "0".repeat(32);
 
-/** A leader with ten records, and controllers that have committed a barrier which it learns of only when it asks them. */
-async function behindTheBarrier(config = testConfig()) {
+/** A leader with ten records, and controllers that have committed a barrier which it learns of only when it asks them.
+ * @param backlog how many records of 1 KiB a second partition has */
+async function behindTheBarrier(config = testConfig(), backlog = 0) {
   const host = memoryHost();
   const { clock, random } = host;
-  const { partition, environment, run } = await openRig(host);
+  const { partition, environment, run, openPartition } = await openRig(host);
+  const partitions = backlog === 0 ? [partition] : [partition, await openPartition(1)];
   const store = host.objectStores.open("memory://backups");
   await run(writeClaim(store, { clusterId: "c", storeId }, new AbortController().signal));
   const image = new ClusterImage();
@@ -48,14 +50,21 @@ async function behindTheBarrier(config = testConfig()) {
     codecs: host.codecs,
     logger: silentLogger,
     image,
-    partitions: { get: () => partition, all: () => [partition] },
+    partitions: { get: (_, index) => partitions[index], all: () => partitions },
     controllerLink: () => controllers as unknown as ControllerLink,
   });
   onTestFinished(() => run(storage.close()));
   Object.assign(environment, { backup: storage });
   const topicId = uuidToBytes(partition.topicId);
-  apply({ case: "topic", value: { topicId, name: "orders" } }, { case: "partition", value: recordOf({ topicId }) }, backup(0));
-  await run(partition.produce(batchOf(host, { count: 10 }), { acks: -1, timeoutMs: 1_000, nowMs: clock.wallMs() }).acknowledged);
+  const records = partitions.map(({ index }) => ({ case: "partition", value: recordOf({ topicId, partition: index }) }) as const);
+  apply({ case: "topic", value: { topicId, name: "orders" } }, ...records, backup(0));
+  for (const each of partitions) {
+    const batches =
+      each === partition
+        ? [batchOf(host, { count: 10 })]
+        : Array.from({ length: backlog }, () => batchOf(host, { value: "x".repeat(1024) }));
+    for (const batch of batches) await run(each.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: clock.wallMs() }).acknowledged);
+  }
   return { partition, run, clock, reports, controllers, stores: host.objectStores.shared };
 }
 
@@ -65,6 +74,26 @@ test("records that are deleted after a barrier are in its restore point, even if
   expect(await run(partition.deleteRecords(10, 30_000))).toBe(10);
   expect(reports).toMatchObject([{ case: "cuts", value: { partitions: [{ startOffset: 0, endOffset: 10 }] } }]);
 });
+
+test.each(["before", "during"])(
+  "a deletion that comes %s the long upload of another partition does not cost the restore point",
+  async (when) => {
+    const { partition, run, clock, reports, controllers, stores } = await behindTheBarrier(
+      testConfig({ remoteStorageObjectBytes: 1024 }),
+      40,
+    );
+    stores.latencyMs = 500;
+    if (when === "during") {
+      await controllers.waitUntilCaughtUp();
+      await clock.advance(600);
+    }
+    expect(await run(partition.deleteRecords(10, 3_000))).toBe(10);
+    await clock.advance(20_000);
+    expect(reports.filter((report) => report?.case === "cuts" || report?.case === "gaveUp")).toMatchObject([
+      { case: "cuts", value: { partitions: [{ startOffset: 0, endOffset: 10 }, { endOffset: 40 }] } },
+    ]);
+  },
+);
 
 test("a store that hangs delays a deletion, and then costs the restore point", async () => {
   const { partition, run, reports, stores } = await behindTheBarrier();
