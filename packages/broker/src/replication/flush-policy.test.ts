@@ -99,3 +99,12 @@ test("a follower reports a small batch only after its sync, and receives further
   expect([log.endOffset, log.durableOffset]).toEqual([7, 1]);
   await cluster.until(() => sent.every(({ outcome }) => outcome === "acknowledged"));
 });
+
+test("an unclean replica that has deleted all its records reports their epoch, by which the logs are compared in an election", async () => {
+  const cluster = await relaxedTopic();
+  const sent = ["a", "b"].map((value) => produce(cluster.partition(1), value));
+  await cluster.until(() => sent.every(({ outcome }) => outcome === "acknowledged"));
+  await cluster.run(cluster.partition(1).deleteRecords(2, 10_000));
+  const { found } = await cluster.boot(2, cluster.crash(2).restart());
+  expect(found).toMatchObject([{ kind: UNCLEAN, lastEpoch: 0, endOffset: 2 }]);
+});
