@@ -65,7 +65,7 @@ test.each(["fail", "hang"] as const)(
 test("workers leave no download unread, which would block a full cache for seconds", async () => {
   await using t = await withTieredRetries({ "remote.storage.cache.bytes": 1024 });
   t.stores.latencyMs = 100;
-  expect(await t.work(4, 10_000)).toEqual(OLD_JOBS);
+  expect(await t.work(4, 5_000)).toEqual(OLD_JOBS);
 });
 
 test("a new leader gets the keys of ordered jobs from a slow store, although its cache cannot hold them all", async () => {
