@@ -184,14 +184,15 @@ test("the order of keys survives the leader of the partition, also when a group 
 });
 
 test("a record that was sent for later comes then, and holds up no other one", async () => {
-  const atMs = cluster.clock.wallMs() + 3_600_000;
+  // Later than a lock ends, and than a broker keeps an idle group in memory.
+  const atMs = cluster.clock.wallMs() + 70_000;
   await send(["reminder"], "k", atMs);
   await send(["now"], "k");
   const times: number[] = [];
   const worker = work({ eachRecord: () => void times.push(cluster.clock.wallMs()) });
   await until(() => worker.done.length === 1);
   expect(worker.done).toEqual(["now"]);
-  await cluster.clock.advance(3_590_000);
+  await cluster.clock.advance(65_000);
   expect(worker.done).toEqual(["now"]);
   await until(() => worker.done.length === 2);
   expect(times[1]).toBeGreaterThanOrEqual(atMs);
