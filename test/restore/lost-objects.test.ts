@@ -1,5 +1,5 @@
 import { Ottla } from "@ottla/client";
-import { silentLogger } from "@ottla/host";
+import { messageOf, silentLogger } from "@ottla/host";
 import { describe, expect, test } from "vitest";
 import { COMPACTED, COMPACTION_MS, Operated, records, RETENTION_MS, TIERED } from "./operated.test.kit.ts";
 
@@ -73,6 +73,51 @@ test("a repair ends only when the newest restore point has what it has checked",
   const { newestPointMs } = await at.status();
   await at.send("orders", 5);
   expect((await at.after(at.admin().repairBackup())).newestPointMs).toBeGreaterThan(newestPointMs!);
+});
+
+/** The object disappears when a leader next uploads a manifest, and from then on checks take seconds. */
+function loseAtNextUpload(at: Operated, lostKey: string): void {
+  at.stores.fault = ({ kind, key }) => {
+    if (kind !== "put" || !key.startsWith("packs/")) return null;
+    at.bucket().delete(lostKey);
+    at.stores.fault = (request) => (request.kind === "get" && request.key.startsWith("packs/") ? { slowMs: 2000 } : null);
+    return null;
+  };
+}
+
+test("a repair whose first check finds nothing new still waits for the check after the leader's upload", async () => {
+  await using at = await Operated.with({ archive: TIERED });
+  await at.pass(2 * RETENTION_MS);
+  await at.stop(1);
+  const { manifest, extents } = await at.objectsOf("archive");
+  const { key, from, until } = extents[1]!;
+  const bytes = at.bucket().get(manifest)!;
+  at.bucket().delete(manifest);
+  await at.restart();
+  await at.send("archive", 2);
+  await at.pass(2000);
+  at.bucket().put(manifest, bytes);
+  loseAtNextUpload(at, key);
+  expect((await at.after(at.admin().repairBackup())).problems).toMatchObject([{ topic: "archive", offsets: { from, until } }]);
+});
+
+test("a consumer gets the tiered records although their manifest is replaced and collected while it is read", async () => {
+  await using at = await Operated.with({ archive: TIERED }, { "remote.backup.retention.ms": 1000 });
+  const { manifest } = await at.objectsOf("archive");
+  at.stores.fault = ({ kind, key }) => {
+    if (kind !== "get" || key !== manifest) return null;
+    at.stores.fault = null;
+    return { slowMs: 12_000 };
+  };
+  const consumer = at.client().consumer({ assign: [{ topic: "archive", offset: "beginning" }], until: "end" });
+  const offsets: number[] = [];
+  const outcome = consumer.run({ eachRecord: ({ offset }) => void offsets.push(offset) }).then(() => "done", messageOf);
+  await at.pass(100);
+  await at.send("archive", 2);
+  await at.pass(5800);
+  expect(at.bucket().keys()).not.toContain(manifest);
+  expect([await at.run(outcome), offsets]).toEqual(["done", [...Array(60).keys()]]);
+  await at.run(consumer.close());
 });
 
 test("the status is not up to date until a restore point has the repair", async () => {
