@@ -85,6 +85,14 @@ function loseAtNextUpload(at: Operated, lostKey: string): void {
   };
 }
 
+test("records that are lost during a repair are reported at its end, and only once", async () => {
+  await using at = await Operated.with({ orders: {}, archive: TIERED });
+  const { key, from, until } = (await at.objectsOf("archive")).extents[1]!;
+  at.bucket().delete((await at.objectsOf("orders")).extents[1]!.key);
+  loseAtNextUpload(at, key);
+  expect((await at.after(at.admin().repairBackup())).problems).toMatchObject([{ topic: "archive", offsets: { from, until } }]);
+});
+
 test("a repair whose first check finds nothing new still waits for the check after the leader's upload", async () => {
   await using at = await Operated.with({ archive: TIERED });
   await at.pass(2 * RETENTION_MS);

@@ -84,7 +84,11 @@ export class Checker {
     return [
       ...(this.#failure?.isRefused === true ? [problem(this.#failure.text)] : []),
       ...damageProblems(state),
-      ...unconfirmed.flatMap(({ log, ranges }) => missingProblems(state, log, ranges, () => advice)),
+      ...unconfirmed.flatMap(({ log, ranges }) => {
+        // What a leader has confirmed since the check is among the problems above.
+        const lost = state.remoteLogs.get(uuidFromBytes(log.topicId), log.partition)?.damage?.lost ?? [];
+        return missingProblems(state, log, without(ranges, lost), () => advice);
+      }),
       ...(isPointLost ? [problem("The newest restore point is missing or damaged; a new one is being made")] : []),
     ];
   }
