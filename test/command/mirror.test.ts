@@ -20,6 +20,15 @@ async function mirror(...args: string[]) {
   return { code: await code, ...printed };
 }
 
+async function register(node: Node, type: string): Promise<number> {
+  return (await askRegistry<{ id: number }>(httpOf(node), "POST", `/subjects/${type}/versions`, { schema: `"${type}"` })).id;
+}
+
+async function moveSchemas(from: Node, to: Node): Promise<void> {
+  const registryOf = (node: Node) => new SchemaRegistry({ url: `http://${httpOf(node)}/registry` });
+  await copyRegistry(registryOf(from), registryOf(to), { dryRun: false, reservesIds: true, signal: new AbortController().signal });
+}
+
 test("the steps of the guide move records, a group and a schema, and move them back", async () => {
   await using directory = await temporaryDirectory();
   await using source = await startNode(`${directory.path}/source`);
@@ -56,18 +65,25 @@ test("the steps of the guide move records, a group and a schema, and move them b
   expect((await mirror("back", "--from", to, "--to", from)).output).toMatch(/orders +1 +0.*billing +ready.*has all records/s);
 });
 
-test("a second move reserves schema ids above those that the first has reserved", async () => {
+test("a move reserves schema ids above the highest that the source has ever used", async () => {
   await using directory = await temporaryDirectory();
   await using source = await startNode(`${directory.path}/source`);
   await using target = await startNode(`${directory.path}/target`);
-  const registryOf = (node: Node) => new SchemaRegistry({ url: `http://${httpOf(node)}/registry` });
-  const register = async (node: Node, type: string) =>
-    (await askRegistry<{ id: number }>(httpOf(node), "POST", `/subjects/${type}/versions`, { schema: `"${type}"` })).id;
-  const options = { dryRun: false, reservesIds: true, signal: new AbortController().signal };
   await register(source, "string");
-  await copyRegistry(registryOf(source), registryOf(target), options);
-  await copyRegistry(registryOf(target), registryOf(source), options);
-  expect(await register(source, "int")).toBeGreaterThanOrEqual((await register(target, "long")) + 1_000_000);
+  await askRegistry(httpOf(source), "PUT", "/mode/gone", { mode: "IMPORT" });
+  await askRegistry(httpOf(source), "POST", "/subjects/gone/versions", { schema: '"int"', id: 50_000_000 });
+  for (const query of ["", "?permanent=true"]) await askRegistry(httpOf(source), "DELETE", `/subjects/gone${query}`);
+  await moveSchemas(source, target);
+  expect(await register(target, "long")).toBeGreaterThan(51_000_000);
+});
+
+test("two moves without any schema do not reserve the same ids", async () => {
+  await using directory = await temporaryDirectory();
+  await using source = await startNode(`${directory.path}/source`);
+  await using target = await startNode(`${directory.path}/target`);
+  await moveSchemas(source, target);
+  await moveSchemas(target, source);
+  expect(await register(source, "int")).not.toBe(await register(target, "long"));
 });
 
 test.each([
