@@ -1,0 +1,58 @@
+import { UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
+import { expect, test } from "vitest";
+import type { Topic } from "../side.ts";
+import { differingSettings } from "./settings.ts";
+
+type Settings = Record<string, string>;
+
+function topic({ explicit = {}, defaults = {} }: { explicit?: Settings; defaults?: Settings }): Topic {
+  const idBytes = new Uint8Array(UUID_BYTES).fill(1);
+  const info = {
+    name: "orders",
+    id: uuidFromBytes(idBytes),
+    idBytes,
+    partitions: [],
+    maxBatchBytes: 1,
+    isCompacted: false,
+    reportedEpoch: 0,
+  };
+  return { ...info, settings: new Map(Object.entries({ ...defaults, ...explicit })), explicit: Object.keys(explicit) };
+}
+
+test("of the source's defaults, only those that applications notice are copied", () => {
+  const source = topic({ defaults: { "retention.ms": "-1", "segment.bytes": "1024" } });
+  const target = topic({ defaults: { "retention.ms": "1000", "segment.bytes": "2048" } });
+  expect(differingSettings(source, target)).toEqual([{ name: "retention.ms", value: "-1", whyLeftOut: null }]);
+});
+
+test("a topic's own setting is copied even if it is the target's default, which may change", () => {
+  const settings = { "segment.bytes": "1024" };
+  expect(differingSettings(topic({ explicit: settings }), topic({ defaults: settings }))).toMatchObject([{ name: "segment.bytes" }]);
+  expect(differingSettings(topic({ explicit: settings }), topic({ explicit: settings }))).toEqual([]);
+});
+
+test("a setting that the source has removed returns to its default, but the target keeps its tiering", () => {
+  const source = topic({ defaults: { "segment.bytes": "1024", "remote.storage.enable": "false", "local.retention.ms": "-2" } });
+  const target = topic({ explicit: { "segment.bytes": "2048", "remote.storage.enable": "true", "local.retention.ms": "1000" } });
+  expect(differingSettings(source, target)).toEqual([{ name: "segment.bytes", value: "1024", whyLeftOut: null }]);
+});
+
+test.each([
+  ["min.insync.replicas", "replication factor"],
+  ["flush.messages", "durability"],
+  ["unclean.leader.election.enable", "durability"],
+  ["leader.replication.throttled.replicas", "brokers of the source"],
+])("%s is left out, with the reason", (name, why) => {
+  expect(differingSettings(topic({ explicit: { [name]: "1" } }), topic({}))).toMatchObject([
+    { name, whyLeftOut: expect.stringContaining(why) },
+  ]);
+});
+
+test("the state of an earlier mirror is not copied", () => {
+  expect(differingSettings(topic({ explicit: { "mirror.end.offsets": "7" } }), topic({}))).toEqual([]);
+});
+
+test("Kafka's largest number is the same as Ottla's", () => {
+  const source = topic({ explicit: { "max.compaction.lag.ms": "9223372036854775807" } });
+  expect(differingSettings(source, topic({ explicit: { "max.compaction.lag.ms": `${Number.MAX_SAFE_INTEGER}` } }))).toEqual([]);
+});
