@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import type { KafkaConfig } from "../api/client.ts";
+import { createLogger } from "./logger.ts";
+import { credentialsOf } from "./security.ts";
+
+const credentials = (sasl: NonNullable<KafkaConfig["sasl"]>) => credentialsOf({ brokers: [], sasl }, createLogger());
+
+test.each(["plain", "scram-sha-256", "scram-sha-512"] as const)("%s takes a user and a password, which may be empty", (mechanism) => {
+  expect(credentials({ mechanism, username: "ann", password: "" })).toEqual({
+    saslMechanism: mechanism.toUpperCase(),
+    user: "ann",
+    password: "",
+  });
+  expect(() => credentials({ mechanism, username: "", password: "secret" })).toThrow("needs sasl.username and password");
+});
+
+test("a program's own provider replaces a built-in mechanism", () => {
+  const authenticationProvider = () => ({ authenticate: async () => {} });
+  expect(credentials({ mechanism: "plain", username: "ann", password: "secret", authenticationProvider })).toEqual({
+    saslProvider: { mechanism: "PLAIN", authenticate: expect.any(Function) },
+  });
+});
