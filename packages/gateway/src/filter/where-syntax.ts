@@ -192,18 +192,19 @@ class Parser {
   /** Whether a field follows with an operator, or with a path and nothing else. A field alone may be an ordinary word. */
   #beginsCondition(start: number): boolean {
     const text = this.#text;
-    const field = matchAt(FIELD, text, skip(SPACE_AND_OPENINGS, text, start));
+    const fieldAt = skip(SPACE_AND_OPENINGS, text, start);
+    const field = matchAt(FIELD, text, fieldAt);
     if (field === null) return false;
     let at = endOf(field);
     for (let step = matchAt(STEP, text, at); step !== null; step = matchAt(STEP, text, at)) at = endOf(step);
     if (text[at] === "[" || matchAt(OPERATOR, text, skip(SPACE, text, at)) !== null) return true;
-    return at > endOf(field) && this.#endsCondition(at);
+    return at > endOf(field) && this.#endsCondition(at, this.#depth > 0 || text.slice(start, fieldAt).includes("("));
   }
 
-  #endsCondition(start: number): boolean {
+  #endsCondition(start: number, isInGroup = this.#depth > 0): boolean {
     const text = this.#text;
     const at = skip(SPACE, text, start);
-    return at === text.length || (text[at] === ")" && this.#depth > 0) || (matchAt(AND, text, at) ?? matchAt(OR, text, at)) !== null;
+    return at === text.length || (text[at] === ")" && isInGroup) || (matchAt(AND, text, at) ?? matchAt(OR, text, at)) !== null;
   }
 
   #take(pattern: RegExp): RegExpExecArray | null {

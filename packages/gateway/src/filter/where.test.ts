@@ -159,6 +159,15 @@ test("the name of a header may have dots", () => {
   expect(parseCondition("headers.dead-letter.topic=orders and headers.trace.id=7")({ ...record, headers })).toBe(true);
 });
 
+test.each([
+  ["offset=7 or (value.none)", true],
+  ["value.item.name=tea or (value.none)", true],
+  ["value.item.name=tea and ((value.item))", true],
+  ["value.item.name=tea and (value.none)", false],
+])("a field in parentheses is a condition of its own, and not a part of the value before it: %s", (text, isSo) => {
+  expect(parseCondition(text)(record)).toBe(isSo);
+});
+
 test("and, or and parentheses mean what they mean in JavaScript", () => {
   type Drawn = readonly [text: string, isSo: boolean];
   const leaf = fc.constantFrom<Drawn>(["offset=7", true], ["value.item.name = tea", true], ["value.none", false], ['key="a or b"', false]);
