@@ -74,6 +74,8 @@ export interface StepContext extends Stores {
   forward(record: StreamRecord): void;
   /** Passes a record to the next steps with another source time. */
   forwardAt(record: StreamRecord, sourceMs: number): void;
+  /** Passes a table's record that has changed nothing to those of the next steps that have {@link StepProcessor.takeUnchanged}. */
+  forwardUnchanged(record: StreamRecord): void;
   /** Writes a record to a topic.
    * @param partition by default the partition of the record's key */
   send(topic: TopicUse, record: StreamRecord, partition?: number): void;
@@ -106,6 +108,8 @@ export interface StepProcessor {
   /** Processes one record.
    * @param input which of the step's inputs the record comes from */
   take(record: StreamRecord, input: number): void;
+  /** Gets the deletions of keys that the input table does not have, which other steps never see. */
+  takeUnchanged?(record: StreamRecord): void;
 }
 
 export interface StepOptions {

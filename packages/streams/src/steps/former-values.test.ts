@@ -37,7 +37,15 @@ describe("a table that is read by time", () => {
     expect(program.get(customers, "ann")).toBe(null);
   });
 
-  test("does so while a year of records is read at once, and other joins are ahead", async () => {
+  test("a deletion that arrives late holds from its own time on, although a later one has deleted the key already", async () => {
+    const program = testProgram(byKey);
+    await program.send(customers, "gold", { key: "ann", timestamp: 1 });
+    for (const timestamp of [9, 5]) await program.send(customers, null, { key: "ann", timestamp });
+    for (const id of [3, 7]) await program.send(orders, { id, customer: "ann" }, { key: "ann", timestamp: id });
+    expect(program.received("by-key").map(({ value }) => value)).toEqual(["3 gold", "7 null"]);
+  });
+
+  test("gives the value of its time while a year of records is read at once, and other joins are ahead", async () => {
     const tasks = new MovingTasks([byKey, byChoice]);
     for (let day = 0; day < 365; day++) tasks.send(customers, "ann", `${day}`, day * DAY);
     for (let id = 0; id < 365; id++) tasks.send(orders, "ann", { id, customer: "ann" }, id * DAY);

@@ -94,6 +94,10 @@ export function withFormerValues<V, K>(table: TableInternals<V, K>): TableIntern
           previousLatestMs = time.latestMs;
           if (key !== null) former.add(key, timestamp, value.before);
         },
+        // A deletion that arrives out of order ends a former value, although the key is deleted already.
+        takeUnchanged({ key, timestamp }: StreamRecord<null, K>) {
+          if (key !== null && former.find(key, timestamp) !== undefined) former.add(key, timestamp, null);
+        },
       };
     },
   });

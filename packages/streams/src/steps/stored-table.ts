@@ -75,6 +75,7 @@ export function storedTable<V, K, R>({
           time?.observe(record.timestamp);
           const change = entries.change(key, (before) => update(before, record));
           if (change.before !== null || change.after !== null) context.forward(withValue(record, change));
+          else context.forwardUnchanged(record);
         },
       };
     },

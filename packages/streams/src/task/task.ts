@@ -248,6 +248,9 @@ export class Task implements Stores {
           this.#current.sourceMs = currentMs;
         }
       },
+      forwardUnchanged(record) {
+        for (const { worker } of targets) worker.takeUnchanged?.(record);
+      },
       send: (topic, record, partition) => {
         // Only a sink counts what it sends. A window step sends its late records, but counts only the results that it forwards.
         if (targets.length === 0) count.records++;
