@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
-import { cp, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { Ottla } from "@ottla/client";
@@ -8,7 +7,8 @@ import { nodeHost, silentLogger } from "@ottla/host";
 import { Node, restoreCluster } from "@ottla/node";
 import { type BatchHeader, batches, encodeBatchSync, errors, kafka, setBaseOffset } from "@ottla/protocol";
 import { listPoints, verify } from "@ottla/remote";
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { temporaryDirectory } from "../command/ottla.ts";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { askRegistry } from "./registry.ts";
 import { type Served, served } from "./served.ts";
@@ -17,36 +17,22 @@ const { apis } = kafka;
 const folder = fileURLToPath(new URL(".", import.meta.url));
 const formats = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isDirectory()).map(({ name }) => name);
 
-describe.each(formats)("a data directory of format %s", (format) => {
-  let directory: string;
-  let before: Served;
-
-  beforeEach(async () => {
-    directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
-    await cp(join(folder, format), directory, { recursive: true });
-    const told: Served = JSON.parse(await readFile(join(folder, format, "served.json"), "utf8"));
-    // The builds that wrote the directories told -1, which stands for a majority, where Kafka's tools expect the number that it means.
-    const common = told.settings["broker default"];
-    const named = common?.["min.insync.replicas"] === "-1" ? { ...common, "min.insync.replicas": "1" } : common;
-    before = { ...told, settings: { ...told.settings, ...(named && { "broker default": named }) } };
-  });
-
-  afterEach(() => rm(directory, { recursive: true, force: true }));
-
-  const open = (): Promise<Node> => startNode(directory);
-
+// Half of a test's time is spent waiting for the disk and for sockets.
+describe.concurrent.each(formats)("a data directory of format %s", (format) => {
   test("opens whole, takes new records, and opens whole again", async () => {
+    await using copy = await copyOf(format);
+    const before = await servedBefore(format);
     const added = { key: "new", value: "written after the upgrade", timestamp: Date.UTC(2020, 1, 1) };
     let offset: number;
     {
-      await using node = await open();
+      await using node = await startNode(copy.path);
       expect(await servedBy(node)).toEqual(before);
       for (const user of before.access?.users ?? []) await expectPassword(node, user);
       await using ottla = new Ottla({ bootstrap: node.bootstrap });
       await using producer = ottla.producer();
       ({ offset } = await producer.send("orders", { ...added, partition: 0 }));
     }
-    await using node = await open();
+    await using node = await startNode(copy.path);
     const behind = before.records.findLastIndex(({ at }) => at === "orders-0") + 1;
     expect(await servedBy(node)).toEqual({
       ...before,
@@ -57,7 +43,8 @@ describe.each(formats)("a data directory of format %s", (format) => {
   });
 
   test("still knows its idempotent producers: a batch sent again is recognised, the next one is taken, a gap is refused", async () => {
-    await using node = await open();
+    await using copy = await copyOf(format);
+    await using node = await startNode(copy.path);
     await using wire = await KafkaWire.connect(node.kafkaBootstrap[0]!);
     const { header, bytes } = await lastBatch(wire, "flights", 0);
     setBaseOffset(bytes, 0);
@@ -70,7 +57,9 @@ describe.each(formats)("a data directory of format %s", (format) => {
   });
 
   test("is raised to the newest metadata.version when the operator says so, and its groups can then have members", async () => {
-    await using node = await open();
+    await using copy = await copyOf(format);
+    const before = await servedBefore(format);
+    await using node = await startNode(copy.path);
     await using ottla = new Ottla({ bootstrap: node.bootstrap });
     const { features } = await ottla.admin().describeCluster();
     const newest = features.find(({ name }) => name === "metadata.version")!.supportedMax;
@@ -90,10 +79,8 @@ describe.each(formats)("a data directory of format %s", (format) => {
 });
 
 test("a registry of format 11 gives neither the id nor the version of a deleted schema again, and its topic still validates", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  await cp(join(folder, "11"), directory, { recursive: true });
-  await using node = await startNode(directory);
+  await using copy = await copyOf("11");
+  await using node = await startNode(copy.path);
   const path = "/subjects/readings-value/versions";
   await askRegistry(httpOf(node), "PUT", "/config", { compatibility: "NONE" });
   await askRegistry(httpOf(node), "POST", path, { schema: '"long"' });
@@ -115,18 +102,31 @@ describe.each(formats.filter((format) => existsSync(join(folder, format, "store"
   });
 
   test("restores what the cluster served, without its open transaction", async () => {
-    const directory = await mkdtemp(join(tmpdir(), "ottla-format-"));
-    onTestFinished(() => rm(directory, { recursive: true, force: true }));
-    const before: Served = JSON.parse(await readFile(join(folder, format, "served.json"), "utf8"));
+    await using directory = await temporaryDirectory();
+    const before = await servedBefore(format);
     const address = { host: "127.0.0.1", port: 9095 };
-    await restoreCluster({ from: url, dataDir: join(directory, "data"), nodeId: 1, address, voters: [1] });
-    await using node = await startNode(directory);
+    await restoreCluster({ from: url, dataDir: join(directory.path, "data"), nodeId: 1, address, voters: [1] });
+    await using node = await startNode(directory.path);
     const { topicIds, committed, access, shared, registry, records, offsets } = before;
     const [start, end] = offsets["payments-0"]!;
     const withAbortMarker = { ...offsets, "payments-0": [start, end + 1] };
     expect(await servedBy(node)).toMatchObject({ topicIds, committed, access, shared, registry, records, offsets: withAbortMarker });
   });
 });
+
+async function copyOf(format: string): ReturnType<typeof temporaryDirectory> {
+  const copy = await temporaryDirectory();
+  await cp(join(folder, format), copy.path, { recursive: true });
+  return copy;
+}
+
+async function servedBefore(format: string): Promise<Served> {
+  const told: Served = JSON.parse(await readFile(join(folder, format, "served.json"), "utf8"));
+  // The builds that wrote the directories told -1, which stands for a majority, where Kafka's tools expect the number that it means.
+  const common = told.settings["broker default"];
+  const named = common?.["min.insync.replicas"] === "-1" ? { ...common, "min.insync.replicas": "1" } : common;
+  return { ...told, settings: { ...told.settings, ...(named && { "broker default": named }) } };
+}
 
 /** @param directory has the data directory, and perhaps an object store */
 function startNode(directory: string): Promise<Node> {
