@@ -15,7 +15,7 @@ test("kafkajs writes through the death of a partition's leader, and a group read
   await using ottla = new Ottla({ bootstrap: nodes.bootstrap });
   await ottla.admin().createTopic({ name: topic, partitions: 1, replicationFactor: 3 });
   const [described] = await ottla.admin().describeTopics([topic]);
-  const leader = described!.partitions[0]!.leader!;
+  const leader = described!.partitions[0]!.leader;
   const kafka = new Kafka({ brokers: nodes.kafkaBootstrap, logLevel: logLevel.NOTHING });
   const producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
   onTestFinished(() => producer.disconnect());

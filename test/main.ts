@@ -18,7 +18,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
   },
   integration: { about: "the tests below test/ that start no process", needsBuild: true, run: () => runTests("--project", "integration") },
   processes: { about: "the tests that start processes or a browser", needsBuild: true, run: () => runTests("--project", "processes") },
-  long: { about: "all tests, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
+  long: { about: "all tests, also the long ones, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
   upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },
   windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
   publish: {

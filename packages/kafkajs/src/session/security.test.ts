@@ -1,17 +1,18 @@
 import { expect, test } from "vitest";
-import type { KafkaConfig } from "../api/client.ts";
+import type { KafkaConfig, SASLOptions } from "../api/client.ts";
 import { createLogger } from "./logger.ts";
 import { credentialsOf } from "./security.ts";
 
 const credentials = (sasl: NonNullable<KafkaConfig["sasl"]>) => credentialsOf({ brokers: [], sasl }, createLogger());
 
 test.each(["plain", "scram-sha-256", "scram-sha-512"] as const)("%s takes a user and a password, which may be empty", (mechanism) => {
-  expect(credentials({ mechanism, username: "ann", password: "" })).toEqual({
+  const login = (username: string, password: string) => credentials({ mechanism, username, password } as SASLOptions);
+  expect(login("ann", "")).toEqual({
     saslMechanism: mechanism.toUpperCase(),
     user: "ann",
     password: "",
   });
-  expect(() => credentials({ mechanism, username: "", password: "secret" })).toThrow("needs sasl.username and password");
+  expect(() => login("", "secret")).toThrow("needs sasl.username and password");
 });
 
 test("a program's own provider replaces a built-in mechanism", () => {
