@@ -5,17 +5,17 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
 
-/** The folders whose extras the type checker needs, relative to the repository. */
+/** Relative to the repository. */
 export const FOLDERS_WITH_EXTRAS: readonly string[] = ["examples", "examples/feed-warehouse", "examples/invoice-orders", "scripts", "test"];
 
-/** Installs what the folder's package.json names, unless that is done already. */
+/** Installs what the folder's lock file names, unless that is done already. */
 export function installExtras(folder: string): void {
-  const manifest = readFileSync(join(root, folder, "package.json"), "utf8");
-  const stamp = join(root, folder, "node_modules/.installed");
-  if (existsSync(stamp) && readFileSync(stamp, "utf8") === manifest) return;
+  const lock = readFileSync(join(root, folder, "package-lock.json"), "utf8");
+  const stamp = join(root, folder, "node_modules/.installed-lock");
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === lock) return;
   console.error(`Installing the packages of ${folder}/package.json`);
   // Peer dependencies come from the repository's own node_modules: a second copy of OpenTelemetry's API would have its own state.
-  const options = "--prefix . --legacy-peer-deps --ignore-scripts --no-package-lock --no-audit --no-fund --loglevel error";
-  execSync(`npm install ${options}`, { cwd: join(root, folder), stdio: ["ignore", "ignore", "inherit"] });
-  writeFileSync(stamp, manifest);
+  const options = "--prefix . --legacy-peer-deps --ignore-scripts --no-audit --no-fund --loglevel error";
+  execSync(`npm ci ${options}`, { cwd: join(root, folder), stdio: ["ignore", "ignore", "inherit"] });
+  writeFileSync(stamp, lock);
 }

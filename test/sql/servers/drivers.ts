@@ -2,7 +2,6 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Database, Row } from "@ottla/sql";
-import { installExtras } from "../../../scripts/support/extras.ts";
 
 /** Outside the workspaces, because they are large and several need Node.js 22. */
 export const DRIVERS_FOLDER = join(import.meta.dirname, "../drivers");
@@ -48,7 +47,7 @@ export function installDrivers(): void {
   if (existsSync(stamp) && readFileSync(stamp, "utf8") === manifest) return;
   // Generating a client does not use the schema engine, which Prisma would download.
   const options = { cwd: DRIVERS_FOLDER, env: { ...process.env, PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: "1" } };
-  installExtras("test/sql/drivers");
+  execFileSync("npm", ["install", "--prefix", ".", "--ignore-scripts", "--no-package-lock", "--no-audit", "--no-fund"], options);
   mkdirSync(generated, { recursive: true });
   for (const provider of ["postgresql", "mysql"]) {
     const schema = join(generated, `${provider}.prisma`);
