@@ -48,7 +48,7 @@ run_steps() {
   for name in "${chosen[@]}"; do
     [ -n "${command_of[$name]:-}" ] || { echo "There is no step \"$name\"; there are: ${names[*]}" >&2 && return 2; }
   done
-  is_chosen build || chosen=(build "${chosen[@]}")
+  is_chosen build || [ "${chosen[*]}" = unit ] || chosen=(build "${chosen[@]}")
   for name in "${chosen[@]}"; do command_of[setup]+=${needs_of[$name]:-}; done
   lock_checkout
   for name in "${chosen[@]}"; do reset_logs "$name"; done
@@ -162,7 +162,7 @@ on_node() {
 }
 
 lint_shell() {
-  git grep -lzE '^#!.*[/ ](ba)?sh$|^# shellcheck shell' -- '*.sh' .ci | xargs -0 shellcheck --external-sources
+  find .ci deploy scripts test -name node_modules -prune -o -name '*.sh' -exec shellcheck --external-sources .ci/run .ci/setup {} +
 }
 
 # loses_records COMMAND…: succeeds if the command fails, and reports lost records.

@@ -23,7 +23,6 @@ node_at() {
 
 # Waits up to 30 s until a port takes connections.
 listening() {
-  local attempt
   for _ in {1..150}; do
     (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null && return
     sleep 0.2
