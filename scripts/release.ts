@@ -87,8 +87,13 @@ function checkVersions(packages: readonly PublicPackage[]): void {
 function build(packages: readonly PublicPackage[]): void {
   // Whatever an earlier build has left there would be published too.
   for (const { directory } of packages) rmSync(join(directory, "dist"), { recursive: true, force: true });
-  if (!npm(["run", "--silent", "build"], { cwd: root, stdio: "inherit" }).succeeded)
-    throw new Error("The build failed. Nothing was published.");
+  // The build alone does not check types.
+  const commands = [
+    ["exec", "--", "tsc", "-b", "tsconfig.packages.json"],
+    ["run", "--silent", "build"],
+  ];
+  for (const command of commands)
+    if (!npm(command, { cwd: root, stdio: "inherit" }).succeeded) throw new Error("The build failed. Nothing was published.");
 }
 
 /** @returns the SHA-1 of the tarball that the registry has for this version, or undefined if it has none */
