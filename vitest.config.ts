@@ -11,6 +11,8 @@ import { TEST_V8_OPTIONS } from "./test/support/v8-options.ts";
 const reports = process.env["CI_REPORTS"];
 // Set by `npm run suite fresh-cases`. Tests add it to their seeds.
 const seed = process.env["SWEEP_SEED"];
+/** Only a test that hangs meets this. At the idle priority of the search a test may take any time, so that has a limit of its own. */
+const timeoutMs = seed === undefined ? 300_000 : 0;
 
 /** The tests beside the code, and one real cluster. `npm test` runs those without the tag "slow". */
 const unit = ["packages/*/{src,app}/**/*.test.ts", "scripts/**/*.test.ts", "test/killed-leader.test.ts"];
@@ -87,12 +89,13 @@ function project(
       isolate: false,
       // Many tests provoke a warning on purpose. Listeners still get it.
       execArgv: [...TEST_V8_OPTIONS, "--disable-warning=OttlaWarning"],
-      // Only a test that hangs meets these: they are far above what a busy machine needs.
-      testTimeout: 300_000,
-      hookTimeout: 300_000,
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
       expect: { poll: { timeout: 60_000 } },
       globalSetup: name === "unit" ? [] : ["test/support/with-extras.ts"],
-      tags: [{ name: "slow", description: "Takes more than about a third of a second, so `npm test` leaves it to `npm run suite slow`." }],
+      tags: [
+        { name: "slow", description: "Takes more than about a quarter of a second, so `npm test` leaves it to `npm run suite slow`." },
+      ],
       setupFiles: ["test/support/seeded-properties.ts"],
     },
   };

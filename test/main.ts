@@ -14,9 +14,13 @@ const SUITES: Readonly<Record<string, Suite>> = {
   slow: {
     about: "the tests beside the code that are tagged as slow",
     needsBuild: true,
-    run: () => runTests("--project", "unit", "--tagsFilter", "slow", ...testFilesWith('tags: "slow"')),
+    run: () => runTests("--project", "unit", "--tagsFilter", "slow", ...testFilesWith(/tags:.*"slow"/)),
   },
-  integration: { about: "the tests below test/ that start no process", needsBuild: true, run: () => runTests("--project", "integration") },
+  integration: {
+    about: "the tests that span packages and start no process",
+    needsBuild: true,
+    run: () => runTests("--project", "integration"),
+  },
   processes: { about: "the tests that start processes or a browser", needsBuild: true, run: () => runTests("--project", "processes") },
   long: { about: "all tests, also the long ones, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
   upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },

@@ -8,7 +8,7 @@ const usage = `npm run suite fresh-cases -- [options]
   --only WHAT   "properties" (the tests with fast-check), "sweeps" (those over crash points, bits and seeds), or a part of a file's path`;
 
 /** The search has suites of their own for these, or they draw nothing and only grow with the stride. */
-const LEFT_OUT = /^test\/(console|fuzz|powerloss|search|streams)\/|^packages\/(quorum|simulator)\/.*\/(simulation|check)\.test/;
+const LEFT_OUT = /^(test\/(console|fuzz|powerloss|streams)|packages\/(quorum|simulator))\//;
 
 const values = parseOptions(usage, {
   seed: { type: "string", default: "1" },
@@ -17,8 +17,8 @@ const values = parseOptions(usage, {
 });
 
 function chosenFiles(only: string): string[] {
-  const properties = testFilesWith('"fast-check"|framedContract');
-  const sweeps = testFilesWith("SWEEP_").filter((file) => !properties.includes(file) && !LEFT_OUT.test(file));
+  const properties = testFilesWith(/"fast-check"|framedContract/);
+  const sweeps = testFilesWith(/SWEEP_/).filter((file) => !properties.includes(file) && !LEFT_OUT.test(file));
   if (only === "properties") return properties;
   if (only === "sweeps") return sweeps;
   return [...properties, ...sweeps].filter((file) => file.includes(only));
@@ -31,7 +31,5 @@ else if (files.length === 0) {
   console.error(`--only ${values.only}: no test that draws its cases has such a path\n${usage}`);
   process.exitCode = 2;
 } else {
-  // At idle priority a test may take any time. The search notices a run that hangs.
-  const options = ["--project", "!kafka", "--maxWorkers", "1", "--testTimeout", "0", "--hookTimeout", "0"];
-  runVitest([...options, ...files], { SWEEP_SEED: String(seed), SWEEP_STRIDE: "1" });
+  runVitest(["--project", "!kafka", "--maxWorkers", "1", ...files], { SWEEP_SEED: String(seed), SWEEP_STRIDE: "1" });
 }

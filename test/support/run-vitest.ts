@@ -1,4 +1,6 @@
 import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -10,9 +12,14 @@ export function runVitest(options: readonly string[], variables: Readonly<Record
 }
 
 /** The test files whose source matches, relative to the repository. Naming them saves vitest from loading all others. */
-export function testFilesWith(pattern: string): string[] {
-  const args = ["grep", "--untracked", "--files-with-matches", "--extended-regexp", pattern, "--", "*.test.ts"];
-  const { status, stdout, stderr, error } = spawnSync("git", args, { cwd: root, encoding: "utf8" });
-  if (status !== 0) throw new Error(`git finds no test file with ${pattern}: ${error?.message ?? stderr}`);
-  return stdout.trimEnd().split("\n");
+export function testFilesWith(pattern: RegExp): string[] {
+  return ["packages", "scripts", "test"].flatMap(testFilesIn).filter((file) => pattern.test(readFileSync(join(root, file), "utf8")));
+}
+
+function testFilesIn(folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return ["node_modules", "dist"].includes(entry.name) ? [] : testFilesIn(path);
+    return path.endsWith(".test.ts") ? [path] : [];
+  });
 }
