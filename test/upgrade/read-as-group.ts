@@ -9,7 +9,7 @@ const timeoutMs = 60_000;
  * @throws Error the one that stopped a consumer */
 export async function readAsGroup(brokers: string[], topic: string, ends: readonly number[]): Promise<string[][]> {
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING });
-  const consumers = [1, 2].map(() => kafka.consumer({ groupId: "readers" }));
+  const consumers = [1, 2].map(() => kafka.consumer({ groupId: "readers", maxWaitTimeInMs: 100, heartbeatInterval: 200 }));
   const values: string[][] = ends.map(() => []);
   try {
     await new Promise<void>((resolve, reject) => {

@@ -43,7 +43,7 @@ test("a broker serves at once after its start, is ready once its replicas are in
   expect(await readyAfter(rig, MINUTE_MS)).toBe(true);
 });
 
-test("a broker whose disk is full says that its replicas cannot catch up for want of space", async () => {
+test("a broker whose disk is full says that its replicas cannot catch up for want of space", { tags: "slow" }, async () => {
   const { rig } = await startFollower();
   const { disk, clock } = rig.host;
   const { freeBytes } = await rig.run(disk.space("/"));

@@ -90,37 +90,41 @@ test("a failed sync ends the broker: nothing is acknowledged after it", async ()
   expect((await next.client().fetch([{ topicId, partition: 0, from: 0 }])).partitions[0]?.highWatermark).toBeGreaterThanOrEqual(1);
 });
 
-test("damage is reported at registration, shown, and refused to readers by file and offsets, while the rest is served", async () => {
-  const rig = await startBroker();
-  const topicId = await withTopic(rig);
-  const client = rig.client();
-  for (let i = 0; i < 3; i++)
-    await client.produce([{ topicId, partition: 0, records: batchOf(rig.host, { value: `${i}-`.padEnd(400, "x") }) }]);
-  const size = batchOf(rig.host, { value: "0-".padEnd(400, "x") }).length;
-  // Until the journal is trimmed, its replay would repair the damage.
-  await rig.host.clock.advance(61_000);
-  rig.host.crash({ keep: "all" });
-  const host = rig.host.restart();
-  const path = `/data/log/${topicId}-0/00000000000000000000.log`;
-  const file = await host.clock.run(host.disk.open(path, "write"));
-  const total = await host.clock.run(file.size());
-  await host.clock.run(file.write([new Uint8Array([0xff])], total - 2 * size + 100));
-  await host.clock.run(file.sync());
-  await host.clock.run(file.close());
-  const again = await startBroker({ host, controller: rig.controller });
-  expect(rig.controller.registrations.at(-1)?.damaged).toMatchObject([{ partition: 0, kind: 1 }]);
-  const reader = again.client();
-  const dirs = await reader.call("describeLogDirs", { partitions: [] });
-  expect(dirs.answer.case === "describeLogDirs" && dirs.answer.value.partitions[0]?.damaged).toEqual([{ from: 1, until: 2 }]);
-  const at = async (from: number) => (await reader.fetch([{ topicId, partition: 0, from }])).partitions[0];
-  expect(await at(0)).toMatchObject({ errorCode: 0, highWatermark: 3 });
-  expect(await at(1)).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, errorMessage: expect.stringContaining(path) });
-  expect((await at(2))?.records.length).toBe(size);
-  expect((await reader.produce([{ topicId, partition: 0, records: batchOf(again.host) }]))[0]).toMatchObject({
-    errorCode: 0,
-    baseOffset: 3,
-  });
-});
+test(
+  "damage is reported at registration, shown, and refused to readers by file and offsets, while the rest is served",
+  { tags: "slow" },
+  async () => {
+    const rig = await startBroker();
+    const topicId = await withTopic(rig);
+    const client = rig.client();
+    for (let i = 0; i < 3; i++)
+      await client.produce([{ topicId, partition: 0, records: batchOf(rig.host, { value: `${i}-`.padEnd(400, "x") }) }]);
+    const size = batchOf(rig.host, { value: "0-".padEnd(400, "x") }).length;
+    // Until the journal is trimmed, its replay would repair the damage.
+    await rig.host.clock.advance(61_000);
+    rig.host.crash({ keep: "all" });
+    const host = rig.host.restart();
+    const path = `/data/log/${topicId}-0/00000000000000000000.log`;
+    const file = await host.clock.run(host.disk.open(path, "write"));
+    const total = await host.clock.run(file.size());
+    await host.clock.run(file.write([new Uint8Array([0xff])], total - 2 * size + 100));
+    await host.clock.run(file.sync());
+    await host.clock.run(file.close());
+    const again = await startBroker({ host, controller: rig.controller });
+    expect(rig.controller.registrations.at(-1)?.damaged).toMatchObject([{ partition: 0, kind: 1 }]);
+    const reader = again.client();
+    const dirs = await reader.call("describeLogDirs", { partitions: [] });
+    expect(dirs.answer.case === "describeLogDirs" && dirs.answer.value.partitions[0]?.damaged).toEqual([{ from: 1, until: 2 }]);
+    const at = async (from: number) => (await reader.fetch([{ topicId, partition: 0, from }])).partitions[0];
+    expect(await at(0)).toMatchObject({ errorCode: 0, highWatermark: 3 });
+    expect(await at(1)).toMatchObject({ errorCode: errors.KAFKA_STORAGE_ERROR.code, errorMessage: expect.stringContaining(path) });
+    expect((await at(2))?.records.length).toBe(size);
+    expect((await reader.produce([{ topicId, partition: 0, records: batchOf(again.host) }]))[0]).toMatchObject({
+      errorCode: 0,
+      baseOffset: 3,
+    });
+  },
+);
 
 test("what lies in the log is rebuilt after a power failure at any moment of a scripted load: nothing acknowledged is lost or doubled", async () => {
   const script = async (rig: BrokerRig, topicId: Uuid, acknowledged: Set<number>): Promise<void> => {

@@ -135,7 +135,7 @@ async function crashAt(
 test.each([
   ["Linux", "directories"],
   ["Windows", "files"],
-] as const)("on %s, a crash at any disk or store operation loses no acknowledged data", async (_system, durableNames) => {
+] as const)("on %s, a crash at any disk or store operation loses no acknowledged data", { tags: "slow" }, async (_system, durableNames) => {
   const undisturbed = memoryHost({ durableNames });
   const told = nothingTold();
   await run(undisturbed, told);

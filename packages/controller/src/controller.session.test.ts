@@ -385,7 +385,7 @@ test("a broker whose disk is nearly full hands on what it leads, says why, and l
   expect((await told()).at(-1)).toBe("The disk of broker 1 has space again: it may lead as before");
 });
 
-test("a broker with very many damaged logs registers in several entries, between which others are heard", async () => {
+test("a broker with very many damaged logs registers in several entries, between which others are heard", { tags: "slow" }, async () => {
   const { host, controller, broker } = await oneBroker();
   const other = new TestBroker(host, controller, 2);
   await other.join(1);

@@ -58,22 +58,26 @@ const damages: [name: string, damage: (host: MemoryHost) => Promise<void>][] = [
   ],
 ];
 
-test.each(damages)("a controller is rebuilt from the others under another directory id when %s", async (_name, damage) => {
-  const { cluster } = await trimmedCluster();
-  const leader = await cluster.leader();
-  const damaged = leader.nodeId === 1 ? 2 : 1;
-  const before = cluster.node(damaged).controller.inspect()?.directoryId;
-  cluster.crash(damaged);
-  const host = cluster.node(damaged).host.restart();
-  await cluster.clock.run(damage(host));
-  await cluster.start(damaged, { host });
-  await votesWithNewDirectory(cluster, damaged);
-  expect(cluster.node(damaged).controller.inspect()?.directoryId).not.toBe(before);
-  expect(digests(cluster).size).toBe(1);
-  const kept = await cluster.clock.run(host.disk.list("/data"));
-  expect(kept.some((name) => name.startsWith("controller.damaged-"))).toBe(true);
-  await cluster.close();
-});
+test.each(damages)(
+  "a controller is rebuilt from the others under another directory id when %s",
+  { tags: "slow" },
+  async (_name, damage) => {
+    const { cluster } = await trimmedCluster();
+    const leader = await cluster.leader();
+    const damaged = leader.nodeId === 1 ? 2 : 1;
+    const before = cluster.node(damaged).controller.inspect()?.directoryId;
+    cluster.crash(damaged);
+    const host = cluster.node(damaged).host.restart();
+    await cluster.clock.run(damage(host));
+    await cluster.start(damaged, { host });
+    await votesWithNewDirectory(cluster, damaged);
+    expect(cluster.node(damaged).controller.inspect()?.directoryId).not.toBe(before);
+    expect(digests(cluster).size).toBe(1);
+    const kept = await cluster.clock.run(host.disk.list("/data"));
+    expect(kept.some((name) => name.startsWith("controller.damaged-"))).toBe(true);
+    await cluster.close();
+  },
+);
 
 test(
   "after a power failure at any disk operation during a snapshot the controller restarts and gets the whole state",

@@ -14,7 +14,7 @@ async function level(broker: ClusterBroker): Promise<number | string> {
   return reply.case === "updateFeatures" ? (reply.value.feature?.level ?? "no feature") : errorMessage;
 }
 
-test("a rolling upgrade raises the level of the log once the last node reads it, and not before", async () => {
+test("a rolling upgrade raises the level of the log once the last node reads it, and not before", { tags: "slow" }, async () => {
   const cluster = await TestCluster.of([]);
   for (const nodeId of [1, 2, 3]) await cluster.start(nodeId, { metadataVersions: OLD });
   await cluster.leader();

@@ -8,26 +8,30 @@ const stride = Number(process.env["SWEEP_STRIDE"]);
 const baseSeed = Number(process.env["SWEEP_SEED"]);
 const changing = new Set(["write", "sync", "truncate", "syncDirectory", "rename", "remove", "makeDirectory", "open"]);
 
-test.each(["EIO", "ENOSPC"])("no confirmed change is lost when any operation fails with %s and a power failure follows", async (code) => {
-  const operations = await (async () => {
-    const rig = new Rig();
-    await play(rig, new Model());
-    return rig.disk.count();
-  })();
-  for (let n = 1; n <= operations; n += stride) {
-    for (const keep of ["none", "random"] as const) {
-      const rig = new Rig(baseSeed + n);
-      const model = new Model();
-      rig.disk.fault = (operation, path, at) => (at === n && changing.has(operation) ? new DiskError(operation, path, code) : undefined);
-      await play(rig, model).catch(() => undefined);
-      rig.restart(keep);
-      const stage = await openStage(rig, model);
-      await expectRecovered(stage).catch((error: unknown) => {
-        throw new Error(`operation ${n} of ${operations}, ${keep} kept`, { cause: error });
-      });
+test.each(["EIO", "ENOSPC"])(
+  "no confirmed change is lost when any operation fails with %s and a power failure follows",
+  { tags: "slow" },
+  async (code) => {
+    const operations = await (async () => {
+      const rig = new Rig();
+      await play(rig, new Model());
+      return rig.disk.count();
+    })();
+    for (let n = 1; n <= operations; n += stride) {
+      for (const keep of ["none", "random"] as const) {
+        const rig = new Rig(baseSeed + n);
+        const model = new Model();
+        rig.disk.fault = (operation, path, at) => (at === n && changing.has(operation) ? new DiskError(operation, path, code) : undefined);
+        await play(rig, model).catch(() => undefined);
+        rig.restart(keep);
+        const stage = await openStage(rig, model);
+        await expectRecovered(stage).catch((error: unknown) => {
+          throw new Error(`operation ${n} of ${operations}, ${keep} kept`, { cause: error });
+        });
+      }
     }
-  }
-});
+  },
+);
 
 test("after a failed write the log drops its batches and refuses appends, but can be read", async () => {
   const rig = new Rig();
@@ -197,19 +201,23 @@ test("when no file can be opened for a sync, the log refuses appends until it is
   expect((await contentOf(rig, log)).at(-1)?.[1]).toContain("b");
 });
 
-test.each(["states.journal", "states.journal.tmp"])("unused files are closed when no descriptor is left for %s", async (name) => {
-  const rig = new Rig();
-  const log = await rig.openLog(await rig.open(), "t-0", { segmentBytes: 100 });
-  let hasFailed = false;
-  rig.disk.fault = (operation, path) => {
-    if (hasFailed || operation !== "open" || !path.endsWith(name) || log.endOffset < 10) return undefined;
-    hasFailed = true;
-    return new DiskError(operation, path, "EMFILE");
-  };
-  // Each new segment saves the log's state, until the file of the states is compacted and opened again.
-  for (let count = 1; count <= 400; count++) {
-    log.append(batchOf("a"), 0);
-    await rig.run(log.whenDurable(count));
-  }
-  expect([hasFailed, log.failure, rig.fatal]).toEqual([true, null, []]);
-});
+test.each(["states.journal", "states.journal.tmp"])(
+  "unused files are closed when no descriptor is left for %s",
+  { tags: "slow" },
+  async (name) => {
+    const rig = new Rig();
+    const log = await rig.openLog(await rig.open(), "t-0", { segmentBytes: 100 });
+    let hasFailed = false;
+    rig.disk.fault = (operation, path) => {
+      if (hasFailed || operation !== "open" || !path.endsWith(name) || log.endOffset < 10) return undefined;
+      hasFailed = true;
+      return new DiskError(operation, path, "EMFILE");
+    };
+    // Each new segment saves the log's state, until the file of the states is compacted and opened again.
+    for (let count = 1; count <= 400; count++) {
+      log.append(batchOf("a"), 0);
+      await rig.run(log.whenDurable(count));
+    }
+    expect([hasFailed, log.failure, rig.fatal]).toEqual([true, null, []]);
+  },
+);

@@ -74,7 +74,7 @@ test.each(systems)("on %s, no durable batch is lost when the power fails again d
   }
 });
 
-test("the same test finds lost batches when the disk ignores syncs", async () => {
+test("the same test finds lost batches when the disk ignores syncs", { tags: "slow" }, async () => {
   const operations = await operationsOf(1);
   let found = 0;
   for (let n = 10; n <= operations; n += 10) await cutAt(n, { seed: n, keep: "none", ignoreSyncs: true }).catch(() => found++);

@@ -19,20 +19,24 @@ async function fiveBatches(rig: Rig): Promise<[number, string][]> {
 
 const step = Math.ceil(Number(process.env["SWEEP_STRIDE"]) / 10);
 
-test("recovery truncates a log that was cut at any byte beyond the synced mark after the last complete batch", async () => {
-  for (let at = 2 * size; at <= 5 * size; at += step) {
-    const rig = new Rig();
-    const content = await fiveBatches(rig);
-    const open = await rig.disk.open(file, "write");
-    await open.truncate(at);
-    const log = await rig.openLog(await rig.open(), "t-0", policy);
-    const whole = Math.floor(at / size);
-    expect([log.endOffset, log.durableOffset, log.damagedRanges]).toEqual([whole, whole, []]);
-    expect(log.recovery).toEqual({ tornBytes: at % size, damaged: false, scannedBatches: whole });
-    expect(await contentOf(rig, log)).toEqual(content.slice(0, whole));
-    expect((await rig.bytesOf(file)).length).toBe(whole * size);
-  }
-});
+test(
+  "recovery truncates a log that was cut at any byte beyond the synced mark after the last complete batch",
+  { tags: "slow" },
+  async () => {
+    for (let at = 2 * size; at <= 5 * size; at += step) {
+      const rig = new Rig();
+      const content = await fiveBatches(rig);
+      const open = await rig.disk.open(file, "write");
+      await open.truncate(at);
+      const log = await rig.openLog(await rig.open(), "t-0", policy);
+      const whole = Math.floor(at / size);
+      expect([log.endOffset, log.durableOffset, log.damagedRanges]).toEqual([whole, whole, []]);
+      expect(log.recovery).toEqual({ tornBytes: at % size, damaged: false, scannedBatches: whole });
+      expect(await contentOf(rig, log)).toEqual(content.slice(0, whole));
+      expect((await rig.bytesOf(file)).length).toBe(whole * size);
+    }
+  },
+);
 
 test("recovery truncates the log before a batch beyond the synced mark in which any bit is flipped", { tags: "slow" }, async () => {
   for (let at = 2 * size; at < 5 * size; at += step) {

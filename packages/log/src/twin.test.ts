@@ -3,7 +3,7 @@ import { test } from "vitest";
 import type { LogSettings } from "./settings.ts";
 import { Pair, step } from "./twin.test.kit.ts";
 
-test("a log behaves like a plain list after any sequence of operations, crashes and restarts", async () => {
+test("a log behaves like a plain list after any sequence of operations, crashes and restarts", { tags: "slow" }, async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { minLength: 1, maxLength: 40 }),

@@ -163,7 +163,7 @@ test("the image keeps no part of the message it came in", () => {
 
 type Change = { readonly topic: number; readonly what: "create" | "grow" | "elect" | "set" | "unset" | "delete" | "forget" };
 
-test("the records of an image give the same image again, whatever deltas led to it", () => {
+test("the records of an image give the same image again, whatever deltas led to it", { tags: "slow" }, () => {
   const change: fc.Arbitrary<Change> = fc.record({
     topic: fc.integer({ min: 1, max: 4 }),
     what: fc.constantFrom("create", "grow", "elect", "set", "unset", "delete", "forget"),

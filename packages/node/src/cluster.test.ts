@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { machineSettings, machines, start, voterSettings } from "./cluster.test.kit.ts";
 import { Node } from "./node.ts";
 
-test("three voters found one cluster, and each serves as a broker of it, within 0.6 s", async () => {
+test("three voters found one cluster, and each serves as a broker of it, within 0.6 s", { tags: "slow" }, async () => {
   const hosts = machines();
   const { clock } = hosts[0];
   const nodes = await clock.run(Promise.all(hosts.map((host, at) => start(host, voterSettings(at + 1, 3)))));

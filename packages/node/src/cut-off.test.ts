@@ -8,6 +8,7 @@ const { createTopics, metadata } = kafka.apis;
 
 test.each([1, 2, 3])(
   "node %i, which only clients can reach, names itself as nobody's leader, until the others can reach it again",
+  { tags: "slow" },
   async (cut) => {
     const hosts = machines();
     const { clock } = hosts[0];

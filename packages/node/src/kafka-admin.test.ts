@@ -62,11 +62,11 @@ describe("topics", () => {
     ]);
   });
 
-  test.each([0, 1, 2, 3, 4, 5, 6, 7])("are created by version %i of the request", async (version) => {
+  test.each([0, 1, 2, 3, 4, 5, 6, 7])("are created by version %i of the request", { tags: "slow" }, async (version) => {
     expect(await createAll([{ ...topic, name: "old" }], { version })).toMatchObject([{ name: "old", errorCode: 0 }]);
   });
 
-  test("get the numbers of the cluster for -1, and exactly the replicas that are named", async () => {
+  test("get the numbers of the cluster for -1, and exactly the replicas that are named", { tags: "slow" }, async () => {
     expect(await create("by-default", { numPartitions: -1, replicationFactor: -1 })).toMatchObject([
       { numPartitions: 1, replicationFactor: 3 },
     ]);
@@ -202,7 +202,7 @@ describe("topics", () => {
     expect(grown?.partitions.map(({ replicaNodes }) => replicaNodes)[3]).toEqual([2, 3, 1]);
   });
 
-  test("are described page by page, in the order of their names", async () => {
+  test("are described page by page, in the order of their names", { tags: "slow" }, async () => {
     await createAll(["b", "a", "c"].map((name) => ({ ...topic, name })));
     const seen: string[] = [];
     let cursor: { topicName: string; partitionIndex: number } | null = null;

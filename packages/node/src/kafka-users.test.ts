@@ -6,7 +6,7 @@ import { ask as askNode, KAFKA_PORT } from "./kafka.test.kit.ts";
 
 const { alterUserScramCredentials, describeUserScramCredentials } = kafka.apis;
 
-test("kafka-configs sets, shows and deletes passwords, for every broker", async () => {
+test("kafka-configs sets, shows and deletes passwords, for every broker", { tags: "slow" }, async () => {
   const hosts = machines();
   const [first] = hosts;
   const settings = (nodeId: number) => ({ ...voterSettings(nodeId, 3), listeners: `PLAINTEXT://node-${nodeId}:${KAFKA_PORT}` });

@@ -107,7 +107,7 @@ test("without replica.selector.class everybody reads from the leader", async () 
   expect(await fetch(1, rackOf(2))).toBe("records");
 });
 
-test("no consumer is sent to a replica that is gone, or has not the offset that it asks for", async () => {
+test("no consumer is sent to a replica that is gone, or has not the offset that it asks for", { tags: "slow" }, async () => {
   await startCluster(RACK_AWARE);
   await produce("a");
   expect(await fetch(1, rackOf(3), 2)).toBe("OFFSET_OUT_OF_RANGE");

@@ -248,35 +248,39 @@ test.each([1, 2, 3])(
   },
 );
 
-test("the transaction of a vanished producer is aborted after its timeout, and its offsets do not delay others", async () => {
-  await using cluster = await Cluster.start();
-  const producer = new Producer(cluster, "gone");
-  await producer.begin();
-  await producer.send(0, "a");
-  const { producerId, producerEpoch } = producer;
-  const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: null }];
-  const commit = { transactionalId: "gone", groupId: "g", producerId, producerEpoch, topics: [{ name: "t", partitions }] };
-  const committed = async (version: number) => {
-    const { topics } = await ask(cluster.client, 1, txnOffsetCommit, version, commit);
-    return errorName(topics[0]?.partitions[0]?.errorCode ?? -1);
-  };
-  // Up to version 4 a producer adds the group first: what comes late then must not begin another transaction.
-  const before = [await committed(3), await committed(4)];
-  expect([...before, await committed(5)]).toEqual(["INVALID_TXN_STATE", "TRANSACTION_ABORTABLE", "NONE"]);
-  // Offsets that would replace those of the transaction may be late too, on a new connection.
-  expect(await committed(3)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-  const offset = async () => {
-    const asked = { groupId: "g", topics: [{ name: "t", partitionIndexes: [0] }], requireStable: true };
-    const { topics } = await ask(cluster.client, 1, offsetFetch, 7, asked);
-    const found = topics?.[0]?.partitions[0];
-    return [errorName(found?.errorCode ?? -1), found?.committedOffset];
-  };
-  expect(await offset()).toEqual(["UNSTABLE_OFFSET_COMMIT", -1]);
-  await cluster.client.clock.advance(12_000);
-  expect(await offset()).toEqual(["NONE", -1]);
-  expect(await cluster.read(0, 1)).toMatchObject({ values: [], stable: 2 });
-  expect(await producer.send(0, "b")).toBe("INVALID_PRODUCER_EPOCH");
-});
+test(
+  "the transaction of a vanished producer is aborted after its timeout, and its offsets do not delay others",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await Cluster.start();
+    const producer = new Producer(cluster, "gone");
+    await producer.begin();
+    await producer.send(0, "a");
+    const { producerId, producerEpoch } = producer;
+    const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: null }];
+    const commit = { transactionalId: "gone", groupId: "g", producerId, producerEpoch, topics: [{ name: "t", partitions }] };
+    const committed = async (version: number) => {
+      const { topics } = await ask(cluster.client, 1, txnOffsetCommit, version, commit);
+      return errorName(topics[0]?.partitions[0]?.errorCode ?? -1);
+    };
+    // Up to version 4 a producer adds the group first: what comes late then must not begin another transaction.
+    const before = [await committed(3), await committed(4)];
+    expect([...before, await committed(5)]).toEqual(["INVALID_TXN_STATE", "TRANSACTION_ABORTABLE", "NONE"]);
+    // Offsets that would replace those of the transaction may be late too, on a new connection.
+    expect(await committed(3)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+    const offset = async () => {
+      const asked = { groupId: "g", topics: [{ name: "t", partitionIndexes: [0] }], requireStable: true };
+      const { topics } = await ask(cluster.client, 1, offsetFetch, 7, asked);
+      const found = topics?.[0]?.partitions[0];
+      return [errorName(found?.errorCode ?? -1), found?.committedOffset];
+    };
+    expect(await offset()).toEqual(["UNSTABLE_OFFSET_COMMIT", -1]);
+    await cluster.client.clock.advance(12_000);
+    expect(await offset()).toEqual(["NONE", -1]);
+    expect(await cluster.read(0, 1)).toMatchObject({ values: [], stable: 2 });
+    expect(await producer.send(0, "b")).toBe("INVALID_PRODUCER_EPOCH");
+  },
+);
 
 test("a transaction that commits -1 deletes its group's offset when it is committed, and not before", async () => {
   await using cluster = await Cluster.start();
@@ -297,7 +301,7 @@ test("a transaction that commits -1 deletes its group's offset when it is commit
   expect([await commit(-1), await offset(), await producer.end(true), await offset()]).toEqual(["NONE", 7, "NONE", -1]);
 });
 
-test("aborted transactions are listed in the order in which they began, as kafkajs needs them", async () => {
+test("aborted transactions are listed in the order in which they began, as kafkajs needs them", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const [first, second] = [new Producer(cluster, "first"), new Producer(cluster, "second")];
   for (const producer of [first, second]) {
@@ -397,7 +401,7 @@ test("readers go on after a power failure that took how transactions ended, and 
   expect(await cluster.read(0, 1)).toMatchObject({ values: ["a", "c"], stable: 6 });
 });
 
-test("a partition tells its readers of an abort only where it has records of it", async () => {
+test("a partition tells its readers of an abort only where it has records of it", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "old");
   await producer.begin();

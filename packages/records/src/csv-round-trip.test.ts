@@ -21,6 +21,7 @@ const cell = fc.oneof(
 
 test.each([",", ";", "\t", "|"])(
   "ottla produce reads what ottla consume writes as CSV, whatever is in the texts: %j",
+  { tags: "slow" },
   async (delimiter) => {
     const tables = fc
       .integer({ min: 1, max: 3 })

@@ -25,14 +25,14 @@ test.each<[string, InputFormat, number, (count: number) => string]>([
   ["bytes of an item of a list", guarded(json), 1000, (count) => `["${"x".repeat(count - 2)}"]`],
   ["bytes of a row", guarded(csv), 1000, (count) => `a\n${"x".repeat(count)}\n`],
   ["bytes of a row once it is escaped", guarded(csv), 1000, (count) => `a\n${"\x01".repeat(100)}${"x".repeat(count - 600)}\n`],
-])("%s are read up to their limit, and one more is rejected with that limit", async (_, format, limit, input) => {
+])("%s are read up to their limit, and one more is rejected with that limit", { tags: "slow" }, async (_, format, limit, input) => {
   expect((await readInput(format, input(limit))).records).toHaveLength(1);
   const beyond = readInput(format, input(limit + 1));
   await expect(beyond).rejects.toThrow(InputError);
   await expect(beyond).rejects.toThrow(String(limit));
 });
 
-test("the rows before one with too many columns are read", async () => {
+test("the rows before one with too many columns are read", { tags: "slow" }, async () => {
   const lines: number[] = [];
   const source = { name: "table", bytes: Readable.from([Buffer.from(`a,b\n1,2\n${",".repeat(1_000_000)}\n`)]) };
   const reading = async (): Promise<void> => {
@@ -53,7 +53,7 @@ test("the guard learns how much text is held: a list whole, lines one at a time"
   expect(await mostHeld(["111\n", "222\n", "333\n"])).toBe(4);
 });
 
-test("other work runs while a long list is parsed", async () => {
+test("other work runs while a long list is parsed", { tags: "slow" }, async () => {
   const source = { name: "list", bytes: Readable.from([Buffer.from(`[${"1,".repeat(2_000_000)}1]`)]) };
   let hasRun = false;
   let timer: NodeJS.Immediate | undefined;

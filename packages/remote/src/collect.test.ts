@@ -10,6 +10,7 @@ const barriers = async (model: ModelBackup): Promise<number[]> => (await listPoi
 
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
   "every point that is kept stays whole, with failing requests and two collections at a time (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const model = new ModelBackup(seed);
     const { random, stores, bucket } = model;

@@ -4,7 +4,7 @@ import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { onAbort } from "./on-abort.ts";
 
-test("a combined signal can be collected once nothing waits for it", async () => {
+test("a combined signal can be collected once nothing waits for it", { tags: "slow" }, async () => {
   const lasting = new AbortController();
   const request = (): WeakRef<AbortSignal> => {
     const signal = AbortSignal.any([lasting.signal]);

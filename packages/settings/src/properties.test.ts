@@ -59,7 +59,7 @@ test("a broken unicode escape is named", () => {
   });
 });
 
-test("escaped names and values are read back unchanged", () => {
+test("escaped names and values are read back unchanged", { tags: "slow" }, () => {
   const escape = (text: string) =>
     text.replace(/[\\=: \t\f\n\r#!]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`);
   fc.assert(

@@ -29,20 +29,27 @@ async function call(method: string, path: string, body?: object): Promise<Body> 
 
 const record = (name: string, type: string): string => JSON.stringify({ type: "record", name, fields: [{ name: "a", type }] });
 
-test("a reset removes subjects and configs, and ids that clients have kept stay readable with their references", async () => {
-  await call("POST", "/subjects/address/versions", { schema: record("Address", "string") });
-  const references = [{ name: "Address", subject: "address", version: 1 }];
-  const { id } = await call("POST", "/subjects/orders-value/versions", { schema: record("Order", "Address"), references });
-  await call("PUT", "/config/other", { compatibility: "NONE" });
-  await call("PUT", "/mode", { mode: "READONLY" });
-  await calls.reset();
+test(
+  "a reset removes subjects and configs, and ids that clients have kept stay readable with their references",
+  { tags: "slow" },
+  async () => {
+    await call("POST", "/subjects/address/versions", { schema: record("Address", "string") });
+    const references = [{ name: "Address", subject: "address", version: 1 }];
+    const { id } = await call("POST", "/subjects/orders-value/versions", { schema: record("Order", "Address"), references });
+    await call("PUT", "/config/other", { compatibility: "NONE" });
+    await call("PUT", "/mode", { mode: "READONLY" });
+    await calls.reset();
 
-  expect(await call("GET", "/subjects?deleted=true")).toEqual([]);
-  expect(await call("GET", "/config/other")).toMatchObject({ error_code: 40408 });
-  expect(await call("POST", "/subjects/address/versions", { schema: record("Address", "long") })).toMatchObject({ version: 1, id: id + 1 });
-  const [{ subject, version }] = (await call("GET", `/schemas/ids/${id}`)).references;
-  expect((await call("GET", `/subjects/${subject}/versions/${version}?deleted=true`)).schema).toContain("string");
-});
+    expect(await call("GET", "/subjects?deleted=true")).toEqual([]);
+    expect(await call("GET", "/config/other")).toMatchObject({ error_code: 40408 });
+    expect(await call("POST", "/subjects/address/versions", { schema: record("Address", "long") })).toMatchObject({
+      version: 1,
+      id: id + 1,
+    });
+    const [{ subject, version }] = (await call("GET", `/schemas/ids/${id}`)).references;
+    expect((await call("GET", `/subjects/${subject}/versions/${version}?deleted=true`)).schema).toContain("string");
+  },
+);
 
 test("what is registered between tests stays, with its id", async () => {
   await calls.endTest();
@@ -105,7 +112,7 @@ const schemaLine = (topic: string, subject: string, name: string, more: object =
   capturedSchema: { id: 1, subject, version: 1, type: "AVRO", text: record(name, "int"), references: [], ...more },
 });
 
-test("captured records keep their schemas if one id means another in each context", async () => {
+test("captured records keep their schemas if one id means another in each context", { tags: "slow" }, async () => {
   const references = [{ name: "Base", subject: ":.shared:base", version: 1 }];
   const schemas = [
     schemaLine("in", ":.a:Account", "Account", { part: "key" }),

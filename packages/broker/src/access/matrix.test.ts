@@ -144,7 +144,7 @@ test("every request is allowed with the rights that the table names, and refused
   process.stdout.write(`Rights: ${size} answers to ${requests.length} requests, with ${cells.size} sets of rules\n`);
 });
 
-test("a super user may do everything, whatever is denied", async () => {
+test("a super user may do everything, whatever is denied", { tags: "slow" }, async () => {
   const matrix = await Matrix.start(["User:ANONYMOUS"]);
   await matrix.setRules(everyRight.map((right) => ({ ...right, deny: true })));
   for (const request of matrix.requests) expect([request.name, isRefused(await matrix.ask(request))]).toEqual([request.name, false]);

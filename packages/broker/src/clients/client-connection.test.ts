@@ -59,26 +59,30 @@ test("a fetch that waits does not block other connections", async () => {
   expect(waiting.answered).toEqual([]);
 });
 
-test("a connection has five requests carried out at a time, or 256 if they produce, and the next when one is answered", async () => {
-  for (const [fetches, produces, appended] of [
-    [5, 1, 1],
-    [6, 1, 0],
-    [1, 256, 255],
-  ] as const) {
-    const rig = await kafkaRig();
-    const wire = await Wire.open(rig);
-    const partition = [...rig.broker.inspect().replicas][0];
-    // One after the other they end after 5, 10, … seconds.
-    for (let i = 1; i <= fetches; i++) await wire.ask(fetch, 11, { ...parked(5000 * i), minBytes: 1 << 20 }, i);
-    for (let i = 1; i <= produces; i++)
-      await wire.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "record" }) }], { acks: 1 }), fetches + i);
-    await wire.settled();
-    expect(partition?.log.endOffset).toBe(appended);
-    await rig.host.clock.advance(5200);
-    expect(wire.answered[0]).toBe(1);
-    expect(partition?.log.endOffset).toBe(produces);
-  }
-});
+test(
+  "a connection has five requests carried out at a time, or 256 if they produce, and the next when one is answered",
+  { tags: "slow" },
+  async () => {
+    for (const [fetches, produces, appended] of [
+      [5, 1, 1],
+      [6, 1, 0],
+      [1, 256, 255],
+    ] as const) {
+      const rig = await kafkaRig();
+      const wire = await Wire.open(rig);
+      const partition = [...rig.broker.inspect().replicas][0];
+      // One after the other they end after 5, 10, … seconds.
+      for (let i = 1; i <= fetches; i++) await wire.ask(fetch, 11, { ...parked(5000 * i), minBytes: 1 << 20 }, i);
+      for (let i = 1; i <= produces; i++)
+        await wire.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "record" }) }], { acks: 1 }), fetches + i);
+      await wire.settled();
+      expect(partition?.log.endOffset).toBe(appended);
+      await rig.host.clock.advance(5200);
+      expect(wire.answered[0]).toBe(1);
+      expect(partition?.log.endOffset).toBe(produces);
+    }
+  },
+);
 
 test("producers whose answers are delayed leave memory for the requests of other clients", async () => {
   const rig = await kafkaRig({ partitions: 2, config: { queuedMaxRequestBytes: 1 << 20 } });

@@ -170,7 +170,7 @@ describe("timestamps", () => {
 });
 
 describe("a disk without space", () => {
-  test("refuses writes with path and free bytes while reads go on, and takes them again when space is back", async () => {
+  test("refuses writes with path and free bytes while reads go on, and takes them again when space is back", { tags: "slow" }, async () => {
     const host = memoryHost({ capacityBytes: 64 << 20 });
     const rig = await openRig(host);
     await rig.run(produce(rig, batchOf(host)).acknowledged);

@@ -100,7 +100,7 @@ test("a follower that has all tombstones continues at its log's end, also within
   expect(await tableOf(cluster, cluster.partition(3))).toEqual({ a: "1", filler: "59" });
 });
 
-test("a tombstone is removed only when all attached followers have it", async () => {
+test("a tombstone is removed only when all attached followers have it", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   await cluster.createTopic([{ replicas: [1, 2], isr: [1] }], { ...compacted, "min.insync.replicas": "1" });
   const leader = cluster.partition(1);

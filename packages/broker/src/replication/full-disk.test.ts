@@ -53,7 +53,7 @@ test("a new leader does not wait for a follower whose disk was full before", asy
   expect(cluster.record().isr).toEqual([2, 4]);
 });
 
-test("a leader with a full disk hands over to a replica that takes writes", async () => {
+test("a leader with a full disk hands over to a replica that takes writes", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(3);
   await cluster.createTopic([{ replicas: [1, 2, 3] }]);
   await withRecords(cluster);
@@ -92,7 +92,7 @@ test("a follower with a full disk stays in sync if too few others are, and waiti
   expect(sent.outcome).toBe("acknowledged");
 });
 
-test("when both followers have full disks, one stays in sync, and it is enough that either has space again", async () => {
+test("when both followers have full disks, one stays in sync, and it is enough that either has space again", { tags: "slow" }, async () => {
   for (const spared of [2, 3]) {
     const cluster = await ReplicationCluster.start(3);
     await cluster.createTopic([{ replicas: [1, 2, 3] }]);

@@ -100,7 +100,7 @@ test("P3: a replica that was removed and added again counts only with what it re
   expect(cluster.record().isr).toEqual([1, 2]);
 });
 
-test("a batch is sent to new replicas although max.message.bytes was lowered below its size", async () => {
+test("a batch is sent to new replicas although max.message.bytes was lowered below its size", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   await cluster.createTopic([{ replicas: [1] }], { "max.message.bytes": String(8 << 20), "min.insync.replicas": "1" });
   const sent = produce(cluster.partition(1), "a", { valueBytes: 5_000_000 });

@@ -36,7 +36,7 @@ test("idle partitions are not reviewed, and a follower that lags later still lea
   await cluster.until(() => cluster.record(7).isr.length === 1);
 });
 
-test("a leader that opens its logs slowly does not go through all waiting followers for each of them", async () => {
+test("a leader that opens its logs slowly does not go through all waiting followers for each of them", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   const { disk, random } = cluster.node(1).host;
   const list = disk.list.bind(disk);

@@ -129,7 +129,7 @@ describe("failover", () => {
 });
 
 describe("the in-sync set", () => {
-  test("P8: a replica that was away rejoins the in-sync set only when it holds everything committed", async () => {
+  test("P8: a replica that was away rejoins the in-sync set only when it holds everything committed", { tags: "slow" }, async () => {
     const cluster = await ReplicationCluster.start(3);
     await cluster.createTopic([{ replicas: [1, 2, 3] }]);
     const host = cluster.crash(3);

@@ -55,7 +55,7 @@ test("a start that fails at one log keeps its saved high watermark", async () =>
   expect([0, 1].map((index) => cluster.partition(1, index).highWatermark)).toEqual([3, 3]);
 });
 
-test("a saved high watermark is not used for records that have replaced lost ones", async () => {
+test("a saved high watermark is not used for records that have replaced lost ones", { tags: "slow" }, async () => {
   const cluster = await survivor({ logFlushPolicy: { kind: "os" } });
   await cluster.clock.advance(WRITTEN_DOWN_MS);
   await cluster.run(syncList(cluster.node(1).host.disk));

@@ -82,20 +82,24 @@ describe("errors of one partition", () => {
   });
 });
 
-test("a leader whose disk refuses writes hands the partition over, as long as enough other replicas are in sync", async () => {
-  const cluster = await ReplicationCluster.start(3);
-  await cluster.createTopic([{ replicas: [1, 2, 3] }]);
-  await withRecords(cluster, 3);
-  cluster.node(1).host.disk.fault = (operation, path) =>
-    operation === "write" && path === segment ? new DiskError(operation, path, "EIO") : undefined;
-  produce(cluster.partition(1), "refused");
-  await cluster.until(() => cluster.record().leader !== 1);
-  expect(cluster.resigned).toMatchObject([
-    { nodeId: 1, isr: [2, 3], reason: expect.stringContaining("the log of broker 1 accepts no writes") },
-  ]);
-  const sent = produce(cluster.partition(2), "through");
-  await cluster.until(() => sent.outcome === "acknowledged");
-});
+test(
+  "a leader whose disk refuses writes hands the partition over, as long as enough other replicas are in sync",
+  { tags: "slow" },
+  async () => {
+    const cluster = await ReplicationCluster.start(3);
+    await cluster.createTopic([{ replicas: [1, 2, 3] }]);
+    await withRecords(cluster, 3);
+    cluster.node(1).host.disk.fault = (operation, path) =>
+      operation === "write" && path === segment ? new DiskError(operation, path, "EIO") : undefined;
+    produce(cluster.partition(1), "refused");
+    await cluster.until(() => cluster.record().leader !== 1);
+    expect(cluster.resigned).toMatchObject([
+      { nodeId: 1, isr: [2, 3], reason: expect.stringContaining("the log of broker 1 accepts no writes") },
+    ]);
+    const sent = produce(cluster.partition(2), "through");
+    await cluster.until(() => sent.outcome === "acknowledged");
+  },
+);
 
 test("a log that cannot be opened once is opened a second later: its partition is led, and a reassignment to it ends", async () => {
   // The first operation is the log's own, the second reads the state of its producers.

@@ -13,7 +13,7 @@ async function openWithManyHeaders(count: number) {
   return DecompressedBatch.index(clock, readBatchHeader(batch), batch, await openBatch(batch, 0, codecs));
 }
 
-test("other work runs while megabytes of headers are scanned", async () => {
+test("other work runs while megabytes of headers are scanned", { tags: "slow" }, async () => {
   const opened = await openWithManyHeaders(200);
   const found: FoundRecord[] = [];
   const foundMeanwhile = new Promise<number>((resolve) => clock.soon(() => resolve(found.length)));

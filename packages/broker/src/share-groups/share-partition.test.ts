@@ -41,7 +41,7 @@ const acceptanceOf = (topicId: Uuid, memberId: string, epoch: number, type = 1) 
   return { groupId: "workers", memberId, shareSessionEpoch: epoch, isRenewAck: type === 4, topics };
 };
 
-test("records that are removed from the log hold up no others, and whoever has one may say that it is done", async () => {
+test("records that are removed from the log hold up no others, and whoever has one may say that it is done", { tags: "slow" }, async () => {
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   controller.shareProgress = {

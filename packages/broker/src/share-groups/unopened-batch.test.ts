@@ -95,14 +95,14 @@ test(
   },
 );
 
-test("a group keeps only the beginning of a batch of very many records in memory", async () => {
+test("a group keeps only the beginning of a batch of very many records in memory", { tags: "slow" }, async () => {
   const count = 150_000;
   const { rig, fetch } = await groupBehind(rawBatch(gzipSync(rawRecords({ count })), { timestamp, count }));
   expect([(await fetch()).ranges, (await fetch()).ranges]).toEqual([[[0, 99]], [[100, 199]]]);
   expect(Array.from(rig.broker.inspect().shareGroups.all(), ({ size }) => size)).toEqual([10_000]);
 });
 
-test("a lookup by time that ends in an unreadable batch finds the start of the batch", async () => {
+test("a lookup by time that ends in an unreadable batch finds the start of the batch", { tags: "slow" }, async () => {
   const { rig } = await groupBehind(plain(), corruptBatch({ timestamp: timestamp + 1, count: 2 }), oversizedBatch(timestamp + 2));
   for (const [ms, offset] of [
     [1, 1],

@@ -133,7 +133,7 @@ test(
   },
 );
 
-test("deleted records, and those of aborted and open transactions, are left out", async () => {
+test("deleted records, and those of aborted and open transactions, are left out", { tags: "slow" }, async () => {
   await createWith("payments", [{ value: "deleted" }, { value: "plain" }]);
   await node.ottla.admin().deleteRecords([{ topic: "payments", partition: 0, before: 1 }]);
   await using producer = node.ottla.producer({ transactionalId: "payments" });
@@ -202,7 +202,7 @@ describe("a damaged object", () => {
     expect(await beginnings("clicks-back")).toEqual(await beginnings("clicks"));
   });
 
-  test("is left out by a restore that accepts the loss, which says what is missing", async () => {
+  test("is left out by a restore that accepts the loss, which says what is missing", { tags: "slow" }, async () => {
     const { url } = await damagedCopy("accepted", "click-30-");
     const { code, output } = await run("restore", "--from", url, "--topic", "clicks", "--as", "clicks-left", "--accept-loss");
     const [from = 0, to = 0] = /\n {2}clicks-0: offsets (\d+) to (\d+)\n/.exec(output)?.slice(1).map(Number) ?? [];
@@ -249,6 +249,7 @@ test("the banner of a start names the store only if the cluster has it", async (
 
 test.each(["nothing", "a restore point"])(
   "a directory that is unmounted while %s is written gets a new backup only on request",
+  { tags: "slow" },
   async (written) => {
     const store = await mkdtemp(join(directory, "mounted-"));
     await using own = await TestNode.start({ "remote.storage.url": pathToFileURL(store).href, "remote.backup.interval.ms": 100 });
@@ -272,7 +273,7 @@ test.each(["nothing", "a restore point"])(
   },
 );
 
-test("only the newest restore points are listed", async () => {
+test("only the newest restore points are listed", { tags: "slow" }, async () => {
   await createWith("listed", []);
   await backedUp("listed", 0);
   await node.ottla.producer().send("listed", { value: "1" });

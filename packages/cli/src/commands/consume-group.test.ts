@@ -75,7 +75,7 @@ test("a member that reads to an offset ends there, and leaves the rest to the ne
   expect([await second.code, second.lines().length]).toEqual([0, 2]);
 });
 
-test("--from end skips the records of a topic that exists, also after a wait for another one", async () => {
+test("--from end skips the records of a topic that exists, also after a wait for another one", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "early", partitions: 2 });
   await send("early");
   const from = sent;

@@ -37,42 +37,57 @@ async function openTransaction(id: string, work: (tx: Transaction) => Promise<un
   };
 }
 
-test("a reader is told that acknowledged records wait for an open transaction, and gets them once it has ended", async () => {
-  await node.ottla.admin().createTopic({ name: "orders", partitions: 1 });
-  await node.ottla.producer().send("orders", { value: "before" });
-  const { commit } = await openTransaction("shop", (tx) => tx.send("orders", { value: "within" }));
-  await node.ottla.producer().send("orders", { value: "after" });
-  const told = "Records that wait for the end of an open transaction were not read (offsets: 2). ottla transaction list --open shows it\n";
-  expect(await consume("orders")).toEqual({ code: 0, output: "before\n", errors: told });
-  expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "before\n", errors: told });
-  expect(await consume("orders", "--to", "1")).toEqual({ code: 0, output: "before\n", errors: "" });
-  expect(await consume("orders", "--isolation", "read_uncommitted")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
-  expect(await consume("orders", "--from", "-1")).toEqual({ code: 0, output: "before\n", errors: told });
-  await commit();
-  expect(await consume("orders")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
-  expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "within\nafter\n", errors: "" });
-});
+test(
+  "a reader is told that acknowledged records wait for an open transaction, and gets them once it has ended",
+  { tags: "slow" },
+  async () => {
+    await node.ottla.admin().createTopic({ name: "orders", partitions: 1 });
+    await node.ottla.producer().send("orders", { value: "before" });
+    const { commit } = await openTransaction("shop", (tx) => tx.send("orders", { value: "within" }));
+    await node.ottla.producer().send("orders", { value: "after" });
+    const told =
+      "Records that wait for the end of an open transaction were not read (offsets: 2). ottla transaction list --open shows it\n";
+    expect(await consume("orders")).toEqual({ code: 0, output: "before\n", errors: told });
+    expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "before\n", errors: told });
+    expect(await consume("orders", "--to", "1")).toEqual({ code: 0, output: "before\n", errors: "" });
+    expect(await consume("orders", "--isolation", "read_uncommitted")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
+    expect(await consume("orders", "--from", "-1")).toEqual({ code: 0, output: "before\n", errors: told });
+    await commit();
+    expect(await consume("orders")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
+    expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "within\nafter\n", errors: "" });
+  },
+);
 
-test("a reader whose group waits for a transaction that commits its offsets says so once, and goes on after it", async () => {
-  await node.ottla.admin().createTopic({ name: "payments", partitions: 2 });
-  await node.ottla.producer().sendAll(
-    "payments",
-    [0, 1].map((partition) => ({ partition, value: `in ${partition}` })),
-  );
-  const former = node.ottla.consumer({ assign: ["payments"], group: "cashier", offsetReset: "earliest", autoCommit: false, until: "end" });
-  for await (const _ of former);
-  const { commit } = await openTransaction("cashier", (tx) => tx.commitOffsets(former));
-  await node.ottla.producer().send("payments", { partition: 0, value: "new" });
-  const next = command(node, "consume", "payments", "-g", "cashier");
-  const told =
-    'Waiting: group "cashier" waits for the end of a transaction that commits its offsets; ottla transaction list --open shows it, and ottla transaction abort ends it\n';
-  await expect.poll(() => next.printed.errors).toBe(told);
-  await commit();
-  expect([await next.code, next.printed]).toEqual([0, { output: "new\n", errors: told }]);
-  await former.close();
-});
+test(
+  "a reader whose group waits for a transaction that commits its offsets says so once, and goes on after it",
+  { tags: "slow" },
+  async () => {
+    await node.ottla.admin().createTopic({ name: "payments", partitions: 2 });
+    await node.ottla.producer().sendAll(
+      "payments",
+      [0, 1].map((partition) => ({ partition, value: `in ${partition}` })),
+    );
+    const former = node.ottla.consumer({
+      assign: ["payments"],
+      group: "cashier",
+      offsetReset: "earliest",
+      autoCommit: false,
+      until: "end",
+    });
+    for await (const _ of former);
+    const { commit } = await openTransaction("cashier", (tx) => tx.commitOffsets(former));
+    await node.ottla.producer().send("payments", { partition: 0, value: "new" });
+    const next = command(node, "consume", "payments", "-g", "cashier");
+    const told =
+      'Waiting: group "cashier" waits for the end of a transaction that commits its offsets; ottla transaction list --open shows it, and ottla transaction abort ends it\n';
+    await expect.poll(() => next.printed.errors).toBe(told);
+    await commit();
+    expect([await next.code, next.printed]).toEqual([0, { output: "new\n", errors: told }]);
+    await former.close();
+  },
+);
 
-test("--from -3 prints the last three records, also where each transaction has left an offset without one", async () => {
+test("--from -3 prints the last three records, also where each transaction has left an offset without one", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "letters", partitions: 2 });
   await using producer = node.ottla.producer({ transactionalId: "letters" });
   for (const value of ["a", "b", "c", "d", "e"])

@@ -32,7 +32,7 @@ async function consumeTopic(topic: string, to: "terminal" | "pipe", ...args: str
   return printed;
 }
 
-test("a terminal shows Java's numbers, and names the guess", async () => {
+test("a terminal shows Java's numbers, and names the guess", { tags: "slow" }, async () => {
   const { output, errors } = await consume("terminal", "--format", "%k=%v\\n");
   expect(output).toBe("7=65\n8=\n");
   expect(errors).toMatch(/keys of counts seem to have the type integer.*\n.*values of counts seem to have the type long/);

@@ -100,7 +100,7 @@ test.each(["AVRO", "PROTOBUF", "JSON"])(
   },
 );
 
-test("another Protobuf message is chosen by name, and masked by the name of its field", async () => {
+test("another Protobuf message is chosen by name, and masked by the name of its field", { tags: "slow" }, async () => {
   const args = ["--value-schema", "PROTOBUF-value@1", "--value-message"];
   expect((await produce("notes", "{}", ...args, "Memo")).errors).toContain("it has shop.Person, shop.Note");
   expect((await produce("notes", '{"long_text":"hi"}', ...args, "Note", "--dry-run")).errors).toBe(

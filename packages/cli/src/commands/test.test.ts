@@ -19,11 +19,11 @@ const connects = `
   const [host, port] = process.env.KAFKA_BOOTSTRAP_SERVERS.split(",").at(-1).split(":");
   require("node:net").connect(port, host, () => process.exit(40 + process.env.KAFKA_BROKERS.split(",").length)).on("error", () => process.exit(1));`;
 
-test("a program finds the cluster, and its exit code is that of the command", async () => {
+test("a program finds the cluster, and its exit code is that of the command", { tags: "slow" }, async () => {
   expect(await ottlaTest(["--brokers", "2", "--topic", "orders:3"], connects)).toEqual({ code: 42, errors: "" });
 });
 
-test("with faults it is told how to have the same ones again", async () => {
+test("with faults it is told how to have the same ones again", { tags: "slow" }, async () => {
   const { code, errors } = await ottlaTest(["--faults", "--seed", "7"], "setTimeout(() => process.exit(3), 50)");
   expect(code).toBe(3);
   expect(errors).toMatch(/^(\[.*\n)*\d+ faults injected; to repeat them: ottla test --faults --seed 7 -- …\n$/);
@@ -62,13 +62,17 @@ test.skipIf(process.platform === "win32").each([
   { received: "SIGINT", interactive: true, passedOn: "nothing" },
   { received: "SIGINT", interactive: false, passedOn: "SIGINT" },
   { received: "SIGTERM", interactive: true, passedOn: "SIGTERM" },
-] as const)("of $received the program gets $passedOn, with a terminal: $interactive", async ({ received, interactive, passedOn }) => {
-  const interrupted = new AbortController();
-  process.once("SIGUSR2", () => interrupted.abort(new InterruptedError("", received)));
-  const codes = { nothing: 40, SIGINT: 41, SIGTERM: 42 };
-  const program = `
+] as const)(
+  "of $received the program gets $passedOn, with a terminal: $interactive",
+  { tags: "slow" },
+  async ({ received, interactive, passedOn }) => {
+    const interrupted = new AbortController();
+    process.once("SIGUSR2", () => interrupted.abort(new InterruptedError("", received)));
+    const codes = { nothing: 40, SIGINT: 41, SIGTERM: 42 };
+    const program = `
     process.on("SIGINT", () => process.exit(41)).on("SIGTERM", () => process.exit(42));
     process.kill(process.ppid, "SIGUSR2");
     setTimeout(() => process.exit(40), 1000);`;
-  expect(await ottlaTest([], program, { interactive, signal: interrupted.signal })).toMatchObject({ code: codes[passedOn] });
-});
+    expect(await ottlaTest([], program, { interactive, signal: interrupted.signal })).toMatchObject({ code: codes[passedOn] });
+  },
+);

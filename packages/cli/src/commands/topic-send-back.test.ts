@@ -14,7 +14,7 @@ async function run(...args: string[]) {
 
 const read = async (topic: string): Promise<string> => (await run("consume", topic, "--format", "%k=%v %h\\n")).output;
 
-test("dead letters go back once, as they were", async () => {
+test("dead letters go back once, as they were", { tags: "slow" }, async () => {
   const { ottla } = node;
   for (const name of ["mails", "mails-failed"]) await ottla.admin().createTopic({ name, partitions: 1 });
   const mails = ["good", "bad", "worse"].map((value) => ({ key: "a", value, headers: { language: "en" } }));
@@ -42,7 +42,7 @@ test("dead letters go back once, as they were", async () => {
   expect(JSON.parse((await run("topic", "send-back", "mails-failed", "--json")).output)).toEqual([{ topic: "mails", records: 2 }]);
 });
 
-test("letters of Kafka's share groups bring back the record that they name, if it is still there", async () => {
+test("letters of Kafka's share groups bring back the record that they name, if it is still there", { tags: "slow" }, async () => {
   const { ottla } = node;
   for (const name of ["jobs", "dlq.jobs"]) await ottla.admin().createTopic({ name, partitions: 1 });
   await ottla.producer().sendAll("jobs", [{ value: "old" }, { value: "new", headers: { size: "7" } }]);

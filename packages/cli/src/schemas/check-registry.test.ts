@@ -14,7 +14,7 @@ test("the check asks for one subject only", async () => {
   await expect(check({ status: 200, body: "{}" })).rejects.toThrow("without a list of subjects");
 });
 
-test("a short rate limit is waited out, and a long one is no fault", async () => {
+test("a short rate limit is waited out, and a long one is no fault", { tags: "slow" }, async () => {
   await expect(check({ status: 429, body: "" }, { status: 401, body: "" })).rejects.toThrow("Check the user and password");
   expect(await check({ status: 429, body: "", retryAfterMs: 60_000 })).toHaveLength(1);
 });

@@ -55,7 +55,7 @@ test("a URL without a scheme and a user without a password are rejected", () => 
   expect(() => optionsFor("localhost:9093", { registryUser: "bob" })).toThrow("--registry-password-file");
 });
 
-test("a command waits for a registry that limits its rate, and says so", async () => {
+test("a command waits for a registry that limits its rate, and says so", { tags: "slow" }, async () => {
   const waits = ["0", "3600"];
   const server = createServer((_, response) => response.writeHead(429, { "retry-after": waits.shift() ?? "" }).end());
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -30,7 +30,7 @@ test.each([
   ["very many records", [Array.from({ length: 45_000 }, () => recordWith(0))], [20_000, 20_000, 5000]],
   ["very many headers", [Array.from({ length: 5 }, () => recordWith(9000))], [2, 2, 1]],
   ["large values", Array.from({ length: 5 }, () => [recordWith(0, new Uint8Array(3 << 20))]), [2, 2, 1]],
-])("compressed batches with %s are delivered in parts", async (_, batches, sizes) => {
+])("compressed batches with %s are delivered in parts", { tags: "slow" }, async (_, batches, sizes) => {
   await using cluster = await clusterWith(batches);
   const parts: number[][] = [];
   const consumer = cluster.client().consumer(ALL);
@@ -55,6 +55,7 @@ test.each(["partition", "key"] as const)(
 
 test.each(["records", "unread batches"])(
   "a record with too many headers stops the consumer at its offset, until it seeks past it (%s)",
+  { tags: "slow" },
   async (as) => {
     await using cluster = await clusterWith([[recordWith(MAX_DECODED_HEADERS), recordWith(MAX_DECODED_HEADERS + 1), recordWith(1)]]);
     const consumer = cluster.client().consumer(ALL);

@@ -4,7 +4,7 @@ import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 
 describe("a consumer", () => {
-  test("get to their end though many others wait for records, each by itself", async () => {
+  test("get to their end though many others wait for records, each by itself", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 7);
     const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest", maxPartitionBytes: 200 });

@@ -59,7 +59,7 @@ test("an arrow that closes a loop points up", () => {
   ]);
 });
 
-test("no boxes overlap, and arrows pass none, whatever the program is", () => {
+test("no boxes overlap, and arrows pass none, whatever the program is", { tags: "slow" }, () => {
   const size = fc.record({ width: fc.integer({ min: 1, max: 9 }), height: fc.integer({ min: 1, max: 9 }) });
   const program = fc.array(size, { minLength: 1, maxLength: 12 }).chain((sizes) => {
     const box = fc.integer({ min: 0, max: sizes.length - 1 });

@@ -250,7 +250,7 @@ describe("collection", () => {
     expect(cluster.stores.requests).toEqual({ ...requests, list: expect.any(Number) });
   });
 
-  test("delays no point while its requests hang", async () => {
+  test("delays no point while its requests hang", { tags: "slow" }, async () => {
     const cluster = await BackedUpCluster.start(config);
     cluster.stores.fault = ({ kind, key }) => (kind === "remove" || (kind === "list" && !/^(claims|points)/.test(key)) ? "hang" : null);
     for (let offset = 0; offset < 20; offset++) {

@@ -87,7 +87,7 @@ test("the backup starts again when the bucket has been emptied", async () => {
   expect((await cluster.events()).at(-1)).toContain("everything is uploaded again");
 });
 
-test("an old copy of the data directory does not write among the later points", async () => {
+test("an old copy of the data directory does not write among the later points", { tags: "slow" }, async () => {
   const cluster = await withRecords();
   const copy = cluster.host.image();
   await cluster.commitOffset(1);

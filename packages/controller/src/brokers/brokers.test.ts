@@ -311,24 +311,34 @@ test("a broker that is a last resort gives up partitions that others can lead, k
 
 const gone = (): "gone" => "gone";
 
-test("very many replicas that may lack records are handled in several entries before the registration, with the same result", () => {
-  const count = 450;
-  const ends = [true, false].map((inParts) => {
-    const decisions = cluster(3, { partitions: count, replicationFactor: 3, configs: [{ name: "min.insync.replicas", value: "3" }] });
-    fenceNode(decisions, 2);
-    const topicId = decisions.topicId("t");
-    const damaged = Array.from({ length: count }, (_, partition) => ({ topicId, partition, kind: 1, lastEpoch: 0, endOffset: partition }));
-    const command = { ...registration(2, 77), damaged };
-    const parts = inParts ? beforeRegistration(decisions.state, decisions.environment, 2, command, gone) : [];
-    const entries = [...parts.map((part) => decisions.entry(part)), startAgain(decisions, 2, 77, { damaged })];
-    return { partitions: decisions.partitions("t"), entries: entries.map(({ records }) => records.length) };
-  });
-  expect(ends[0]?.partitions).toEqual(ends[1]?.partitions);
-  expect(ends[0]?.partitions[9]).toMatchObject({ elr: [], reports: [{ nodeId: 2, lastEpoch: 0, endOffset: 9 }] });
-  expect(ends[0]?.entries.slice(0, -1)).toEqual([100, 100, 100, 100]);
-  expect(ends[0]?.entries.at(-1)).toBeLessThan(60);
-  expect(ends[1]?.entries[0]).toBeGreaterThan(count);
-});
+test(
+  "very many replicas that may lack records are handled in several entries before the registration, with the same result",
+  { tags: "slow" },
+  () => {
+    const count = 450;
+    const ends = [true, false].map((inParts) => {
+      const decisions = cluster(3, { partitions: count, replicationFactor: 3, configs: [{ name: "min.insync.replicas", value: "3" }] });
+      fenceNode(decisions, 2);
+      const topicId = decisions.topicId("t");
+      const damaged = Array.from({ length: count }, (_, partition) => ({
+        topicId,
+        partition,
+        kind: 1,
+        lastEpoch: 0,
+        endOffset: partition,
+      }));
+      const command = { ...registration(2, 77), damaged };
+      const parts = inParts ? beforeRegistration(decisions.state, decisions.environment, 2, command, gone) : [];
+      const entries = [...parts.map((part) => decisions.entry(part)), startAgain(decisions, 2, 77, { damaged })];
+      return { partitions: decisions.partitions("t"), entries: entries.map(({ records }) => records.length) };
+    });
+    expect(ends[0]?.partitions).toEqual(ends[1]?.partitions);
+    expect(ends[0]?.partitions[9]).toMatchObject({ elr: [], reports: [{ nodeId: 2, lastEpoch: 0, endOffset: 9 }] });
+    expect(ends[0]?.entries.slice(0, -1)).toEqual([100, 100, 100, 100]);
+    expect(ends[0]?.entries.at(-1)).toBeLessThan(60);
+    expect(ends[1]?.entries[0]).toBeGreaterThan(count);
+  },
+);
 
 test("for a broker that leads or counts as live, everything is decided in the entry of its registration", () => {
   const decisions = cluster(3, { partitions: 450, replicationFactor: 3 });

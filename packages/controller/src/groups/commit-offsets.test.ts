@@ -173,7 +173,7 @@ test("an offset expires when its last commit is older than the retention time", 
   expect(fetch(decisions, "g")).toEqual([[1, 2, ""]]);
 });
 
-test("many offsets expire in several entries", () => {
+test("many offsets expire in several entries", { tags: "slow" }, () => {
   const decisions = cluster();
   for (let at = 0; at < 1500; at++) commit(decisions, `g${at}`, 0, 1);
   decisions.nowMs += 10 * 60_000;

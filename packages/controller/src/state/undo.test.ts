@@ -167,7 +167,7 @@ test("losing leadership with entries in flight returns to the state of what was 
   );
 });
 
-test("a replica that replays the log has the leader's state", () => {
+test("a replica that replays the log has the leader's state", { tags: "slow" }, () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const decisions = liveCluster();

@@ -157,7 +157,7 @@ test("explicit assignments are taken as they are, or refused when they cannot be
   ]);
 });
 
-test("a request may create as many partitions as the limit, and not one more", () => {
+test("a request may create as many partitions as the limit, and not one more", { tags: "slow" }, () => {
   const decisions = cluster();
   const [tooMany] = decisions.create({ name: "t", partitions: MAX_PARTITIONS_PER_COMMAND + 1 });
   expect(tooMany && errorOf(tooMany)).toBe("POLICY_VIOLATION");

@@ -107,7 +107,7 @@ test("records that expand beyond the limit stay as they are", async () => {
   expect(await compactBatch({ header: readBatchHeader(bytes), bytes }, rulesFor({ a: 9 }))).toBe(bytes);
 });
 
-test("a record with more headers than a consumer decodes is compacted like any other", async () => {
+test("a record with more headers than a consumer decodes is compacted like any other", { tags: "slow" }, async () => {
   const headers = Array.from({ length: 200_000 }, () => ({ key: "", value: null }));
   const records = ["a", "b"].map((key) => ({ key, value: "v", timestamp: 1, headers }));
   const bytes = await encodeBatch(records, { codec: "gzip", codecs });

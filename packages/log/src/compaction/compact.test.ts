@@ -82,7 +82,7 @@ test("records that may still be undecided, new ones and the active segment are l
   await keyed.check();
 });
 
-test("a log with retention merges no segments that are far apart in time", async () => {
+test("a log with retention merges no segments that are far apart in time", { tags: "slow" }, async () => {
   const keyed = new KeyedLog(1, { retentionMs: 30 * day, segmentMs: day });
   await keyed.open();
   for (let n = 0; n < 6; n++) {

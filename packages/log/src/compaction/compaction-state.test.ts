@@ -25,7 +25,7 @@ test("the list of cleanings stays short, and no tombstone expires too early for 
   expect(tombstoneExpiryOffset(state, 550_000, 50_000)).toBe(5_000);
 });
 
-test("tombstones of an old log expire as promptly as those of a new one", () => {
+test("tombstones of an old log expire as promptly as those of a new one", { tags: "slow" }, () => {
   const retentionMs = 100_000;
   let state = neverCompacted;
   for (let n = 1; n <= 5_000; n++) {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { SupersededOffsets } from "./superseded-offsets.ts";
 
-test("the bits say the same of each offset and of each range as a plain set", () => {
+test("the bits say the same of each offset and of each range as a plain set", { tags: "slow" }, () => {
   fc.assert(
     fc.property(
       fc.nat(2 ** 40),

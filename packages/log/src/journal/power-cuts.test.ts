@@ -108,6 +108,6 @@ test.each(powerFailures.map((failure, at) => [...failure, baseSeed + at + 1] as 
 test.each([
   ["EIO", baseSeed + 6],
   ["ENOSPC", baseSeed + 7],
-])("nor does any operation that fails with %s before the power failure", (code, seed) =>
+])("nor does any operation that fails with %s before the power failure", { tags: "slow" }, (code, seed) =>
   sweep(seed, "linux", "random", (operation, path) => new DiskError(operation, path, code)),
 );

@@ -28,7 +28,7 @@ async function syncedDuring(rig: Rig, work: () => Promise<unknown>): Promise<str
   return rig.disk.operations.filter(({ n, operation }) => n > before && operation.startsWith("sync")).map(({ path }) => path);
 }
 
-test("writes to a hundred logs share one sync, and survive a power failure", async () => {
+test("writes to a hundred logs share one sync, and survive a power failure", { tags: "slow" }, async () => {
   const rig = new Rig(1, { maxOpenFiles: 200 });
   const { logs } = await start(rig, 100);
   await write(rig, logs, "first");
@@ -90,6 +90,7 @@ test("a busy log syncs its segment once for every 512 KiB, without waiting for a
 
 test.each(["none", "all", "random"] as const)(
   "a power failure while a large file is half emptied is no damage (kept: %s)",
+  { tags: "slow" },
   async (keep) => {
     const rig = new Rig();
     const { log, logs } = await start(rig, 1, 16 << 20);

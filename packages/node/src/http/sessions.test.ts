@@ -50,7 +50,7 @@ test("whoever logs in without end ends only sessions of their own", () => {
   expect(isOpen(ofBob)).toBe(true);
 });
 
-test("a node keeps a limited number of sessions", () => {
+test("a node keeps a limited number of sessions", { tags: "slow" }, () => {
   const { sessions, isOpen } = rig();
   const tokens = Array.from({ length: 10_001 }, (_, at) => sessions.begin(proofOf(`user-${at}`)));
   expect([tokens[0], tokens[1], tokens.at(-1)].map((token) => isOpen(token ?? ""))).toEqual([false, true, true]);

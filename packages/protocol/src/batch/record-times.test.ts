@@ -44,7 +44,7 @@ test("for compressed records the result is the time of the first record and the 
   expect(timesOf(batch)).toEqual({ earliest: 60, latest: 60 });
 });
 
-test("a damaged batch passes the check only if its records can be decoded", () => {
+test("a damaged batch passes the check only if its records can be decoded", { tags: "slow" }, () => {
   const good = encodeBatchSync(at(1000, 90_000, 20_000_000));
   const change = fc.tuple(fc.integer({ min: 61, max: good.length - 1 }), fc.integer({ min: 0, max: 255 }));
   fc.assert(

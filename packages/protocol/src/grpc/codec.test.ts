@@ -219,7 +219,7 @@ test("text must be UTF-8", () => {
   expect(() => pb.FeatureRecord.decode(Uint8Array.of(0x0a, 2, 0xc3, 0x28))).toThrow("FeatureRecord.name: text that is not UTF-8");
 });
 
-test("a small message with very many list items is refused", () => {
+test("a small message with very many list items is refused", { tags: "slow" }, () => {
   const two = Uint8Array.of(0x0a, 0);
   const bytes = new Uint8Array(2 * 1_000_001);
   for (let at = 0; at < bytes.length; at += 2) bytes.set(two, at);

@@ -296,7 +296,7 @@ describe("hostile input", () => {
     expect(() => avro("long").decode(Buffer.alloc(300, 0xff).fill(1, 299))).toThrow("64 bits");
   });
 
-  test("a value has no more items than its bytes warrant", () => {
+  test("a value has no more items than its bytes warrant", { tags: "slow" }, () => {
     const empties = { type: "array", items: record({}) };
     const schema = parseSchema({ type: "AVRO", text: JSON.stringify(empties), references: [] });
     for (const read of [() => avro(empties).decode(hex("fe887a00")), () => schema.toJson(hex("fe887a00"), [])])

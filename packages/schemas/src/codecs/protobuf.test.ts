@@ -128,7 +128,7 @@ test("a circular value ends at the limit of nesting", () => {
   expect(() => orders.encode(order)).toThrow("nested more than 200 deep");
 });
 
-test("a few bytes cannot become any number of fields", () => {
+test("a few bytes cannot become any number of fields", { tags: "slow" }, () => {
   const fields = Array.from({ length: 500 }, (_, index) => `int32 f${index} = ${index + 2};`);
   const text = `syntax = "proto3"; message M { repeated M all = 1; ${fields.join(" ")} }`;
   const schema = parseSchema({ type: "PROTOBUF", text, references: [] });

@@ -3,7 +3,7 @@ import { loadSchema } from "./json-schema/load.ts";
 import { boundedValidator } from "./json-schema/validator.ts";
 import { generateTypes, parseSchema } from "./parse.ts";
 
-test("a check that takes too long is interrupted, and the next one works", () => {
+test("a check that takes too long is interrupted, and the next one works", { tags: "slow" }, () => {
   const text = JSON.stringify({ pattern: `${"[ab]{1000}".repeat(5)}c` });
   const validate = boundedValidator(loadSchema({ text, references: [] }), 50);
   const value = `${"a".repeat(500_000)}dc`;

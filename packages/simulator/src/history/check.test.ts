@@ -94,7 +94,7 @@ test("a clean history has no anomaly", () => {
   expect(check(events, drains)).toEqual([]);
 });
 
-test("a long clean history has no anomaly", () => {
+test("a long clean history has no anomaly", { tags: "slow" }, () => {
   const records = 420_000 / Number(process.env["SWEEP_STRIDE"]);
   const { events, drains } = cleanHistory(records);
   expect(events.length).toBeGreaterThan(2 * records);

@@ -45,15 +45,19 @@ test("the longest send after a stop is measured although nobody reports the send
 test.each([
   [1_000, false],
   [4_000, true],
-])("a stop is not blamed for a connection that another node's death has silenced (%i ms later, measured: %s)", async (ms, isMeasured) => {
-  const targets = await targetsMeasuredAtStop(async ({ cluster, driver }) => {
-    const machine = cluster.machine(3);
-    machine.freeze();
-    cluster.links.apply();
-    machine.kill();
-    machine.thaw();
-    await cluster.start(3);
-    await delay(driver.clock, ms);
-  });
-  expect(targets.includes("L7 longest send, leader stopped")).toBe(isMeasured);
-});
+])(
+  "a stop is not blamed for a connection that another node's death has silenced (%i ms later, measured: %s)",
+  { tags: "slow" },
+  async (ms, isMeasured) => {
+    const targets = await targetsMeasuredAtStop(async ({ cluster, driver }) => {
+      const machine = cluster.machine(3);
+      machine.freeze();
+      cluster.links.apply();
+      machine.kill();
+      machine.thaw();
+      await cluster.start(3);
+      await delay(driver.clock, ms);
+    });
+    expect(targets.includes("L7 longest send, leader stopped")).toBe(isMeasured);
+  },
+);

@@ -56,11 +56,15 @@ async function measure(extents: number): Promise<{ stateBytes: number; diskOpera
   });
 }
 
-test("the controllers' state and the work of a restart do not grow with the tiered data", { timeout: 600_000 }, async ({ annotate }) => {
-  const [few, many] = [await measure(FEW), await measure(MANY)];
-  await annotate(JSON.stringify({ [FEW]: few, [MANY]: many }));
-  // The checkpoint may be a few records behind.
-  expect(many.stateBytes).toBeLessThan(few.stateBytes + 500);
-  expect(many.storeRequests).toBe(few.storeRequests);
-  expect(many.diskOperations).toBeLessThan(2 * few.diskOperations);
-});
+test(
+  "the controllers' state and the work of a restart do not grow with the tiered data",
+  { tags: "slow", timeout: 600_000 },
+  async ({ annotate }) => {
+    const [few, many] = [await measure(FEW), await measure(MANY)];
+    await annotate(JSON.stringify({ [FEW]: few, [MANY]: many }));
+    // The checkpoint may be a few records behind.
+    expect(many.stateBytes).toBeLessThan(few.stateBytes + 500);
+    expect(many.storeRequests).toBe(few.storeRequests);
+    expect(many.diskOperations).toBeLessThan(2 * few.diskOperations);
+  },
+);

@@ -35,7 +35,8 @@ function eachOrderHasAnInvoice({ check }: Scene): void {
 
 test("a service that waits for its invoices loses none, whatever dies", { tags: "slow" }, async () => {
   const wanted = Math.ceil(50 / Number(process.env["SWEEP_STRIDE"]));
-  const { seeds } = await explore({ topics, seeds: wanted, seconds: 600 }, (scene) => {
+  const firstSeed = Number(process.env["SWEEP_SEED"]) + 1;
+  const { seeds } = await explore({ topics, firstSeed, seeds: wanted, seconds: 600 }, (scene) => {
     scene.spawn("shop", shop, { dies: false });
     scene.spawn("billing", (ottla) => bill(ottla, true));
     eachOrderHasAnInvoice(scene);

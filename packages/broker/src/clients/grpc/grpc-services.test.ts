@@ -154,7 +154,7 @@ describe("produce over gRPC", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("the session of a client that reads no answers is closed, and its requests in flight are limited", async () => {
+  test("the session of a client that reads no answers is closed, and its requests in flight are limited", { tags: "slow" }, async () => {
     const rig = await startBroker();
     const topicId = rig.controller.createTopic("orders", 1);
     await rig.host.clock.advance(50);
@@ -171,7 +171,7 @@ describe("produce over gRPC", () => {
     expect(after).toMatchObject({ value: 0 });
   });
 
-  test("clients that take no answers are cut off within seconds when others wait for the memory they hold", async () => {
+  test("clients that take no answers are cut off within seconds when others wait for the memory they hold", { tags: "slow" }, async () => {
     const rig = await startBroker({ config: { queuedMaxRequestBytes: 16 << 20 } });
     const topicId = rig.controller.createTopic("orders", 1);
     await rig.host.clock.advance(50);

@@ -64,17 +64,21 @@ test("connections of one client share its quota", async () => {
   expect(await read(await KafkaClient.connect(rig))).toBeGreaterThan(900);
 });
 
-test("who has created too many partitions waits on that connection, and is refused on others with the time to wait", async () => {
-  const rig = await limited({ controller_mutation_rate: 1 });
-  const create = async (client: KafkaClient, name: string) => {
-    const topics = [{ name, numPartitions: 15, replicationFactor: 1, assignments: [], configs: [] }];
-    return client.ask(createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
-  };
-  expect((await create(rig.kafkaClient, "first")).topics[0]?.errorCode).toBe(0);
-  const refused = await create(await KafkaClient.connect(rig), "second");
-  expect(refused.topics[0]).toMatchObject({ errorCode: errors.THROTTLING_QUOTA_EXCEEDED.code });
-  expect(refused.throttleTimeMs).toBeGreaterThan(0);
-});
+test(
+  "who has created too many partitions waits on that connection, and is refused on others with the time to wait",
+  { tags: "slow" },
+  async () => {
+    const rig = await limited({ controller_mutation_rate: 1 });
+    const create = async (client: KafkaClient, name: string) => {
+      const topics = [{ name, numPartitions: 15, replicationFactor: 1, assignments: [], configs: [] }];
+      return client.ask(createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+    };
+    expect((await create(rig.kafkaClient, "first")).topics[0]?.errorCode).toBe(0);
+    const refused = await create(await KafkaClient.connect(rig), "second");
+    expect(refused.topics[0]).toMatchObject({ errorCode: errors.THROTTLING_QUOTA_EXCEEDED.code });
+    expect(refused.throttleTimeMs).toBeGreaterThan(0);
+  },
+);
 
 test("an address that connects too often waits for the answer to its first request", async () => {
   const rig = await limited({ connection_creation_rate: 1 }, [{ type: "ip", name: undefined }]);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { rawBatch, rawRecords } from "../raw-batches.test.kit.ts";
 import { findRecord } from "./find-record.ts";
 
-test("other work gets a turn during a search through very many records", async () => {
+test("other work gets a turn during a search through very many records", { tags: "slow" }, async () => {
   const count = 300_000;
   const batch = rawBatch(rawRecords({ count }), { timestamp: 1, count, codec: "none" });
   let hasHadTurn = false;

@@ -26,7 +26,7 @@ test("ZooKeeper itself closes the connection", async () => {
   expect(await zookeeperAt(await listening(zookeeper))).toBe("other");
 });
 
-test("a service that is about to start is waited for", async () => {
+test("a service that is about to start is waited for", { tags: "slow" }, async () => {
   const free = await listening(createServer());
   const { port } = free.address() as AddressInfo;
   free.close();

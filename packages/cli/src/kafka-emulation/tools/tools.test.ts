@@ -26,7 +26,7 @@ async function kafka(tool: string, ...args: string[]): Promise<{ code: number; o
 
 const server = (): string[] => ["--bootstrap-server", node.kafkaBootstrap.join(",")];
 
-test("every command that the image has by its name does something, or says what does", async () => {
+test("every command that the image has by its name does something, or says what does", { tags: "slow" }, async () => {
   const install = readFileSync(new URL("../../../../../deploy/kafka-names/install.sh", import.meta.url), "utf8");
   const loops = install
     .split(/^for name in /m)
@@ -40,7 +40,7 @@ test("every command that the image has by its name does something, or says what 
   }
 });
 
-test("a script that creates topics finds the output that it looks for", async () => {
+test("a script that creates topics finds the output that it looks for", { tags: "slow" }, async () => {
   const create = ["--create", "--topic", "teas", "--partitions", "3", "--replication-factor", "1", "--config", "cleanup.policy=compact"];
   expect(await kafka("kafka-topics.sh", ...server(), ...create)).toMatchObject({ code: 0, output: "Created topic teas.\n" });
   expect(await kafka("kafka-topics", ...server(), ...create)).toMatchObject({
@@ -54,7 +54,7 @@ test("a script that creates topics finds the output that it looks for", async ()
   expect(output).toContain("\n\tTopic: teas\tPartition: 2\tLeader: 1\tReplicas: 1\tIsr: 1");
 });
 
-test("topics get more partitions and are deleted, by name or by pattern", async () => {
+test("topics get more partitions and are deleted, by name or by pattern", { tags: "slow" }, async () => {
   for (const name of ["cup-a", "cup-b", "saucer"]) await kafka("kafka-topics", ...server(), "--create", `--topic=${name}`);
   expect((await kafka("kafka-topics", ...server(), "--alter", "--topic", "saucer", "--partitions", "4")).code).toBe(0);
   expect((await kafka("kafka-topics", ...server(), "--describe", "--topic", "saucer")).output).toContain("PartitionCount: 4");

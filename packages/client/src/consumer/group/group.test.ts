@@ -185,7 +185,7 @@ describe("the members of a group", () => {
     expect((await failure(cluster, consumer.confirmMembership())).message).toMatch(/not a member at present/);
   });
 
-  test("go on without a rebalance when a broker dies", async () => {
+  test("go on without a rebalance when a broker dies", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start({ brokers: 2 });
     cluster.addTopic("t", 4);
     const members = [member(cluster), member(cluster)];
@@ -338,7 +338,7 @@ describe("a member of a group", () => {
     expect(await cluster.run(iterator.next())).toMatchObject({ value: { offset: 0 } });
   });
 
-  test("that nobody reads lets others have its partitions, and joins again when it is read", async () => {
+  test("that nobody reads lets others have its partitions, and joins again when it is read", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(6));

@@ -29,7 +29,7 @@ describe("a job that reads a group until the end", () => {
     );
   });
 
-  test("goes on with what another leaves that ends or dies first", async () => {
+  test("goes on with what another leaves that ends or dies first", { tags: "slow" }, async () => {
     for (const end of ["close", "die"]) {
       await using cluster = await FakeCluster.start();
       cluster.addTopic("t", 2);

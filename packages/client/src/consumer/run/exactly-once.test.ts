@@ -155,20 +155,24 @@ test("a record that takes too long is tried three times, then it is an error", a
   expect([calls, await payments(cluster)]).toEqual([3, []]);
 });
 
-test.each(["lost", "silent"] as const)("after a commit without an answer (%s) it finds out where the group is", async (fault) => {
-  await using cluster = await FakeCluster.start();
-  cluster.addTopic("orders");
-  cluster.addTopic("payments");
-  await fill(cluster, "orders", numbers(10));
-  const consumer = consumerOf(cluster.client({ logger: silentLogger }));
-  cluster.onCall = (name) => (name === "endTransaction" && cluster.clock.monotonicMs() < 125_000 ? fault : undefined);
-  const running = consumer.runExactlyOnce({ eachRecord: ({ value }, tx) => tx.send("payments", { value }) });
-  await cluster.run(wait(cluster, 140_000));
-  await fill(cluster, "orders", numbers(5, 10));
-  await cluster.run(wait(cluster, 1_000));
-  await cluster.run(Promise.all([consumer.close(), running]));
-  expect(await payments(cluster)).toEqual(numbers(15));
-});
+test.each(["lost", "silent"] as const)(
+  "after a commit without an answer (%s) it finds out where the group is",
+  { tags: "slow" },
+  async (fault) => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("orders");
+    cluster.addTopic("payments");
+    await fill(cluster, "orders", numbers(10));
+    const consumer = consumerOf(cluster.client({ logger: silentLogger }));
+    cluster.onCall = (name) => (name === "endTransaction" && cluster.clock.monotonicMs() < 125_000 ? fault : undefined);
+    const running = consumer.runExactlyOnce({ eachRecord: ({ value }, tx) => tx.send("payments", { value }) });
+    await cluster.run(wait(cluster, 140_000));
+    await fill(cluster, "orders", numbers(5, 10));
+    await cluster.run(wait(cluster, 1_000));
+    await cluster.run(Promise.all([consumer.close(), running]));
+    expect(await payments(cluster)).toEqual(numbers(15));
+  },
+);
 
 test("each record has its result once, although members come and go, are taken for dead, and brokers fail", { tags: "slow" }, async () => {
   const fault = fc.constantFrom("none", "none", "lost", "silent", "NOT_CONTROLLER", "expel", "join", "leave", "break");

@@ -27,7 +27,7 @@ for (const voters of [3, 5]) {
   );
 }
 
-test("seeds that once found a bug pass", () => {
+test("seeds that once found a bug pass", { tags: "slow" }, () => {
   const results = REGRESSION_SEEDS.map((options) => runSeed({ ...options, sabotage: null }));
   expect(results.filter((result) => "failure" in result)).toEqual([]);
 });

@@ -50,7 +50,7 @@ test.each([
   expect(() => parse(schema)).toThrow(message);
 });
 
-test("defaults that multiply are bounded", () => {
+test("defaults that multiply are bounded", { tags: "slow" }, () => {
   const levels = Array.from({ length: 40 }, (_, at) => ({
     type: "record",
     name: `L${at}`,

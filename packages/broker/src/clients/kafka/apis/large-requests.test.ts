@@ -52,7 +52,7 @@ test("a reassignment to very many brokers is refused at once, and each partition
   ]);
 });
 
-test("a request without records may have 16 MiB", async () => {
+test("a request without records may have 16 MiB", { tags: "slow" }, async () => {
   const rig = await kafkaRig();
   const empty = {
     topics: [],
@@ -69,7 +69,7 @@ test("a request without records may have 16 MiB", async () => {
   expect([atLimit.ended, beyond.ended]).toEqual([false, true]);
 });
 
-test("transactional producers that try again and again get a line a second, of a bounded length", async () => {
+test("transactional producers that try again and again get a line a second, of a bounded length", { tags: "slow" }, async () => {
   const { logger, logged } = recordingLogger();
   const rig = await kafkaRig({ logger });
   for (let i = 0; i < 5; i++)

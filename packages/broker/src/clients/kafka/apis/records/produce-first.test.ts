@@ -19,7 +19,7 @@ async function create(rig: KafkaRig, name: string): Promise<void> {
   await rig.host.clock.advance(50);
 }
 
-test("a running producer continues when its topic is deleted and created again", async () => {
+test("a running producer continues when its topic is deleted and created again", { tags: "slow" }, async () => {
   const rig = await kafkaRig();
   for (const sequence of [0, 1]) expect(await send(rig, sequence)).toBe(sequence);
   rig.controller.deleteTopic(rig.topicId);

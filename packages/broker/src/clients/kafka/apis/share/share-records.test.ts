@@ -55,7 +55,7 @@ async function workers(...ids: string[]): Promise<{ rig: KafkaRig; members: Memb
 
 const all = (firstOffset: number, lastOffset: number, type: number): Batches => [{ firstOffset, lastOffset, acknowledgeTypes: [type] }];
 
-test("members get different records, and acknowledge them alone or with the next fetch", async () => {
+test("members get different records, and acknowledge them alone or with the next fetch", { tags: "slow" }, async () => {
   const { members } = await workers("one", "two");
   const [one, two] = members as [Member, Member];
   expect(await one.fetch(3)).toMatchObject({ error: "NONE", taken: [[0, 2, 1]] });
@@ -124,7 +124,7 @@ test("a member for whom there is no session is refused only after its wait, beca
   expect(rig.host.clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(500);
 });
 
-test("a deleted topic is told of only after a while, because clients ask again until their next heartbeat", async () => {
+test("a deleted topic is told of only after a while, because clients ask again until their next heartbeat", { tags: "slow" }, async () => {
   const { rig, members } = await workers("one");
   const [one] = members as [Member];
   await one.fetch(2);
