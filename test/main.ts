@@ -102,7 +102,11 @@ if (suite === undefined) {
   console.log(lines.join("\n"));
   process.exitCode = 2;
 } else {
+  const isHelp = process.argv.includes("--help");
   // .ci/run builds once and then sets this variable, because its suites run side by side.
-  if (suite.needsBuild && process.env["CI_IS_BUILT"] === undefined) execSync("npm run --silent build", { stdio: "inherit" });
+  if (suite.needsBuild && process.env["CI_IS_BUILT"] === undefined && !isHelp) {
+    console.error("Building the ottla command and its packages");
+    execSync("npm run --silent build", { stdio: "inherit" });
+  }
   await suite.run();
 }

@@ -1,5 +1,5 @@
 // Extras are large packages that only some folders need. Each of those has a package.json outside the workspaces, so `npm ci` skips them.
-import { execSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -16,6 +16,7 @@ export function installExtras(folder: string): void {
   console.error(`Installing the packages of ${folder}/package.json`);
   // Peer dependencies come from the repository's own node_modules: a second copy of OpenTelemetry's API would have its own state.
   const options = "--prefix . --legacy-peer-deps --ignore-scripts --no-audit --no-fund --loglevel error";
-  execSync(`npm ci ${options}`, { cwd: join(root, folder), stdio: ["ignore", "ignore", "inherit"] });
+  const { status } = spawnSync(`npm ci ${options}`, { cwd: join(root, folder), shell: true, stdio: ["ignore", "ignore", "inherit"] });
+  if (status !== 0) throw new Error(`Cannot install the packages of ${folder}/package.json: fix what npm reports above, and try again`);
   writeFileSync(stamp, lock);
 }
