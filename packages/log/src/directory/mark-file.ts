@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, Logger } from "@ottla/host";
+import { CoalescedJob, type Disk, type DiskFile, type Logger } from "@ottla/host";
 import { assert } from "@ottla/protocol";
 import { FILE_HEADER_BYTES, type FileFormat, fileHeader, hasHeader } from "../format/file-header.ts";
 import { decodeMark, encodeMark, type Mark, MARK_BYTES } from "./mark.ts";
@@ -41,6 +41,8 @@ export class MarkFile {
   #waiting: { resolve: () => void; reject: (error: unknown) => void }[] = [];
   /** Set when a sync failed. Nothing is written afterwards, because it is unknown what the file contains. */
   #failure: Error | null = null;
+  /** One sync at a time: the error of a write that was dropped goes to only one of two syncs, and the other would report success. */
+  readonly #sync = new CoalescedJob(() => this.#syncNow());
   readonly #writeJob = (): void => void this.#writeDirtySlots();
 
   private constructor(file: DiskFile, image: Uint8Array, turn: TurnScheduler) {
@@ -99,7 +101,7 @@ export class MarkFile {
     this.#put(slot, mark);
     this.#put(slot, mark);
     await this.#writeSlot(slot);
-    await this.#sync();
+    await this.#sync.run();
   }
 
   /** Removes the mark of a log durably, so that a new log of the same name starts without one. */
@@ -111,7 +113,7 @@ export class MarkFile {
     this.#dirty = this.#dirty.filter((dirty) => dirty !== slot);
     this.#image.fill(0, slot.at, slot.at + SLOT_BYTES);
     await this.#writeSlot(slot);
-    await this.#sync();
+    await this.#sync.run();
     this.#free.push(slot.at);
   }
 
@@ -119,8 +121,7 @@ export class MarkFile {
    * @throws Error when this or an earlier sync failed */
   async close(): Promise<void> {
     try {
-      if (this.#failure !== null) throw this.#failure;
-      await this.#sync();
+      await this.#sync.run();
     } finally {
       await this.#file.close();
     }
@@ -157,7 +158,7 @@ export class MarkFile {
     const added = new Uint8Array(Math.max(FIRST_SLOTS * SLOT_BYTES, Math.min(from, MAX_GROWTH_BYTES)));
     if (from === 0) added.set(fileHeader(format));
     await this.#file.write([added], from);
-    await this.#sync();
+    await this.#sync.run();
     const image = new Uint8Array(from + added.length);
     image.set(this.#image);
     image.set(added, from);
@@ -204,7 +205,8 @@ export class MarkFile {
     }
   }
 
-  async #sync(): Promise<void> {
+  async #syncNow(): Promise<void> {
+    if (this.#failure !== null) throw this.#failure;
     try {
       await this.#file.sync();
     } catch (error) {
