@@ -5,14 +5,18 @@ import { wholeNumber } from "../support/whole-number.ts";
 
 const usage = `npm run suite fresh-cases -- [options]
   --seed N      is added to the seed of every test (1)
-  --only WHAT   "properties" (the tests with fast-check), "sweeps" (those over crash points, bits and seeds), or a part of a file's path`;
+  --only WHAT   "properties" (the tests with fast-check), "sweeps" (those over crash points, bits and seeds), or a part of a file's path
+  --part        runs only a quarter of those files, which the seed chooses`;
 
 /** The search has suites of their own for these, or they draw nothing and only grow with the stride. */
 const LEFT_OUT = /^(test\/(console|fuzz|powerloss|streams)|packages\/(quorum|simulator))\//;
 
+const PARTS = 4;
+
 const values = parseOptions(usage, {
   seed: { type: "string", default: "1" },
   only: { type: "string", default: "" },
+  part: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
 });
 
@@ -25,7 +29,7 @@ function chosenFiles(only: string): string[] {
 }
 
 const seed = wholeNumber("seed", values.seed, usage);
-const files = chosenFiles(values.only);
+const files = chosenFiles(values.only).filter((_, at) => !values.part || at % PARTS === seed % PARTS);
 if (values.help) console.log(usage);
 else if (files.length === 0) {
   console.error(`--only ${values.only}: no test that draws its cases has such a path\n${usage}`);

@@ -19,7 +19,8 @@ export const KINDS: readonly Kind[] = [
   simulation("five-nodes", 2, "--mixed --nodes 5"),
   simulation("incidents", 2, "--incidents"),
   freshCases("properties", "properties"),
-  freshCases("sweeps", "sweeps"),
+  // All of them at once would take nearly as long as a run may.
+  freshCases("sweeps", "sweeps --part"),
   freshCases("sql-simulated", "test/sql/simulated"),
   suite("raft", "raft -- --seeds 10000 --from", { "Raft seeds": 10_000 }),
   suite("powerloss", "powerloss -- --workers 1 --cuts 1000 --seed", { "simulated power cuts": 1000 }),
