@@ -22,15 +22,17 @@ const long = "**/*.long.test.ts";
 /** These need Apache Kafka, which `npm run suite any-kafka` starts. */
 const anyKafka = "test/any-kafka/**";
 
-/** The tests that start processes or a browser, or wait for kafkajs. */
+/** The console in a browser, and the examples as processes. */
+const applications = ["test/console/**/*.test.ts", "examples/!(bill-orders)/*.test.ts"];
+
+/** The other tests that start processes, or wait for kafkajs. */
 const processes = [
-  "examples/!(bill-orders)/*.test.ts",
   "packages/cli/src/commands/schema.test.ts",
   "packages/host/src/node/disk/node-disk.test.ts",
   "packages/protocol/src/shell.test.ts",
   "packages/registry/src/schema-thread.test.ts",
   "packages/streams/src/state/damage.test.ts",
-  "test/{command,console,fault,http,kafkajs,kubernetes}/**/*.test.ts",
+  "test/{command,fault,http,kafkajs,kubernetes}/**/*.test.ts",
   "test/cluster/{busy-worker,real-sockets}.test.ts",
   "test/fuzz/kafka.test.ts",
   "test/kit/{capture,unknown-runner}.test.ts",
@@ -51,8 +53,9 @@ export default defineConfig(({ mode }) => ({
   test: {
     projects: [
       project("unit", { include: unit, exclude: processes, stride: 50 }, mode),
-      project("integration", { include: integration, exclude: [...unit, ...processes], stride: 50 }, mode),
+      project("integration", { include: integration, exclude: [...unit, ...processes, ...applications], stride: 50 }, mode),
       project("processes", { include: processes, exclude: [], stride: 10 }, mode),
+      project("applications", { include: applications, exclude: [], stride: 10 }, mode),
       project("kafka", { include: eachProtocol, exclude: [], stride: 50, protocol: "kafka" }, mode),
     ],
     // Much of the time tests wait for sockets and timers, so a small machine needs more workers than it has cores.
@@ -87,6 +90,8 @@ function project(
       },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
+      // The next run, also of another project, transforms only the files that have changed.
+      experimental: { fsModuleCache: true },
       // Many tests provoke a warning on purpose. Listeners still get it.
       execArgv: [...TEST_V8_OPTIONS, "--disable-warning=OttlaWarning"],
       testTimeout: timeoutMs,

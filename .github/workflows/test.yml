@@ -56,7 +56,7 @@ jobs:
       - run: npm ci
       - run: npm test
         if: runner.os != 'Windows'
-      - run: npm run suite slow && npm run suite integration && npm run suite processes
+      - run: npm run suite slow && npm run suite integration && npm run suite processes && npm run suite applications
         if: runner.os != 'Windows'
       # Many other tests use what only POSIX systems have, such as signals and shell scripts.
       - run: npm run suite windows

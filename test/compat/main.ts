@@ -1,5 +1,5 @@
 // npm run suite compat -- [--kafka VERSION | --against HOST:PORT[,…] [--pids NODE=PID,…]] [--members | --exactly-once | --share-groups |
-// --schemas] [-t NAME] | --document | --install [--by maven|pip|npm|go]
+// --schemas] [--only FILE,…] [-t NAME] | --document | --install [--by maven|pip|npm|go]
 // Every client of the matrix against Ottla, a release of Apache Kafka that it starts, or the cluster named;
 // one cell by its name in docs/reference/compatibility.md, which --document writes.
 // --members: instead, groups of each client whose members and brokers are killed. --exactly-once: instead, programs that
@@ -23,6 +23,7 @@ const { values } = parseArgs({
     "share-groups": { type: "boolean", default: false },
     schemas: { type: "boolean", default: false },
     "test-name": { type: "string", short: "t" },
+    only: { type: "string" },
     document: { type: "boolean", default: false },
     by: { type: "string" },
     install: { type: "boolean", default: false },
@@ -39,7 +40,8 @@ function run(): number {
   if (values.install) return 0;
   const [part] = parts;
   const pattern = values["test-name"] === undefined ? [] : ["-t", values["test-name"].replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&")];
-  const { status } = spawnSync("npx", ["vitest", "run", "--config", "test/compat/vitest.config.ts", ...pattern], {
+  const files = values.only?.split(",").map((name) => `/${name}.compat.ts`) ?? [];
+  const { status } = spawnSync("npx", ["vitest", "run", "--config", "test/compat/vitest.config.ts", ...pattern, ...files], {
     stdio: "inherit",
     env: {
       ...process.env,
