@@ -98,9 +98,7 @@ function project(
       hookTimeout: timeoutMs,
       expect: { poll: { timeout: 60_000 } },
       globalSetup: name === "unit" ? [] : ["test/support/with-extras.ts"],
-      tags: [
-        { name: "slow", description: "Takes more than about a quarter of a second, so `npm test` leaves it to `npm run suite slow`." },
-      ],
+      tags: [{ name: "slow", description: "Takes more than about a fifth of a second, so `npm test` leaves it to `npm run suite slow`." }],
       setupFiles: ["test/support/seeded-properties.ts"],
     },
   };

@@ -54,7 +54,7 @@ test("a broker whose disk is full says that its replicas cannot catch up for wan
   expect(rig.broker.health.reasons.join()).toMatch(/orders-0 \(the disk is full: \d+ bytes are free at \/data\/log\)/);
 });
 
-test("nobody waits for a replica whose topic is deleted, or which is still being added", async () => {
+test("nobody waits for a replica whose topic is deleted, or which is still being added", { tags: "slow" }, async () => {
   const { rig, deleteTopic } = await startFollower();
   deleteTopic();
   expect(await readyAfter(rig, 300)).toBe(true);

@@ -33,7 +33,7 @@ describe("when a leader fails, a producer continues without an error and writes 
     ["is killed", "kill" as const, 300, 500],
     ["is killed and took the controller with it", "kill" as const, 1_500, 2_000],
     ["is suspended", "freeze" as const, 3_000, 4_000],
-  ])("and it %s: the gap is little longer than the election", async (_, how, electedMs, limitMs) => {
+  ])("and it %s: the gap is little longer than the election", { tags: "slow" }, async (_, how, electedMs, limitMs) => {
     await using cluster = await FakeCluster.start(three);
     cluster.addTopic("t");
     const { gapMs, sent } = await cluster.run(sendFor(cluster, 8_000, () => cluster[how](1, electedMs, 2)));

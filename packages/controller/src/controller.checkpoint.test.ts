@@ -102,7 +102,7 @@ const damages: [name: string, damage: (host: MemoryHost, directory: string) => v
 ];
 
 for (const [name, damage] of damages) {
-  test(`the newest checkpoint with ${name} is replaced by the other one and the log`, async () => {
+  test(`the newest checkpoint with ${name} is replaced by the other one and the log`, { tags: "slow" }, async () => {
     const cluster = await oldCluster();
     const { newest: damaged } = await newest(cluster);
     damage(cluster.host, damaged);

@@ -401,7 +401,7 @@ test("a broker with very many damaged logs registers in several entries, between
   expect(reply).toMatchObject({ case: "register", value: { brokerEpoch: index + 5 } });
 });
 
-test("the reports of a process are ignored when it is refused because of another one with the same id", async () => {
+test("the reports of a process are ignored when it is refused because of another one with the same id", { tags: "slow" }, async () => {
   const { host, controller, broker } = await oneBroker();
   const other = new TestBroker(host, controller, 2);
   await other.join(1);

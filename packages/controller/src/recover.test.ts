@@ -9,34 +9,38 @@ const config = { controllerLogCheckpointRecords: 14 };
 const recover = (host: MemoryHost, nodeId: number, acceptLoss: boolean) =>
   recoverController({ host, nodeId, directory: DIRECTORY, address: addressOf(nodeId), acceptLoss, logger: silentLogger });
 
-test("one survivor of three leads alone with everything it knew, once loss is accepted; the others join anew", async () => {
-  const cluster = await TestCluster.of([1, 2, 3], { config });
-  const broker = await ClusterBroker.join(cluster);
-  await broker.createTopic("orders");
-  for (let offset = 1; offset <= 30; offset++) await broker.commit(offset);
-  await cluster.settled();
-  const { clusterId } = cluster.node(2).controller.status;
-  for (const nodeId of [1, 2, 3]) cluster.crash(nodeId);
-  const host = cluster.node(2).host.restart();
-  await expect(cluster.clock.run(recover(host, 2, false))).rejects.toThrow(
-    /without loss: controllers 1, 3 are voters too and may have more entries. Pass --accept-loss/,
-  );
-  const recovered = await cluster.clock.run(recover(host, 2, true));
-  expect(recovered).toMatchObject({ clusterId, formerVoters: [1, 2, 3] });
-  await cluster.start(2, { host });
-  await cluster.leader();
-  expect(await broker.committed()).toBe(30);
-  await broker.commit(31);
-  await cluster.start(1);
-  await cluster.settled();
-  await cluster.clock.runUntil(() => cluster.node(1).controller.status.leader === 2, 10_000);
-  expect(cluster.node(1).controller.status.clusterId).toBe(clusterId);
-  await cluster.restart(2);
-  await cluster.leader();
-  expect(await broker.committed()).toBe(31);
-  expect(cluster.alive.flatMap(({ fatal }) => fatal)).toEqual([]);
-  await cluster.close();
-});
+test(
+  "one survivor of three leads alone with everything it knew, once loss is accepted; the others join anew",
+  { tags: "slow" },
+  async () => {
+    const cluster = await TestCluster.of([1, 2, 3], { config });
+    const broker = await ClusterBroker.join(cluster);
+    await broker.createTopic("orders");
+    for (let offset = 1; offset <= 30; offset++) await broker.commit(offset);
+    await cluster.settled();
+    const { clusterId } = cluster.node(2).controller.status;
+    for (const nodeId of [1, 2, 3]) cluster.crash(nodeId);
+    const host = cluster.node(2).host.restart();
+    await expect(cluster.clock.run(recover(host, 2, false))).rejects.toThrow(
+      /without loss: controllers 1, 3 are voters too and may have more entries. Pass --accept-loss/,
+    );
+    const recovered = await cluster.clock.run(recover(host, 2, true));
+    expect(recovered).toMatchObject({ clusterId, formerVoters: [1, 2, 3] });
+    await cluster.start(2, { host });
+    await cluster.leader();
+    expect(await broker.committed()).toBe(30);
+    await broker.commit(31);
+    await cluster.start(1);
+    await cluster.settled();
+    await cluster.clock.runUntil(() => cluster.node(1).controller.status.leader === 2, 10_000);
+    expect(cluster.node(1).controller.status.clusterId).toBe(clusterId);
+    await cluster.restart(2);
+    await cluster.leader();
+    expect(await broker.committed()).toBe(31);
+    expect(cluster.alive.flatMap(({ fatal }) => fatal)).toEqual([]);
+    await cluster.close();
+  },
+);
 
 test("a single voter whose vote is gone is recovered without loss", async () => {
   const cluster = await TestCluster.of([1], { config, listed: () => [1] });

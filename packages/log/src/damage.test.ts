@@ -32,7 +32,7 @@ async function readAt(rig: Rig, log: Log, offset: number): Promise<string> {
   }
 }
 
-test("after any flipped bit below the synced mark only the damaged batch cannot be read", async () => {
+test("after any flipped bit below the synced mark only the damaged batch cannot be read", { tags: "slow" }, async () => {
   const size = await (async () => {
     const rig = new Rig();
     await threeBatches(rig);

@@ -147,7 +147,7 @@ test("with appendsMayUseReserve a log on a full disk goes on with the reserve, p
   expect(await reservedBytes()).toBe(4 << 20);
 });
 
-test("freeSpace.low is true while the free space is below the limit", async () => {
+test("freeSpace.low is true while the free space is below the limit", { tags: "slow" }, async () => {
   const rig = new Rig(1, { capacityBytes: 100 << 20, minFreeBytes: -1 });
   const directory = await rig.open();
   expect(directory.freeSpace).toMatchObject({ limitBytes: 8 << 20, low: false });

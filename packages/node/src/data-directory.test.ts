@@ -107,7 +107,7 @@ test("one written by hand, without a checksum, counts", async () => {
   expect(directory.clusterId).toBe("cluster-a");
 });
 
-test.each([file, copy])("whichever bit of %s flips, the other copy tells, and both are whole again", async (path) => {
+test.each([file, copy])("whichever bit of %s flips, the other copy tells, and both are whole again", { tags: "slow" }, async (path) => {
   const { disk } = memoryHost();
   await used(disk);
   const whole = await read(disk, path);

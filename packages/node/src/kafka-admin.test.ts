@@ -82,7 +82,7 @@ describe("topics", () => {
     ]);
   });
 
-  test("are refused one by one, each with its reason", async () => {
+  test("are refused one by one, each with its reason", { tags: "slow" }, async () => {
     const answers = await createAll([
       { ...topic, name: "good" },
       { ...topic, name: "bad name" },
@@ -124,7 +124,7 @@ describe("topics", () => {
     ]);
   });
 
-  test("are deleted by name or by id, and made anew under another id", async () => {
+  test("are deleted by name or by id, and made anew under another id", { tags: "slow" }, async () => {
     const [one] = await create("one");
     await create("two");
     const byName = await ask(apis.deleteTopics, 5, { topicNames: ["two", "three"], timeoutMs: 5000 });
@@ -457,7 +457,7 @@ describe("partitions", () => {
     expect(topics).toMatchObject([{ name: "moving", partitions: [{ partitionIndex: 0 }] }]);
   });
 
-  test("move to other brokers, and what is under way is listed", async () => {
+  test("move to other brokers, and what is under way is listed", { tags: "slow" }, async () => {
     await create("moving", placed);
     expect(await reassign("moving", 0, [3, 2])).toEqual({ partitionIndex: 0, errorCode: 0, errorMessage: null });
     const { topics } = await ask(apis.listPartitionReassignments, 0, { topics: null });

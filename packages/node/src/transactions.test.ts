@@ -282,7 +282,7 @@ test(
   },
 );
 
-test("a transaction that commits -1 deletes its group's offset when it is committed, and not before", async () => {
+test("a transaction that commits -1 deletes its group's offset when it is committed, and not before", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "rewinds");
   const commit = async (committedOffset: number) => {
@@ -372,7 +372,7 @@ test("of three brokers, one lists a transaction: tools ask all of them", async (
   expect(lists.sort()).toEqual(ids);
 });
 
-test("every replica of a partition tells which transactions are open in it", async () => {
+test("every replica of a partition tells which transactions are open in it", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "payments");
   await producer.begin();
@@ -421,7 +421,7 @@ test("a partition tells its readers of an abort only where it has records of it"
   expect(await cluster.read(0, 1)).toMatchObject({ values: ["b", "c"], aborted: 1 });
 });
 
-test("a transaction that has lost its first records does not go on without them", async () => {
+test("a transaction that has lost its first records does not go on without them", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start({ "log.flush.policy": "os" });
   const producer = new Producer(cluster, "payments");
   await producer.begin();

@@ -19,7 +19,7 @@ test("lines end with LF or CRLF, the last one also without, and keep every other
   expect(await lines()).toEqual([]);
 });
 
-test("a line may have as many bytes as the limit, and not one more", async () => {
+test("a line may have as many bytes as the limit, and not one more", { tags: "slow" }, async () => {
   const most = Buffer.alloc(MAX_LINE_BYTES);
   const lengths = async (...chunks: Buffer[]): Promise<number[]> => {
     const found: number[] = [];

@@ -41,7 +41,7 @@ test.each(['{\n  "id": 1\n}', '{"id":1}\n', ' {"id":1}'])("the value %j stays JS
   expect(JSON.parse(line)).toMatchObject({ value: { id: 1 }, valueText });
 });
 
-test("whatever is read can be written again", async () => {
+test("whatever is read can be written again", { tags: "slow" }, async () => {
   const whitespace = fc.string({ unit: fc.constantFrom(" ", "\t", "\r", "\n"), maxLength: 2 });
   const bytes = fc.oneof(
     fc.json().map((text) => Buffer.from(text)),

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Fifo } from "./fifo.ts";
 
-test("a Fifo behaves like an array", () => {
+test("a Fifo behaves like an array", { tags: "slow" }, () => {
   fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.integer({ min: 1, max: 3_000 }), fc.constant("shift" as const), fc.constant("remove" as const)), {

@@ -170,7 +170,7 @@ test("a request cut at any byte closes its connection and leaves nothing behind"
   expect(gauge(rig, "kafka_server_socketservermetrics_connection_count")).toBe(1);
 });
 
-test("a connection that sends requests without pause does not block the others", async () => {
+test("a connection that sends requests without pause does not block the others", { tags: "slow" }, async () => {
   const rig = await startBroker();
   const [greedy, small] = [await Wire.open(rig), await Wire.open(rig)];
   const flood = Array.from({ length: 2000 }, (_, i) => withSize(requestFrame(apiVersions, 0, who, i)));

@@ -107,7 +107,7 @@ test("when both followers have full disks, one stays in sync, and it is enough t
   }
 });
 
-test("records are deleted at a follower with a full disk too, however far it is behind, and their files go", async () => {
+test("records are deleted at a follower with a full disk too, however far it is behind, and their files go", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(3);
   await cluster.createTopic([{ replicas: [1, 2, 3] }]);
   await withRecords(cluster);

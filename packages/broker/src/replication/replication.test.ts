@@ -229,7 +229,7 @@ describe("replicas come and go", () => {
     expect(cluster.partition(2).log.durableOffset).toBe(1);
   });
 
-  test("a new replica gets no more than the rate of its reassignment", async () => {
+  test("a new replica gets no more than the rate of its reassignment", { tags: "slow" }, async () => {
     const cluster = await ReplicationCluster.start(2);
     await cluster.createTopic([{ replicas: [1] }], { "min.insync.replicas": "1" });
     const sent = Array.from({ length: 100 }, (_, at) => produce(cluster.partition(1), `v${at}`, { valueBytes: 100_000 }));

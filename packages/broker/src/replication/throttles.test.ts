@@ -50,7 +50,7 @@ test("the follower's throttle is shared by all of its leaders", { tags: "slow" }
   expect(tookMs).toBeLessThan(8_000);
 });
 
-test("partitions that the topic does not list, and in-sync replicas, are not throttled", async () => {
+test("partitions that the topic does not list, and in-sync replicas, are not throttled", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2);
   cluster.commit(throttled(1, "leader", "1000"), throttled(2, "follower", "1000"));
   await written(cluster, [1], { "leader.replication.throttled.replicas": "1:1,0:2", "follower.replication.throttled.replicas": "0:1" });

@@ -111,7 +111,7 @@ test("a resent batch that is in the log is acknowledged, although its schema is 
   expect([await next(rig), await next(rig)]).toEqual([0, "INVALID_RECORD 0"]);
 });
 
-test("many batches with unknown ids share their catch-ups, and records without ids need none", async () => {
+test("many batches with unknown ids share their catch-ups, and records without ids need none", { tags: "slow" }, async () => {
   const rig = await validatingRig();
   const before = catchUps(rig);
   await send(rig, [{ value: plain }]);

@@ -101,14 +101,14 @@ test("a topic whose schema validation rejects the copies gets their headers", { 
 test.each([
   ["a topic that does not allow it", { configs: {} }],
   ["a topic whose name does not begin as it must", { topic: "payments" }],
-])("nothing is written into %s, and the group goes on", async (_, options) => {
+])("nothing is written into %s, and the group goes on", { tags: "slow" }, async (_, options) => {
   const { rig, deadTopicId } = await rejecting(options);
   await rig.host.clock.advance(500);
   expect(await deadLetters(rig, deadTopicId)).toEqual([]);
   expect(unfinished(rig)).toBe(0);
 });
 
-test("a topic that cannot be written holds records up for half a minute, not for ever", async () => {
+test("a topic that cannot be written holds records up for half a minute, not for ever", { tags: "slow" }, async () => {
   const { rig } = await rejecting({ isMissing: true });
   await rig.host.clock.advance(20_000);
   expect(unfinished(rig)).toBe(1);

@@ -13,7 +13,7 @@ test("items come in the order of their times, also when the clock jumps by decad
   expect(schedule.takeDue(2 * farMs)).toEqual(["last"]);
 });
 
-test("more items than a function takes arguments come at the same time", () => {
+test("more items than a function takes arguments come at the same time", { tags: "slow" }, () => {
   const schedule = new Schedule<number>();
   for (let item = 0; item < 1_000_000; item++) schedule.add(item, 500);
   expect(schedule.takeDue(500).length).toBe(1_000_000);

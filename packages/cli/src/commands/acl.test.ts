@@ -22,7 +22,7 @@ function table(...rows: string[]): string {
   return cells.map((row) => `${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}\n`).join("");
 }
 
-test("rules are added, listed, explained and removed in the same words", async () => {
+test("rules are added, listed, explained and removed in the same words", { tags: "slow" }, async () => {
   expect(await acl("allow", "alice", "read,write", "topic:orders", "group:billing")).toBe(
     table("alice|read|group:billing|anywhere", "alice|read, write|topic:orders|anywhere"),
   );

@@ -84,7 +84,7 @@ test("a second run adds a node and leaves the others alone", async () => {
   });
 });
 
-test("the certificate of a node that is only a broker says so, and keeps that when it is renewed", async () => {
+test("the certificate of a node that is only a broker says so, and keeps that when it is renewed", { tags: "slow" }, async () => {
   const dir = join(directory, "broker");
   await cert("create", "--dir", dir, "--node", "1", "--broker", "4=ottla-4.example");
   const names = async (file: string): Promise<string | undefined> => (await certificate(dir, file)).subjectAltName;

@@ -46,7 +46,7 @@ test("readers of one group share the partitions, and when one ends the other pri
   expect(all().toSorted()).toEqual(everything(from));
 });
 
-test("a reader that goes to the end waits for what other members hold, says so, and reads what they leave", async () => {
+test("a reader that goes to the end waits for what other members hold, says so, and reads what they leave", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "held", partitions: 2 });
   const from = sent;
   await send("held");
@@ -63,7 +63,7 @@ test("a reader that goes to the end waits for what other members hold, says so, 
   expect([await last.code, last.lines()]).toEqual([0, []]);
 });
 
-test("a member that reads to an offset ends there, and leaves the rest to the next", async () => {
+test("a member that reads to an offset ends there, and leaves the rest to the next", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "part", partitions: 2 });
   const from = sent;
   await send("part");

@@ -126,7 +126,7 @@ test("a single column of CSV is read again, whatever is in its texts", async () 
   expect(again.stdout).toBe(texts.map((text) => `${JSON.stringify({ text })}\n`).join(""));
 });
 
-test("records that do not fit into the columns end CSV with what to do", async () => {
+test("records that do not fit into the columns end CSV with what to do", { tags: "slow" }, async () => {
   await produce("mixed", '{"id":1460323737035677698,"tags":["a", 1.0]}\n{"id":null,"name":"x"}\nplain\n');
   expect(await ottla("consume", "mixed", "--format", "csv")).toMatchObject({
     code: 1,

@@ -121,7 +121,7 @@ test("a record of an unknown schema is printed with a warning, and ends a masked
   expect(await run("capture", "strange", "--schemas", "--mask", "zip")).toMatchObject({ code: 1, output: "" });
 });
 
-test("a registry that is down ends the command, and the group gets the records again", async () => {
+test("a registry that is down ends the command, and the group gets the records again", { tags: "slow" }, async () => {
   const down = createServer((_, response) => void response.writeHead(503).end()).listen(0, "127.0.0.1");
   onTestFinished(() => void down.close());
   await once(down, "listening");
@@ -134,7 +134,7 @@ test("a registry that is down ends the command, and the group gets the records a
   expect(JSON.parse((await run(...args)).output)).toEqual(person);
 });
 
-test("output that keeps the branch of a union does not warn that it hides it", async () => {
+test("output that keeps the branch of a union does not warn that it hides it", { tags: "slow" }, async () => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   // A process warns once of each union, so no other test may use this one.

@@ -7,7 +7,7 @@ const names = Array.from({ length: 12 }, (_, n) => `t${n}`);
 beforeEach(() => void vi.spyOn(process, "emitWarning"));
 afterEach(() => void vi.restoreAllMocks());
 
-test("a consumer and a producer of many topics cause no warning of a leak, also while brokers are down", async () => {
+test("a consumer and a producer of many topics cause no warning of a leak, also while brokers are down", { tags: "slow" }, async () => {
   await using cluster = await FakeCluster.start();
   for (const name of names) cluster.addTopic(name);
   cluster.host.network.setFault({ refused: true }, "broker1");

@@ -41,6 +41,7 @@ test.each([
 
 test.each(["partition", "key"] as const)(
   "partitions that take turns within their batches deliver each record once (order: %s)",
+  { tags: "slow" },
   async (order) => {
     await using cluster = await clusterWith([[recordWith(0)], Array.from({ length: 7 }, () => recordWith(9000)), [recordWith(0)]], 3);
     const offsets: number[][] = [[], [], []];

@@ -22,7 +22,7 @@ test("Protobuf, and JSON that is nested too deeply, stay as they are", () => {
   expect(schemaLines(deep)).toEqual([deep]);
 });
 
-test("a field that is added to a large schema is one line, with a few lines around it", () => {
+test("a field that is added to a large schema is one line, with a few lines around it", { tags: "slow" }, () => {
   const names = numbered("field", 10_000);
   const parts = compareLines(schemaLines(record(names)), schemaLines(record([...names, "note"])));
   expect(parts?.filter(({ kind }) => kind !== "same")).toEqual([

@@ -30,7 +30,7 @@ describe("a restore point", () => {
     expect(await cluster.status()).toMatchObject({ url: URL, newestPointMs: point?.timeMs, remoteLogBytes: 120, problems: [] });
   });
 
-  test("is not made, and no request is sent, while consumers only commit the same offsets", async () => {
+  test("is not made, and no request is sent, while consumers only commit the same offsets", { tags: "slow" }, async () => {
     const cluster = await BackedUpCluster.start();
     await cluster.commitOffset(3);
     await cluster.backedUp();

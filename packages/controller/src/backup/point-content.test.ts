@@ -35,7 +35,7 @@ test("the facts of a point leave out what is decided but not committed, and what
   expect(await clock.run(fingerprintOf(clock, snapshot, []))).toEqual(await clock.run(fingerprintOf(clock, atBarrier, [])));
 });
 
-test("many facts are put in key order", async () => {
+test("many facts are put in key order", { tags: "slow" }, async () => {
   const decisions = withTopic();
   const subjects = Array.from({ length: 9000 }, (_, at) => `subject-${(at * 7919) % 9000}`);
   decisions.entry((entry) => {

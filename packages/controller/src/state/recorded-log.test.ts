@@ -36,7 +36,7 @@ test("a log of an earlier version leads to the same keys, values and digests", (
   expect(text.join("\n\n")).toBe(recorded);
 });
 
-test("each record of the log can be undone, and each state comes back from a checkpoint", () => {
+test("each record of the log can be undone, and each state comes back from a checkpoint", { tags: "slow" }, () => {
   const state = new State();
   const steps = replay(state);
   for (const { changes, digest } of steps.toReversed()) {

@@ -25,7 +25,7 @@ test.each([3, 40, 10_000])("each id gives back the offsets of %i partitions, and
   expect(parseResumePosition(idOf(position.positionEvent)).offsets).toEqual(offsets);
 });
 
-test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offsets", () => {
+test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offsets", { tags: "slow" }, () => {
   expect(positionAt(each(10_000, Number.MAX_SAFE_INTEGER), 5).positionEvent.length).toBeLessThan(121_000);
 });
 

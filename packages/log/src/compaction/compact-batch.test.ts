@@ -102,7 +102,7 @@ test("records that cannot be decompressed stay as they are", async () => {
   expect(await compactBatch({ header: readBatchHeader(bytes), bytes }, rulesFor({ a: 9 }, {}, 9))).toBe(bytes);
 });
 
-test("records that expand beyond the limit stay as they are", async () => {
+test("records that expand beyond the limit stay as they are", { tags: "slow" }, async () => {
   const bytes = await encodeBatch([{ key: "a", value: new Uint8Array(MAX_DECOMPRESSED_BYTES), timestamp: 1 }], { codec: "lz4", codecs });
   expect(await compactBatch({ header: readBatchHeader(bytes), bytes }, rulesFor({ a: 9 }))).toBe(bytes);
 });

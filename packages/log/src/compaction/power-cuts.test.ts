@@ -78,50 +78,54 @@ test.each(powerFailures)(
   },
 );
 
-test.each(systems)("on %s, damage in a compacted segment is replaced whole or not at all when the power fails", async (system) => {
-  const path = "/data/log/t-0/00000000000000000000.log";
-  const scene = async (): Promise<{ keyed: KeyedLog; original: Uint8Array }> => {
-    const keyed = new KeyedLog(baseSeed + 1, {}, { system });
-    await keyed.open();
-    for (let n = 0; n < 40; n++) await keyed.append([[`k${n % 9}`, `value ${n}`]]);
-    await keyed.flush();
-    const parts: Uint8Array[] = [];
-    for (let from = 0; from < 40;) {
-      const read = await keyed.rig.run(keyed.log.read({ from, until: 40, maxBytes: 1 << 20 }));
-      parts.push(...read.parts);
-      from = read.nextOffset;
-    }
-    await keyed.compact();
-    keyed.rig.restart("all");
-    keyed.rig.disk.flipBit(path, 100);
-    await keyed.open();
-    return { keyed, original: Buffer.concat(parts) };
-  };
-  const mend = async ({ keyed, original }: { keyed: KeyedLog; original: Uint8Array }): Promise<void> => {
-    // Reading finds the damage.
-    await keyed.batches().catch(() => undefined);
-    const [range] = keyed.log.damagedRanges;
-    if (range !== undefined) expect(await keyed.rig.run(keyed.log.repair(original, range.from, 0))).toBe(true);
-  };
-  const whole = await scene();
-  await expect(whole.keyed.batches()).rejects.toThrow("are damaged");
-  const before = whole.keyed.rig.disk.count();
-  await mend(whole);
-  const operations = whole.keyed.rig.disk.count() - before;
-  await whole.keyed.check();
-  for (let n = 1; n <= operations; n += Math.ceil(stride / 4))
-    for (const keep of ["none", "all", "random"] as const) {
-      const { keyed, original } = await scene();
-      const { rig } = keyed;
-      const first = rig.disk.count();
-      rig.disk.keepAtFault = keep;
-      rig.disk.fault = (_operation, _path, at) => (at === first + n ? "crash" : undefined);
-      await mend({ keyed, original }).catch(() => undefined);
-      keyed.durable = 40;
-      await keyed.crash(keep);
-      await mend({ keyed, original });
-      await keyed.check().catch((error: unknown) => {
-        throw new Error(`operation ${n} of ${operations}, ${keep} kept`, { cause: error });
-      });
-    }
-});
+test.each(systems)(
+  "on %s, damage in a compacted segment is replaced whole or not at all when the power fails",
+  { tags: "slow" },
+  async (system) => {
+    const path = "/data/log/t-0/00000000000000000000.log";
+    const scene = async (): Promise<{ keyed: KeyedLog; original: Uint8Array }> => {
+      const keyed = new KeyedLog(baseSeed + 1, {}, { system });
+      await keyed.open();
+      for (let n = 0; n < 40; n++) await keyed.append([[`k${n % 9}`, `value ${n}`]]);
+      await keyed.flush();
+      const parts: Uint8Array[] = [];
+      for (let from = 0; from < 40;) {
+        const read = await keyed.rig.run(keyed.log.read({ from, until: 40, maxBytes: 1 << 20 }));
+        parts.push(...read.parts);
+        from = read.nextOffset;
+      }
+      await keyed.compact();
+      keyed.rig.restart("all");
+      keyed.rig.disk.flipBit(path, 100);
+      await keyed.open();
+      return { keyed, original: Buffer.concat(parts) };
+    };
+    const mend = async ({ keyed, original }: { keyed: KeyedLog; original: Uint8Array }): Promise<void> => {
+      // Reading finds the damage.
+      await keyed.batches().catch(() => undefined);
+      const [range] = keyed.log.damagedRanges;
+      if (range !== undefined) expect(await keyed.rig.run(keyed.log.repair(original, range.from, 0))).toBe(true);
+    };
+    const whole = await scene();
+    await expect(whole.keyed.batches()).rejects.toThrow("are damaged");
+    const before = whole.keyed.rig.disk.count();
+    await mend(whole);
+    const operations = whole.keyed.rig.disk.count() - before;
+    await whole.keyed.check();
+    for (let n = 1; n <= operations; n += Math.ceil(stride / 4))
+      for (const keep of ["none", "all", "random"] as const) {
+        const { keyed, original } = await scene();
+        const { rig } = keyed;
+        const first = rig.disk.count();
+        rig.disk.keepAtFault = keep;
+        rig.disk.fault = (_operation, _path, at) => (at === first + n ? "crash" : undefined);
+        await mend({ keyed, original }).catch(() => undefined);
+        keyed.durable = 40;
+        await keyed.crash(keep);
+        await mend({ keyed, original });
+        await keyed.check().catch((error: unknown) => {
+          throw new Error(`operation ${n} of ${operations}, ${keep} kept`, { cause: error });
+        });
+      }
+  },
+);

@@ -22,23 +22,27 @@ test("each start is listed, registered or not, and survives a power failure", as
   }
 });
 
-test("a power failure at any operation loses no earlier start, and no start that `beginIncarnation` has confirmed", async () => {
-  for (let n = 1; n < 60; n++) {
-    const rig = new Rig(n);
-    await begin(rig, 1);
-    rig.restart("none");
-    rig.disk.keepAtFault = "random";
-    rig.disk.fault = (_operation, _path, at) => (at === n ? "crash" : undefined);
-    const begun = await begin(rig, 2).then(
-      () => true,
-      () => false,
-    );
-    rig.restart("random");
-    const found = await begin(rig, 3);
-    expect(found[0], `operation ${n}`).toBe(start(1));
-    if (begun) expect(found, `operation ${n}`).toEqual([start(1), start(2)]);
-  }
-});
+test(
+  "a power failure at any operation loses no earlier start, and no start that `beginIncarnation` has confirmed",
+  { tags: "slow" },
+  async () => {
+    for (let n = 1; n < 60; n++) {
+      const rig = new Rig(n);
+      await begin(rig, 1);
+      rig.restart("none");
+      rig.disk.keepAtFault = "random";
+      rig.disk.fault = (_operation, _path, at) => (at === n ? "crash" : undefined);
+      const begun = await begin(rig, 2).then(
+        () => true,
+        () => false,
+      );
+      rig.restart("random");
+      const found = await begin(rig, 3);
+      expect(found[0], `operation ${n}`).toBe(start(1));
+      if (begun) expect(found, `operation ${n}`).toEqual([start(1), start(2)]);
+    }
+  },
+);
 
 test("an old copy of the directory does not list later starts", async () => {
   const rig = new Rig();

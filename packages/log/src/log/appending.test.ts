@@ -54,7 +54,7 @@ test("a large backlog is written while a sync runs", async () => {
   expect([log.writtenOffset, log.durableOffset]).toEqual([2, 0]);
 });
 
-test("the flush policy os never syncs by itself, interval after its time, and commit at once", async () => {
+test("the flush policy os never syncs by itself, interval after its time, and commit at once", { tags: "slow" }, async () => {
   for (const [flush, afterMs] of [
     [{ kind: "os" }, Infinity],
     [{ kind: "interval", ms: 500 }, 500],
@@ -163,7 +163,7 @@ test("the cache reuses the memory of truncated batches", async () => {
   expect(memory()).toBe(before);
 });
 
-test("a log on the real disk is the same after it is opened again", async () => {
+test("a log on the real disk is the same after it is opened again", { tags: "slow" }, async () => {
   const { disk, clock, random } = nodeHost();
   const root = await mkdtemp(join(tmpdir(), "ottla-log-"));
   onTestFinished(() => rm(root, { recursive: true, force: true }));

@@ -38,9 +38,13 @@ async function targetsMeasuredAtStop(before: (at: TestCluster) => Promise<void> 
   return liveness.timings.map(({ target }) => target);
 }
 
-test("the longest send after a stop is measured although nobody reports the sends to some partitions of the node", async () => {
-  expect(await targetsMeasuredAtStop()).toContain("L7 longest send, leader stopped");
-});
+test(
+  "the longest send after a stop is measured although nobody reports the sends to some partitions of the node",
+  { tags: "slow" },
+  async () => {
+    expect(await targetsMeasuredAtStop()).toContain("L7 longest send, leader stopped");
+  },
+);
 
 test.each([
   [1_000, false],

@@ -79,6 +79,7 @@ describe("sliding windows", () => {
 
   test.each(["on-update", "on-close"] as const)(
     "have what a plain loop finds, told %s, for records in any order in tasks that move",
+    { tags: "slow" },
     async (emit) => {
       await fc.assert(
         fc.asyncProperty(records, fc.nat(60), fc.infiniteStream(fc.nat()), async (records, grace, draws) => {

@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test("a member of @ottla/client is thrown out, joins again and goes on", async () => {
+test("a member of @ottla/client is thrown out, joins again and goes on", { tags: "slow" }, async () => {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "shop", logger: false });
   const memberIds = async (): Promise<string[]> =>
     (await ottla.admin().describeGroups(["billing"])).flatMap(({ members }) => members.map(({ memberId }) => memberId));

@@ -103,7 +103,7 @@ describe("produce over gRPC", () => {
     expect((await rig.client().fetch([{ topicId, partition: 0, from: 0 }], { maxWaitMs: 1000 })).partitions[0]?.highWatermark).toBe(1);
   });
 
-  test("requests of one stream are appended in the order sent, however many are in flight", async () => {
+  test("requests of one stream are appended in the order sent, however many are in flight", { tags: "slow" }, async () => {
     const rig = await startBroker();
     const topicId = rig.controller.createTopic("orders", 1);
     await rig.host.clock.advance(50);

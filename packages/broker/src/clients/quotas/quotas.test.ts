@@ -53,7 +53,7 @@ test("clients without a quota do not notice those that pause", async () => {
   expect((await write(rig)).throttleTimeMs).toBe(0);
 });
 
-test("connections of one client share its quota", async () => {
+test("connections of one client share its quota", { tags: "slow" }, async () => {
   const rig = await limited({ consumer_byte_rate: VALUE_BYTES / 10 });
   const read = async (client: KafkaClient): Promise<number> => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }];

@@ -55,6 +55,7 @@ const gzipped = (count: number, options: { producerId?: number; producerEpoch?: 
 
 test.each((["gzip", "snappy", "lz4"] as const).flatMap((codec) => [3, MANY].map((count) => ({ codec, count }))))(
   "$count records in $codec are stored byte for byte if they are valid, and rejected if not",
+  { tags: "slow" },
   async ({ codec, count }) => {
     const rig = await kafkaRig();
     const records = rawRecords({ count });

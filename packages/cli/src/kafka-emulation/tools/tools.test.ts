@@ -152,7 +152,7 @@ test("--producer and --consumer give the rights that Kafka's tool gives, and tak
   expect(await rulesOf("User:shop")).toEqual([]);
 });
 
-test("rules are added, listed and removed by operation, resource and pattern", async () => {
+test("rules are added, listed and removed by operation, resource and pattern", { tags: "slow" }, async () => {
   await acls(
     "--add --allow-principal User:bob --operation Read --operation DESCRIBE_CONFIGS --topic jam- --resource-pattern-type PREFIXED",
   );

@@ -29,7 +29,7 @@ describe("the members of a group", () => {
     expect((await cluster.run(other.consumer.assignment())).length).toBe(4);
   });
 
-  test("hear of a new one at once, and only the partitions that move stop", async () => {
+  test("hear of a new one at once, and only the partitions that move stop", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 3);
     const one = member(cluster);
@@ -80,25 +80,29 @@ describe("the members of a group", () => {
     expect(await read(cluster, cluster.client().consumer({ group: "g", topics: ["t"], offsetReset: "latest" }), 1)).toEqual(["new"]);
   });
 
-  test("with offsetReset latest read topics from their beginning that were created while none of them ran, and no old ones", async () => {
-    await using cluster = await FakeCluster.start();
-    for (const name of ["a-first", "b-old"]) {
-      cluster.addTopic(name);
-      await fill(cluster, name, ["old"]);
-    }
-    await cluster.clock.advance(1_000);
-    const first = cluster.client().consumer({ group: "g", topics: /^a-/, offsetReset: "latest" });
-    await cluster.run(first.assignment());
-    await cluster.run(first.close());
-    await cluster.clock.advance(1_000);
-    cluster.addTopic("a-new");
-    await fill(cluster, "a-new", ["new"]);
-    const next = member(cluster, { topics: /^[ab]-/, offsetReset: "latest" });
-    await cluster.clock.advance(5_000);
-    expect(next.processed).toEqual(["0:new"]);
-  });
+  test(
+    "with offsetReset latest read topics from their beginning that were created while none of them ran, and no old ones",
+    { tags: "slow" },
+    async () => {
+      await using cluster = await FakeCluster.start();
+      for (const name of ["a-first", "b-old"]) {
+        cluster.addTopic(name);
+        await fill(cluster, name, ["old"]);
+      }
+      await cluster.clock.advance(1_000);
+      const first = cluster.client().consumer({ group: "g", topics: /^a-/, offsetReset: "latest" });
+      await cluster.run(first.assignment());
+      await cluster.run(first.close());
+      await cluster.clock.advance(1_000);
+      cluster.addTopic("a-new");
+      await fill(cluster, "a-new", ["new"]);
+      const next = member(cluster, { topics: /^[ab]-/, offsetReset: "latest" });
+      await cluster.clock.advance(5_000);
+      expect(next.processed).toEqual(["0:new"]);
+    },
+  );
 
-  test("with offsetReset latest read partitions and topics that come later from their beginning", async () => {
+  test("with offsetReset latest read partitions and topics that come later from their beginning", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", ["old"]);
@@ -228,7 +232,7 @@ describe("the members of a group", () => {
     expect(other.events).toEqual(events);
   });
 
-  test("wait for the session of a killed process with their instance id, and say so", async () => {
+  test("wait for the session of a killed process with their instance id, and say so", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     member(cluster, { instanceId: "a" });
@@ -244,7 +248,7 @@ describe("the members of a group", () => {
     ]);
   });
 
-  test("are refused after a minute when their instanceId belongs to a process that lives", async () => {
+  test("are refused after a minute when their instanceId belongs to a process that lives", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     member(cluster, { instanceId: "a" });
@@ -404,7 +408,7 @@ describe("a member of a group", () => {
     expect(errors).toEqual([]);
   });
 
-  test("whose callback never ends says so", async () => {
+  test("whose callback never ends says so", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(3));

@@ -122,26 +122,30 @@ test("a record that just fits into its topic goes to the dead-letter topic witho
   );
 });
 
-test("a stuck record lets only some others overtake it with order key, so that few come again after a crash", async () => {
-  await using cluster = await FakeCluster.start();
-  cluster.addTopic("t");
-  const records = numbers(1_000).map((value) => ({ key: value, value }));
-  await cluster.run(cluster.client().producer().sendAll("t", records));
-  const consumer = cluster.client().consumer({ group: "g", topics: ["t"] });
-  const seen = new Set<number>();
-  let release = (): void => {};
-  const eachRecord = async ({ offset }: { offset: number }): Promise<void> => {
-    if (offset === 5) await new Promise<void>((resolve) => (release = resolve));
-    seen.add(offset);
-  };
-  void consumer.run({ concurrency: 4, order: "key", eachRecord });
-  await cluster.clock.advance(10_000);
-  expect(seen.size).toBeGreaterThan(50);
-  expect(Math.max(...seen)).toBeLessThanOrEqual(5 + 100);
-  release();
-  await cluster.clock.advance(10_000);
-  expect(seen.size).toBe(1_000);
-});
+test(
+  "a stuck record lets only some others overtake it with order key, so that few come again after a crash",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t");
+    const records = numbers(1_000).map((value) => ({ key: value, value }));
+    await cluster.run(cluster.client().producer().sendAll("t", records));
+    const consumer = cluster.client().consumer({ group: "g", topics: ["t"] });
+    const seen = new Set<number>();
+    let release = (): void => {};
+    const eachRecord = async ({ offset }: { offset: number }): Promise<void> => {
+      if (offset === 5) await new Promise<void>((resolve) => (release = resolve));
+      seen.add(offset);
+    };
+    void consumer.run({ concurrency: 4, order: "key", eachRecord });
+    await cluster.clock.advance(10_000);
+    expect(seen.size).toBeGreaterThan(50);
+    expect(Math.max(...seen)).toBeLessThanOrEqual(5 + 100);
+    release();
+    await cluster.clock.advance(10_000);
+    expect(seen.size).toBe(1_000);
+  },
+);
 
 test("a record that its codec cannot decode goes to the dead-letter topic, or ends run if there is none", async () => {
   await using cluster = await FakeCluster.start();

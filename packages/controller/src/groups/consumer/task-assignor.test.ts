@@ -69,39 +69,45 @@ test("while a program is being changed, its topics go to those that read most of
   expect([of(shares, "old", T), of(shares, "new", T), of(shares, "new", U)]).toEqual([[], [0, 1], [0, 1]]);
 });
 
-test("after any change of the members each partition has one member, equal numbers are together, shares are even, and no more moves than needed", () => {
-  const counts = fc.record({
-    [T]: fc.integer({ min: 1, max: 9 }),
-    [U]: fc.integer({ min: 1, max: 9 }),
-    [V]: fc.integer({ min: 1, max: 9 }),
-  });
-  const groups = fc.array(fc.uniqueArray(fc.constantFrom("a", "b", "c", "d", "e"), { minLength: 1 }), { minLength: 2, maxLength: 6 });
-  fc.assert(
-    fc.property(counts, groups, (partitions, steps) => {
-      let shares: Shares = new Map();
-      for (const ids of steps) {
-        const before = shares;
-        shares = assign(
-          ids.map((id) => member(id, before)),
-          partitions,
-        );
-        const sizes: number[] = [];
-        for (const id of ids) {
-          const [t, u] = [of(shares, id, T), of(shares, id, U)];
-          const both = Math.min(partitions[T] ?? 0, partitions[U] ?? 0);
-          expect(t.filter((partition) => partition < both)).toEqual(u.filter((partition) => partition < both));
-          sizes.push(new Set([...t, ...u]).size + of(shares, id, V).length);
+test(
+  "after any change of the members each partition has one member, equal numbers are together, shares are even, and no more moves than needed",
+  { tags: "slow" },
+  () => {
+    const counts = fc.record({
+      [T]: fc.integer({ min: 1, max: 9 }),
+      [U]: fc.integer({ min: 1, max: 9 }),
+      [V]: fc.integer({ min: 1, max: 9 }),
+    });
+    const groups = fc.array(fc.uniqueArray(fc.constantFrom("a", "b", "c", "d", "e"), { minLength: 1 }), { minLength: 2, maxLength: 6 });
+    fc.assert(
+      fc.property(counts, groups, (partitions, steps) => {
+        let shares: Shares = new Map();
+        for (const ids of steps) {
+          const before = shares;
+          shares = assign(
+            ids.map((id) => member(id, before)),
+            partitions,
+          );
+          const sizes: number[] = [];
+          for (const id of ids) {
+            const [t, u] = [of(shares, id, T), of(shares, id, U)];
+            const both = Math.min(partitions[T] ?? 0, partitions[U] ?? 0);
+            expect(t.filter((partition) => partition < both)).toEqual(u.filter((partition) => partition < both));
+            sizes.push(new Set([...t, ...u]).size + of(shares, id, V).length);
+          }
+          expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
+          for (const topic of [T, U, V])
+            expect(ids.flatMap((id) => of(shares, id, topic)).sort()).toEqual(
+              Array.from({ length: partitions[topic] ?? 0 }, (_, at) => at),
+            );
+          const again = assign(
+            ids.map((id) => member(id, shares)),
+            partitions,
+          );
+          for (const id of ids) expect(again.get(id)?.equals(shares.get(id) ?? new PartitionSet())).toBe(true);
         }
-        expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
-        for (const topic of [T, U, V])
-          expect(ids.flatMap((id) => of(shares, id, topic)).sort()).toEqual(Array.from({ length: partitions[topic] ?? 0 }, (_, at) => at));
-        const again = assign(
-          ids.map((id) => member(id, shares)),
-          partitions,
-        );
-        for (const id of ids) expect(again.get(id)?.equals(shares.get(id) ?? new PartitionSet())).toBe(true);
-      }
-    }),
-    { numRuns: 30 },
-  );
-});
+      }),
+      { numRuns: 30 },
+    );
+  },
+);

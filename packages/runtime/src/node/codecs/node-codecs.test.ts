@@ -21,7 +21,7 @@ const content = fc
   )
   .map((pieces) => new Uint8Array(Buffer.concat(pieces)));
 
-test.each(names)("damaged %s data never expands beyond the limit", async (codec) => {
+test.each(names)("damaged %s data never expands beyond the limit", { tags: "slow" }, async (codec) => {
   const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { maxLength: 4 });
   await fc.assert(
     fc.asyncProperty(content, damage, fc.nat(100_000), async (data, changes, limit) => {
@@ -51,7 +51,7 @@ test("the expanded size is known exactly for lz4 data and as an upper bound for 
   );
 });
 
-test("any bytes are either measured or refused with a clear error", () => {
+test("any bytes are either measured or refused with a clear error", { tags: "slow" }, () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 200 }),

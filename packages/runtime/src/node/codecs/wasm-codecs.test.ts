@@ -70,7 +70,7 @@ describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) =>
   });
 });
 
-test("zstd in WebAssembly reads several frames, and takes a level", () => {
+test("zstd in WebAssembly reads several frames, and takes a level", { tags: "slow" }, () => {
   const zstd = wasmCodec("zstd");
   const frames = ["one ", "two"].map((text) => zstd.compress(Buffer.from(text)));
   expect(String(zstd.decompress(Buffer.concat(frames), 7))).toBe("one two");

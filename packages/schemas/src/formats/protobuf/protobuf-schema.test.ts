@@ -120,7 +120,7 @@ describe("text and descriptors", () => {
     expect(other.normalized()).toBe(one.normalized());
   });
 
-  test("common files need no reference, and clients can register them all the same", () => {
+  test("common files need no reference, and clients can register them all the same", { tags: "slow" }, () => {
     expect(parse([...wellKnownFiles.keys(), ...commonFiles.keys()].map((name) => `import "${name}";`).join("")).text).toContain(
       "confluent/type/decimal.proto",
     );

@@ -37,7 +37,7 @@ describe("an unknown topic with a long name and a hundred thousand partitions do
   });
 });
 
-test("a reassignment to very many brokers is refused at once, and each partition is decided about once", async () => {
+test("a reassignment to very many brokers is refused at once, and each partition is decided about once", { tags: "slow" }, async () => {
   const rig = await kafkaRig();
   const replicas = Array.from({ length: 200_000 }, (_, at) => at % 199_999);
   const partitions = [

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import tls from "node:tls";
+import { describe } from "vitest";
 import { networkContract } from "../../../contract/network-contract.ts";
 import { type ByteClient, framedContract } from "../../../contract/framed-contract.ts";
 import type { DialTls, Listener, ListenTls } from "../../../network.ts";
@@ -11,14 +12,16 @@ const keys = { ...(await authority.issue()), ca: authority.cert };
 const listen: ListenTls = { keys: () => keys, clientCertificate: "required", plainToo: false, onFailed() {} };
 const dial: DialTls = { keys: () => keys };
 
-networkContract("gRPC with mutual TLS", () => ({
-  dialling: new GrpcNetwork(),
-  listening: new GrpcNetwork(),
-  host: "127.0.0.1",
-  tls: { listen, dial },
-}));
+describe("the contracts", { tags: "slow" }, () => {
+  networkContract("gRPC with mutual TLS", () => ({
+    dialling: new GrpcNetwork(),
+    listening: new GrpcNetwork(),
+    host: "127.0.0.1",
+    tls: { listen, dial },
+  }));
 
-framedContract("sockets with mutual TLS", () => ({ network: new GrpcNetwork(), host: "127.0.0.1", tls: listen, dial: dialBytes }));
+  framedContract("sockets with mutual TLS", () => ({ network: new GrpcNetwork(), host: "127.0.0.1", tls: listen, dial: dialBytes }));
+});
 
 async function dialBytes({ address }: Listener): Promise<ByteClient> {
   const socket = tls.connect({ port: address.port, host: address.host, ...keys });
