@@ -61,6 +61,8 @@ export class BrokerConnection {
   demotion = 0;
   /** Why the broker cannot be reached; null if it can. */
   failure: ConnectionError | null = null;
+  /** The monotonic time of the last failure. */
+  failedMs = Number.NEGATIVE_INFINITY;
   readonly #options: BrokerConnectionOptions;
   readonly #closing = new AbortController();
   #transport: Transport | null = null;
@@ -250,6 +252,7 @@ export class BrokerConnection {
       this.#options.logger.warn({ broker: this.label, error, retriable }, what);
     }
     this.failure = failure;
+    this.failedMs = this.#options.host.clock.monotonicMs();
     this.#options.onFailure();
     return failure;
   }

@@ -1,6 +1,7 @@
 import { formatAddress } from "@ottla/protocol";
 import { type Address, isSameAddress, type Logger, type Runtime } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
+import { type ConnectionError, connectionError } from "../errors.ts";
 import { isWholeClusterError } from "../transport/connect-errors.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import type { Security } from "../transport/security.ts";
@@ -24,6 +25,15 @@ export interface BrokerConnectionsOptions {
   readonly onFailure: () => void;
   /** Called when a request waits for a broker. */
   readonly onRequest: () => void;
+  /** Called when a bootstrap address leads to another cluster, and no broker of this one can be reached. */
+  readonly onReplaced: () => void;
+}
+
+/** The last attempt to connect has failed at every address. */
+export interface Outage {
+  readonly error: ConnectionError;
+  /** Every address has failed at or after this monotonic time. */
+  readonly confirmedMs: number;
 }
 
 /**
@@ -164,6 +174,22 @@ export class BrokerConnections {
     return this.#all.some(({ suspect }) => suspect) ? Math.max(...this.#all.map(({ heardMs }) => heardMs)) : null;
   }
 
+  /** Null also if no retry can help: see {@link anyUsable}. */
+  get outage(): Outage | null {
+    const brokers = this.#options.brokers();
+    const known = Array.from((brokers.size > 0 ? brokers : this.#fallbackBrokers).keys(), (nodeId) => this.#known.get(nodeId));
+    let confirmedMs = Number.POSITIVE_INFINITY;
+    let cause: ConnectionError | null = null;
+    for (const connection of [...this.#bootstrap, ...known]) {
+      if (!connection?.failure) return null;
+      confirmedMs = Math.min(confirmedMs, connection.failedMs);
+      if (connection.failure.retriable) cause ??= connection.failure;
+    }
+    if (cause === null) return null;
+    const message = `No broker can be reached: ${this.connectionErrors}`;
+    return { error: connectionError(cause.broker, message, { sent: false, reason: cause.reason, cause }), confirmedMs };
+  }
+
   get clusterId(): string | undefined {
     return this.#cluster?.id;
   }
@@ -181,6 +207,11 @@ export class BrokerConnections {
 
   get #all(): BrokerConnection[] {
     return [...this.#bootstrap, ...this.#known.values()];
+  }
+
+  get #isReplaced(): boolean {
+    const leadsElsewhere = this.#bootstrap.some(({ failure }) => failure?.error === "INCONSISTENT_CLUSTER_ID");
+    return leadsElsewhere && (!this.anyUsable || this.outage !== null);
   }
 
   /** Whether a bootstrap address of a Kafka cluster works, and none of the addresses that its brokers advertise ever has. */
@@ -217,6 +248,7 @@ export class BrokerConnections {
       onFailure: () => {
         this.#outageWatch.onConnectionFailed();
         if (nodeId !== null) onFailure();
+        if (this.#isReplaced) this.#options.onReplaced();
       },
       onFrame: () => this.#outageWatch.onFrame(),
       onRequest,

@@ -5,7 +5,7 @@ import type { TopicIds } from "../kafka/topic-ids.ts";
 import { type Traits, traitsOf } from "../transport/traits.ts";
 import { BootstrapLookup } from "./bootstrap-lookup.ts";
 import type { BrokerConnection } from "./broker-connection.ts";
-import { BrokerConnections } from "./broker-connections.ts";
+import { BrokerConnections, type Outage } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import type { Security } from "../transport/security.ts";
@@ -58,6 +58,8 @@ export interface CallLimits {
   readonly suspectAfterMs?: number;
   /** Makes a single attempt, because the caller has to change the request before the next one. */
   readonly once?: boolean;
+  /** Ignores {@link Cluster.outageTimeoutMs}. */
+  readonly outlastsOutage?: boolean;
   /** Called with the error of each attempt that is retried. */
   readonly onRetry?: ((error: ProtocolError) => void) | undefined;
 }
@@ -72,6 +74,10 @@ export class Cluster {
   readonly kafka: KafkaCluster;
   /** Rises whenever a connection breaks, so also at each restart of the cluster. */
   connectionFailureCount = 0;
+  /** While no broker can be reached, calls and records fail at this age, even if their own timeout is longer. */
+  outageTimeoutMs = Number.POSITIVE_INFINITY;
+  /** Called, perhaps repeatedly, once another cluster has taken the place of this one. Only a new client can use it. */
+  onReplaced: (() => void) | null = null;
   readonly #options: ClusterOptions;
   readonly #connections: BrokerConnections;
   readonly #lookup: BootstrapLookup | null;
@@ -110,6 +116,7 @@ export class Cluster {
       brokers: () => this.metadata.brokers,
       onFailure: () => this.#onConnectionFailure(),
       onRequest: () => this.#failureDetector.start(),
+      onReplaced: () => this.onReplaced?.(),
     });
     const { logger, lookUpBootstrap: lookUp } = options;
     this.#lookup =
@@ -130,7 +137,11 @@ export class Cluster {
         this.call(
           "metadata",
           { case: "metadata", value },
-          { timeoutMs: METADATA_TIMEOUT_MS, attemptMs: METADATA_ATTEMPT_MS[value.allowAutoCreation ? "creating" : "plain"] },
+          {
+            timeoutMs: METADATA_TIMEOUT_MS,
+            outlastsOutage: true,
+            attemptMs: METADATA_ATTEMPT_MS[value.allowAutoCreation ? "creating" : "plain"],
+          },
         ),
     });
     this.#warnOfKafkaOptions();
@@ -208,7 +219,8 @@ export class Cluster {
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
     using child = createChildSignal(limits.signal);
     const { signal } = child;
-    const untilMs = clock.monotonicMs() + timeoutMs;
+    const startedMs = clock.monotonicMs();
+    const untilMs = startedMs + timeoutMs;
     let failure: ProtocolError | null = null;
     let nextAttemptMs = attemptMs;
     for (let attempt = 1; ; attempt++) {
@@ -216,6 +228,8 @@ export class Cluster {
       signal?.throwIfAborted();
       let leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
+      const expired = limits.outlastsOutage ? null : this.expiredByOutage;
+      if (expired !== null && startedMs <= expired.startedByMs) throw expired.error;
       let connection: BrokerConnection | undefined;
       try {
         if (this.#lookup !== null) {
@@ -291,6 +305,18 @@ export class Cluster {
   /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */
   get silentSinceMs(): number | null {
     return this.#connections.silentSinceMs;
+  }
+
+  get outage(): Outage | null {
+    return this.#connections.outage;
+  }
+
+  /** What began by `startedByMs` has exceeded {@link outageTimeoutMs}. Every address was tried since, in case a broker is back. */
+  get expiredByOutage(): { readonly startedByMs: number; readonly error: ConnectionError } | null {
+    const outage = Number.isFinite(this.outageTimeoutMs) ? this.outage : null;
+    return (
+      outage && { startedByMs: Math.min(outage.confirmedMs, this.host.clock.monotonicMs() - this.outageTimeoutMs), error: outage.error }
+    );
   }
 
   /** Undefined until a broker has named it. */

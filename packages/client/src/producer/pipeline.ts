@@ -118,9 +118,9 @@ export class Pipeline {
     for (const sender of this.#senders.values()) sender.close();
   }
 
-  /** Fails all batches of the queue. A batch in flight is reported as possibly appended. */
-  fail(queue: PartitionQueue, error: ProtocolError): void {
-    for (const batch of [...queue.batches()])
+  /** Fails the batches of the queue, by default all. A batch in flight is reported as possibly appended. */
+  fail(queue: PartitionQueue, error: ProtocolError, startedByMs = Number.POSITIVE_INFINITY): void {
+    for (const batch of [...queue.batches()].filter(({ startedMs }) => startedMs <= startedByMs))
       this.#responses.fail(queue, batch, error.error, error.message, { maybeAppended: batch.inFlight, cause: error });
   }
 

@@ -320,12 +320,17 @@ export class Producer implements AsyncDisposable {
     const { clock } = this.#cluster.host;
     const { deliveryTimeoutMs } = this.#settings;
     this.#client.shutdown.busyProducers.add(this);
-    return clock.after(Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20)), () => {
+    const intervalMs = Math.min(1_000, Math.max(5, deliveryTimeoutMs / 20), Math.max(100, this.#cluster.outageTimeoutMs / 20));
+    return clock.after(intervalMs, () => {
       this.#client.shutdown.busyProducers.delete(this);
       const nowMs = clock.monotonicMs();
       const timedOutBeforeMs = nowMs - deliveryTimeoutMs;
-      const { metadata } = this.#cluster;
+      const { metadata, expiredByOutage: expired } = this.#cluster;
       for (const topicQueue of this.#topicQueues) {
+        if (expired !== null) {
+          topicQueue.rejectWaitingCalls(expired.startedByMs, () => unusableTopicError(topicQueue.name, expired.error));
+          for (const queue of topicQueue.queues) this.#pipeline.fail(queue, expired.error, expired.startedByMs);
+        }
         topicQueue.rejectWaitingCalls(timedOutBeforeMs, () => {
           const steps = topicQueue.runningSteps;
           if (steps !== null) {

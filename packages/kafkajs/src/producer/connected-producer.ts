@@ -6,13 +6,16 @@ import type { Connection, Session } from "../session/session.ts";
 import { CODEC_NAMES } from "./compression.ts";
 import { checkMessages } from "./messages.ts";
 import { Partitioners } from "./partitioners.ts";
-import { type Route, TopicSender, type TopicSenderOptions } from "./topic-sender.ts";
+import { mayBeStored, Resends } from "./resends.ts";
+import { type Call, type Route, TopicSender, type TopicSenderOptions } from "./topic-sender.ts";
 
 const DEFAULT_OPTIONS = sendOptionsOf({});
 
-/** A producer from `connect` to `disconnect`. */
+/** A producer from `connect` to `disconnect`, or until its cluster is replaced. */
 export class ConnectedProducer {
   readonly connection: Connection;
+  readonly resends = new Resends();
+  #callCount = 0;
   #transactional: Producer | null = null;
   readonly #config: ProducerConfig;
   readonly #session: Session;
@@ -33,9 +36,6 @@ export class ConnectedProducer {
       timeoutMs: session.timeoutMs,
       partitioner,
       isDefaultPartitioner: !createPartitioner || createPartitioner === Partitioners.DefaultPartitioner,
-      rethrow: (error) => {
-        throw session.translate(error);
-      },
     };
   }
 
@@ -59,12 +59,21 @@ export class ConnectedProducer {
     if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", given, "-1, 0 or 1");
     if (acks !== -1 && (this.#isIdempotent || transaction !== null))
       throw invalid("acks", batch.acks, "-1 with idempotence and in transactions");
-    const route = transaction ?? this.#routesByAcks.get(acks) ?? this.#addRoute(acks);
     const options = batch.compression || batch.timeout ? sendOptionsOf(batch) : DEFAULT_OPTIONS;
     for (const part of listOf("topicMessages", parts)) checkMessages(part);
+    const { topics, replaced } = this.connection;
+    const order = this.#callCount++;
+    if (transaction !== null) replaced.throwIfAborted();
+    if (replaced.aborted) return this.resends.add(order, batch, parts);
+    const onError: Call["onError"] = (error, topic, messages) => {
+      if (!replaced.aborted) throw this.#session.translate(error);
+      // The new cluster may be a copy of the old one.
+      if (transaction !== null || (this.#forbidsDuplicates && mayBeStored(error))) throw replaced.reason;
+      return this.resends.add(order, batch, [{ topic, messages }]);
+    };
+    const call = { route: transaction ?? this.#routesByAcks.get(acks) ?? this.#addRoute(acks), options, onError };
     const first = parts[0];
-    if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(route, first.messages, options);
-    const { topics } = this.connection;
+    if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(call, first.messages);
     const filled = parts.filter(({ messages }) => messages.length > 0);
     const merged = Array.from(
       groupBy(filled, ({ topic }) => topic),
@@ -73,18 +82,21 @@ export class ConnectedProducer {
     // If one topic is missing, nothing is sent: each retry of the program would duplicate the messages of the others.
     const loads = merged.flatMap(([topic]) => (topics.known(topic) ? [] : [topics.load(topic)]));
     const loaded = loads.length === 0 ? undefined : Promise.all(loads);
-    const sends = merged.map(async ([topic, messages]) => this.#senderOf(topic).send(route, messages, options, loaded));
+    const sends = merged.map(async ([topic, messages]) => this.#senderOf(topic).send(call, messages, loaded));
     return Promise.all(sends).then((results) => results.flat());
   }
 
+  /** The client always retries. A program that turns retries off wants no duplicates, and idempotence gives it that. */
+  get #forbidsDuplicates(): boolean {
+    return this.#isIdempotent || this.#session.retry.retries === 0;
+  }
+
   #addRoute(acks: -1 | 0 | 1): Route {
-    // The client always retries. A program that turns retries off wants no duplicates, and idempotence gives it that.
-    const forbidsDuplicates = this.#session.retry.retries === 0;
-    if (forbidsDuplicates && acks === 1)
+    if (this.#forbidsDuplicates && acks === 1)
       throw invalid("acks", acks, "-1 or 0 with retry.retries: 0, because a retry could duplicate messages");
     const producer = this.connection.ottla.producer({
       acks: acks === -1 ? "all" : acks,
-      idempotent: acks === -1 && (this.#isIdempotent || forbidsDuplicates),
+      idempotent: acks === -1 && this.#forbidsDuplicates,
       deliveryTimeoutMs: this.#session.timeoutMs,
     });
     const route = { producer, target: producer, hasResults: acks !== 0 };

@@ -1,5 +1,6 @@
+import { delay, onAbort } from "@ottla/runtime";
 import { KafkaJSError, KafkaJSNonRetriableError } from "../api/errors.ts";
-import type { Producer, ProducerConfig } from "../api/producer.ts";
+import type { Producer, ProducerConfig, Transaction } from "../api/producer.ts";
 import { invalid } from "../session/options.ts";
 import { Session, SESSION_OPTIONS, type Shared } from "../session/session.ts";
 import { ConnectedProducer, senderOf } from "./connected-producer.ts";
@@ -18,6 +19,8 @@ export function createProducer(shared: Shared, config: ProducerConfig): Producer
   let connected: ConnectedProducer | null = null;
   let lastTransaction: TransactionHandle | null = null;
   let pendingDisconnects = 0;
+  let moved = Promise.resolve();
+  const sender = senderOf((batch, parts) => requireConnected().send(batch, parts, null));
 
   function requireConnected(): ConnectedProducer {
     if (connected !== null) return connected;
@@ -26,12 +29,33 @@ export function createProducer(shared: Shared, config: ProducerConfig): Producer
     throw new KafkaJSError("The producer is disconnected");
   }
 
+  function open(): ConnectedProducer {
+    const opened = new ConnectedProducer(session, config, partitioner);
+    onAbort(opened.connection.replaced, () => void (moved = moveToNewCluster(opened)));
+    return opened;
+  }
+
+  async function moveToNewCluster(old: ConnectedProducer): Promise<void> {
+    const { ottla, cluster } = old.connection;
+    await Promise.all([ottla.close(), old.handOver()]);
+    // The rejections of the closed client take several microtasks to arrive.
+    await delay(cluster.host.clock, 0);
+    if (connected === old) connected = open();
+    old.resends.releaseTo(sender);
+  }
+
+  function begin(): Promise<Transaction> {
+    if (lastTransaction?.isActive) throw new KafkaJSNonRetriableError("This producer has an open transaction: commit or abort that first");
+    lastTransaction = new TransactionHandle(session, requireConnected());
+    return lastTransaction.api;
+  }
+
   return {
     ...session.instrumentation,
-    ...senderOf((batch, parts) => requireConnected().send(batch, parts, null)),
+    ...sender,
     isIdempotent: () => idempotent,
 
-    connect: () => session.connect(() => (connected ??= new ConnectedProducer(session, config, partitioner))),
+    connect: () => session.connect(() => (connected ??= open())),
 
     disconnect() {
       const finishing = connected?.handOver();
@@ -43,10 +67,8 @@ export function createProducer(shared: Shared, config: ProducerConfig): Producer
 
     async transaction() {
       if (!config.transactionalId) throw invalid("transactionalId", config.transactionalId, "a name, for a producer with transactions");
-      if (lastTransaction?.isActive)
-        throw new KafkaJSNonRetriableError("This producer has an open transaction: commit or abort that first");
-      lastTransaction = new TransactionHandle(session, requireConnected());
-      return lastTransaction.api;
+      const { replaced } = requireConnected().connection;
+      return begin().catch((error: unknown) => (replaced.aborted ? moved.then(begin) : Promise.reject(error)));
     },
   };
 }

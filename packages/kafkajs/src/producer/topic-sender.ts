@@ -25,7 +25,13 @@ export interface TopicSenderOptions {
   readonly partitioner: ReturnType<ICustomPartitioner>;
   /** The client hashes keys like the default partitioner, without a Buffer for each. */
   readonly isDefaultPartitioner: boolean;
-  readonly rethrow: (error: unknown) => never;
+}
+
+export interface Call {
+  readonly route: Route;
+  readonly options: SendOptions;
+  /** Throws, or sends the messages another way. */
+  readonly onError: (error: unknown, topic: string, messages: Message[]) => Promise<RecordMetadata[]>;
 }
 
 /** Sends the messages for one topic in the order of the calls. A call waits for the metadata, and for earlier calls with another producer. */
@@ -43,17 +49,21 @@ export class TopicSender {
   }
 
   /** @param loaded the metadata of all topics of the call, if it has several and some are unknown */
-  send(route: Route, messages: readonly Message[], options: SendOptions, loaded?: Promise<unknown>): Promise<RecordMetadata[]> {
-    const { topics, rethrow } = this.#options;
+  send(call: Call, given: readonly Message[], loaded?: Promise<unknown>): Promise<RecordMetadata[]> {
+    const { topics } = this.#options;
+    const { route } = call;
+    const messages = [...given];
     const known = topics.known(this.#topic);
     if (known !== undefined && loaded === undefined && this.#waitingCalls === 0 && route.producer === this.#lastProducer)
-      return this.#sendNow(known, route, messages, options);
+      return this.#sendNow(known, call, messages);
     if (this.#waitingCalls >= MAX_WAITING_CALLS)
       throw new KafkaJSError(`Cannot send to "${this.#topic}": ${MAX_WAITING_CALLS} calls are waiting; await some of them first`);
     this.#waitingCalls++;
-    const copy = [...messages];
     const turn = this.#waitForTurn(route, known ?? topics.load(this.#topic), loaded);
-    const result = turn.then((topic) => this.#sendNow(topic, route, copy, options), rethrow);
+    const result = turn.then(
+      (topic) => this.#sendNow(topic, call, messages),
+      (error: unknown) => call.onError(error, this.#topic, messages),
+    );
     const onHandedOver = (): number => this.#waitingCalls--;
     this.handedOver = turn.then(onHandedOver, onHandedOver);
     return result;
@@ -73,20 +83,16 @@ export class TopicSender {
     return metadata;
   }
 
-  #sendNow(
-    topic: TopicInfo,
-    { producer, target, hasResults }: Route,
-    messages: readonly Message[],
-    options: SendOptions,
-  ): Promise<RecordMetadata[]> {
-    const { rethrow } = this.#options;
+  #sendNow(topic: TopicInfo, { route, options, onError }: Call, messages: Message[]): Promise<RecordMetadata[]> {
+    const { producer, target, hasResults } = route;
+    const failed = (error: unknown): Promise<RecordMetadata[]> => onError(error, this.#topic, messages);
     const first = messages[0];
     if (first !== undefined && messages.length === 1)
       return target
         .send(this.#topic, this.#toRecord(topic, first), options)
-        .then((stored) => (hasResults ? [toResult(producer, stored)] : []), rethrow);
+        .then((stored) => (hasResults ? [toResult(producer, stored)] : []), failed);
     const records = messages.map((message) => this.#toRecord(topic, message));
-    return target.sendAll(this.#topic, records, options).then((stored) => (hasResults ? toResults(producer, stored) : []), rethrow);
+    return target.sendAll(this.#topic, records, options).then((stored) => (hasResults ? toResults(producer, stored) : []), failed);
   }
 
   #toRecord(topic: TopicInfo, message: Message): OutgoingRecord {

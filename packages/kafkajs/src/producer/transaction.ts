@@ -52,6 +52,7 @@ export class TransactionHandle {
     } catch (error) {
       if (error === abort) return;
       this.#state = "failed";
+      this.#connected.connection.replaced.throwIfAborted();
       throw this.#session.translate(error);
     }
   }

@@ -30,6 +30,11 @@ export class RetryPolicy {
     this.totalMs = Math.ceil(Math.min(totalMs, MAX_TIMEOUT_MS));
   }
 
+  /** How long a call waits while no broker can be reached. In kafkajs, each attempt of a call connects with retries of its own. */
+  get outageTimeoutMs(): number {
+    return (this.retries + 1) * this.totalMs;
+  }
+
   /** @param retry counted from 0 */
   waitMs(retry: number): number {
     return Math.ceil(Math.min(this.#maxMs, this.#meanMs(retry) * (1 + this.#jitter * (2 * Math.random() - 1))));

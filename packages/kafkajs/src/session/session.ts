@@ -2,6 +2,7 @@ import { ConnectionError, Ottla } from "@ottla/client";
 import type { Cluster, EndedRequest } from "@ottla/client/internal";
 import { abortable } from "@ottla/runtime";
 import type { KafkaConfig, Logger, RetryOptions } from "../api/client.ts";
+import { KafkaJSError } from "../api/errors.ts";
 import { Events, type Role } from "./events.ts";
 import { asClientLogger } from "./logger.ts";
 import { type IgnoredOptions, listOf } from "./options.ts";
@@ -38,6 +39,8 @@ export interface Connection {
   readonly ottla: Ottla;
   readonly cluster: Cluster;
   readonly topics: Topics;
+  /** Aborts when another cluster has taken the place of this client's. The session then closes it, and has a new one. */
+  readonly replaced: AbortSignal;
 }
 
 /** The client of one producer, consumer or admin. Each can disconnect by itself, and gets a new client when it is used again. */
@@ -77,11 +80,15 @@ export class Session<R extends Role = Role> {
     return this.#connection;
   }
 
-  /** Uses the client, and translates its errors. */
+  /** Uses the client, and translates its errors. If the cluster is replaced meanwhile, `use` runs again with the new client. */
   async call<T>(use: (connection: Connection) => Promise<T>): Promise<T> {
     try {
-      const { connection } = this;
-      const result = await use(connection);
+      let { connection } = this;
+      const result = await use(connection).catch((error: unknown) => {
+        if (!connection.replaced.aborted || this.#connection === null) throw error;
+        connection = this.connection;
+        return use(connection);
+      });
       this.shared.clusterId ??= connection.cluster.id;
       return result;
     } catch (error) {
@@ -175,7 +182,22 @@ export class Session<R extends Role = Role> {
       metadataMaxAgeMs: this.shared.ignored.limited("metadataMaxAge", metadataMaxAge ?? 300_000, { min: 100, max: MAX_TIMEOUT_MS }),
     });
     const { cluster } = ottla.context;
-    return { ottla, cluster, topics: new Topics(cluster, { mayCreate, timeoutMs: this.timeoutMs }) };
+    const replaced = new AbortController();
+    cluster.onReplaced = () => this.#onReplaced(cluster, replaced);
+    if (this.#role !== "consumer") cluster.outageTimeoutMs = this.retry.outageTimeoutMs;
+    return { ottla, cluster, topics: new Topics(cluster, { mayCreate, timeoutMs: this.timeoutMs }), replaced: replaced.signal };
+  }
+
+  /** Topic ids, epochs, producer ids and offsets mean something else in the new cluster, so nothing of the client is kept. */
+  #onReplaced(cluster: Cluster, replaced: AbortController): void {
+    if (this.#connection?.cluster !== cluster) return;
+    const what = `Another cluster has replaced cluster ${cluster.id} at the address of the brokers`;
+    this.logger.warn(`${what}. Continuing with the new one, which may lack earlier messages and offsets`, { clusterId: cluster.id });
+    this.shared.clusterId = undefined;
+    // The connections close first, because nothing can be flushed. Not synchronously, because one of them is the caller.
+    void this.#close(Promise.resolve().then(() => cluster.close()));
+    this.#connection = this.#open();
+    replaced.abort(new KafkaJSError(what));
   }
 
   /** Only once there is a listener, because it costs time in each request. */

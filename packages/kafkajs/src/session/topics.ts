@@ -4,6 +4,7 @@ import { deadline, getOrCreate } from "@ottla/runtime";
 import type { PartitionMetadata } from "../api/client.ts";
 
 const MAX_NAME_LENGTH = 249;
+const OUTAGE_CHECK_MS = 100;
 
 /** The topics that a producer or consumer uses. Partitioners and assigners need their metadata without waiting. */
 export class Topics {
@@ -56,18 +57,34 @@ export class Topics {
     if (name.length > MAX_NAME_LENGTH)
       throw new ProtocolError("INVALID_TOPIC_EXCEPTION", `A topic name has ${name.length} characters, and the limit is ${MAX_NAME_LENGTH}`);
     const { metadata, host } = this.#cluster;
-    const limit = deadline(host.clock, this.#timeoutMs, `Fetching the metadata of topic "${name}"`);
+    using outage = outageDeadline(this.#cluster);
+    const limit = deadline(host.clock, this.#timeoutMs, `Fetching the metadata of topic "${name}"`, outage.signal);
     this.watch(name);
     try {
       return await metadata.resolve(name, limit.signal);
     } catch (error) {
       this.#unwatch.get(name)?.();
       this.#unwatch.delete(name);
+      outage.signal.throwIfAborted();
       throw limit.signal.aborted ? (metadata.failure ?? error) : error;
     } finally {
       limit.cancel();
     }
   }
+}
+
+/** Applies the cluster's `outageTimeoutMs` to a wait for metadata, whose refreshes continue through an outage. */
+function outageDeadline(cluster: Cluster): Disposable & { readonly signal: AbortSignal } {
+  const { clock } = cluster.host;
+  const startedMs = clock.monotonicMs();
+  const controller = new AbortController();
+  const check = (): void => {
+    const expired = cluster.expiredByOutage;
+    if (expired !== null && startedMs <= expired.startedByMs) controller.abort(expired.error);
+    else timer = clock.after(OUTAGE_CHECK_MS, check);
+  };
+  let timer = clock.after(OUTAGE_CHECK_MS, check);
+  return { signal: controller.signal, [Symbol.dispose]: () => timer.cancel() };
 }
 
 export function toPartitionMetadata({ partition, leader, replicas, isr, offline }: TopicInfo["partitions"][number]): PartitionMetadata {
