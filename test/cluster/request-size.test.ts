@@ -56,6 +56,10 @@ grpcTest("a record that is one byte too large for a request fails at once and al
   expect(await storedValues("t")).toEqual(["before", largest, "after"]);
 });
 
+test("the error for a record above the client's own limit says where that comes from", async () => {
+  await expect(run(cluster.ottla.producer().send("t", { value: new Uint8Array(9 << 20) }))).rejects.toThrow("grpc.max.message.bytes");
+});
+
 grpcTest("jobs that finish together are all acknowledged, in several requests", async () => {
   await run(cluster.ottla.admin().createTopic({ name: "t", partitions: 1 }));
   await run(cluster.ottla.producer().sendAll("t", records));

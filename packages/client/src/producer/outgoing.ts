@@ -205,7 +205,7 @@ function checkSize(topic: string, outgoing: SerializedRecord): SerializedRecord 
     topic,
     outgoing.partition,
     "not-appended",
-    `Cannot send a record of ${outgoing.bytes} bytes to "${topic}": no message may exceed ${MAX_RECORD_BYTES} bytes; split it, or store it elsewhere and send a reference to it`,
+    `Cannot send a record of ${outgoing.bytes} bytes to "${topic}": the limit of this client is ${MAX_RECORD_BYTES} bytes, which fits the default of grpc.max.message.bytes and does not rise with that setting; split the record, or store it elsewhere and send a reference to it`,
   );
 }
 
