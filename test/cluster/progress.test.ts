@@ -248,7 +248,7 @@ describe("a manual commit in a run with retries", () => {
 describe("a stall", () => {
   const causes = (consumer: Consumer<unknown>) => consumer.stalls().map(({ partition, cause }) => `${partition} ${cause}`);
 
-  test("is not reported for a partition that is idle, paused, or waits for its turn", async () => {
+  test("is not reported for a partition that is idle, paused, or soon gets its turn", async () => {
     await fill([0, 1, 2], 4);
     const consumer = client.consumer({ group: "g", topics: ["t"], onAssigned: (_, self) => self.pause([at(2)]) });
     void consumer.run({ eachRecord: () => delay(cluster.clock, 15_000) });
@@ -256,12 +256,13 @@ describe("a stall", () => {
     expect([causes(consumer), errors]).toEqual([[], []]);
   });
 
-  test("is not reported for partitions that wait for room in the buffer", async () => {
+  test.each([1, 1 << 20])("of partitions that wait for their turn is reported (prefetchBytes: %i)", async (prefetchBytes) => {
     await fill(offsets(PARTITIONS), 40);
-    const consumer = client.consumer({ assign: ["t"], offsetReset: "earliest", ...SMALL, prefetchBytes: 1 });
+    const consumer = client.consumer({ assign: ["t"], offsetReset: "earliest", ...SMALL, prefetchBytes });
     void consumer.run({ eachRecord: () => delay(cluster.clock, 10_000) });
-    await pass(200_000);
-    expect(errors).toEqual([]);
+    await pass(100_000);
+    expect(new Set(consumer.stalls().map(({ cause }) => cause))).toEqual(new Set(["turn"]));
+    expect(errors).toEqual([expect.stringContaining("busy with other partitions")]);
   });
 
   test("behind an open transaction is reported until that ends", async () => {

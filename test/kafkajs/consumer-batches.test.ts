@@ -208,3 +208,23 @@ test.concurrent("a callback that empties its batch skips no later message", asyn
   });
   expect(result).toEqual(["01", "2"]);
 });
+
+test.concurrent("maxBytes bounds a batch, also if more has arrived during a slow callback", async () => {
+  const largest = await onBoth(async (scene) => {
+    const topic = await scene.topic("t");
+    const producer = await scene.producer();
+    for (let count = 0; count < 10; count++) await producer.send({ topic, messages: [{ value: "x".repeat(1_000) }] });
+    const consumer = await subscriber(scene, topic, { maxBytes: 2_500 });
+    const heartbeats = payloadsOf(consumer, "HEARTBEAT");
+    const sizes: number[] = [];
+    await consumer.run({
+      async eachBatch(payload) {
+        sizes.push(payload.batch.messages.length);
+        await until(() => payload.heartbeat().then(() => heartbeats.length >= 5));
+      },
+    });
+    await untilCommitted(scene, { "t-0": 10 });
+    return Math.max(...sizes);
+  });
+  expect(largest).toBe(2);
+});

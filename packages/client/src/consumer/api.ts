@@ -112,8 +112,8 @@ export interface ConsumerLag {
 /** A partition in which a consumer makes no progress. */
 export interface ConsumerStall extends TopicPartition {
   readonly stalledMs: number;
-  /** What it waits for: the application's callback or loop, a broker, an open transaction, a codec, or the end of a rebalance. */
-  readonly cause: "processing" | "fetch" | "transaction" | "codec" | "rebalance";
+  /** What it waits for: the application's callback or loop, its turn, a broker, an open transaction, a codec, or the end of a rebalance. */
+  readonly cause: "processing" | "turn" | "fetch" | "transaction" | "codec" | "rebalance";
   /** A sentence for people. */
   readonly reason: string;
 }

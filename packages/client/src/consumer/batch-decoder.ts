@@ -12,6 +12,7 @@ const MIN_BYTES = 4 << 20;
  * millions.
  */
 const MAX_ITEMS = 20_000;
+const ITEM_BYTES = 200;
 
 /** The records that one call has decoded so far. */
 interface Decoded {
@@ -79,6 +80,7 @@ export class BatchDecoder {
         [decoded.records.length, decoded.nextOffset] = [countBefore, offsetBefore];
         break;
       }
+      expandedBytes += cursor.bytes.length;
       if (stop !== "end") {
         if (stop !== "full" && bytes === 0 && decoded.records.length === 0)
           throw unreadableRecordError(partition, cursor.offset, stop.cause);
@@ -90,11 +92,11 @@ export class BatchDecoder {
       partition.begunBatch = null;
       partition.bufferedBytes -= batch.bytes.length;
       bytes += batch.bytes.length;
-      expandedBytes += cursor.bytes.length;
       recordCount += batch.header.recordCount;
       decoded.nextOffset = batch.header.lastOffset + 1;
     } while (this.#wantsMore(partition, recordCount, bytes) && expandedBytes < MIN_BYTES);
-    const { records, nextOffset } = decoded;
+    const { records, items, nextOffset } = decoded;
+    partition.decodedBytes = expandedBytes + items * ITEM_BYTES;
     return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.recordsEndOffset }, bytes };
   }
 

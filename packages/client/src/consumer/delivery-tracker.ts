@@ -9,6 +9,9 @@ import type { PartitionSource } from "./partition-source.ts";
 
 type AnyRecord = ReceivedRecord<unknown, unknown>;
 
+/** A reader that gets this many deliveries into a turn is fast, and reading the clock for each would slow it down. */
+const TURN_CHECK_STRIDE = 32;
+
 /** How many records may still be delivered, to all readers of a consumer together. */
 export interface RecordBudget {
   left: number;
@@ -52,6 +55,7 @@ export class DeliveryTracker {
   #bad: BadRecord | null = null;
   /** Set after a batch has ended early. A callback that does so again and again without any I/O would block the event loop. */
   #mustYield = false;
+  #deliveriesInTurn = 0;
 
   constructor(source: PartitionSource, budget: RecordBudget, badRecords: Pick<BadRecords, "handle"> | null, closing: AbortSignal) {
     this.#badRecords = badRecords;
@@ -105,9 +109,18 @@ export class DeliveryTracker {
     if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();
-    if (redeliverFrom === null) return;
+    if (redeliverFrom === null) return this.#endTurnIfDue();
     // The other partitions go first.
     this.#mustYield = true;
+    this.release();
+  }
+
+  #endTurnIfDue(): void {
+    const count = ++this.#deliveriesInTurn;
+    if (count > TURN_CHECK_STRIDE && count % TURN_CHECK_STRIDE !== 0) return;
+    const cursor = this.#currentCursor();
+    if (cursor === undefined || !this.#source.partitions.tryEndTurn()) return;
+    cursor.partition.isInterrupted = true;
     this.release();
   }
 
@@ -175,6 +188,7 @@ export class DeliveryTracker {
       await this.#source.partitions.waitForWake(1);
     }
     this.#cursor = await this.#source.next(signal);
+    this.#deliveriesInTurn = 0;
     return this.#cursor !== null;
   }
 

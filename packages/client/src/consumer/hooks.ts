@@ -5,7 +5,7 @@ import type { OfferedAssignor } from "./group/classic/assignor.ts";
 /** How `@ottla/kafkajs` adapts and observes a group member. The functions must not throw. */
 export interface MemberHooks {
   readonly allowsNoTopics: boolean;
-  /** Whether a delivered batch is as large as `maxPartitionBytes`, if so much is fetched. */
+  /** Whether a delivered batch is as large as `maxPartitionBytes` and `maxBytes` allow, if so much is fetched. */
   readonly fillsBatches: boolean;
   /** Whether the member stays in its group while nothing reads from it, as between two retries. */
   readonly staysWithoutReader: boolean;

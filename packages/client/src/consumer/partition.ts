@@ -88,8 +88,12 @@ export class Partition {
   /** The last batch that the decoder has begun. While it is in `batches`, some of its records may have been handed on. */
   begunBatch: FetchedBatch | null = null;
   readonly openBatch: OpenBatch = new OpenBatch(this);
-  /** Decoded records that were not delivered before the reader stopped or the partition was paused. */
+  /** Decoded records that were not delivered before the reader stopped, the partition was paused or its turn ended. */
   undelivered: Cursor | null = null;
+  /** An estimate of the memory of the records that were decoded last. */
+  decodedBytes = 0;
+  /** Set from when a turn ends in the middle of those records until all of them are delivered. */
+  isInterrupted = false;
   /** The records between `undelivered` and `batches`. */
   codecWait: CodecWait | null = null;
   /** The offset of the last record that the reader got; -1 if none since the last seek. */
@@ -282,6 +286,7 @@ export class Partition {
     this.bufferedBytes = 0;
     this.begunBatch = null;
     this.undelivered = null;
+    this.isInterrupted = false;
     this.codecWait?.cancel();
     this.codecWait = null;
     this.heldBack = false;

@@ -184,6 +184,11 @@ export class Partitions {
     });
   }
 
+  /** @returns whether the reader should call {@link next} although it still has records, because it is another partition's turn */
+  tryEndTurn(): boolean {
+    return this.#ready.tryEndTurn(this.#all);
+  }
+
   /** Keeps records that were not delivered for the next reader. */
   giveBack(cursor: Cursor): void {
     const { partition } = cursor;

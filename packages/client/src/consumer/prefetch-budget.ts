@@ -43,10 +43,10 @@ export class PrefetchBudget {
 }
 
 function isBlocked(partition: Partition, nowMs: number): boolean {
-  const { fetchState, heldBack, codecWait, batches, stopped } = partition;
+  const { fetchState, heldBack, isInterrupted, codecWait, batches, stopped } = partition;
   if (stopped) return true;
   const [first] = batches;
-  if (!(heldBack || codecWait !== null)) fetchState.waiting = null;
+  if (!(heldBack || isInterrupted || codecWait !== null)) fetchState.waiting = null;
   else if (fetchState.waiting === null || (fetchState.waiting.batch ?? first) !== first)
     fetchState.waiting = { batch: first, sinceMs: nowMs };
   else fetchState.waiting.batch = first;

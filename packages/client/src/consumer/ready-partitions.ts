@@ -1,3 +1,4 @@
+import type { Clock } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import type { ConsumeError } from "../errors.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
@@ -7,10 +8,14 @@ import type { Fetcher } from "./fetcher.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
+const TURN_MS = 250;
+/** A partition keeps its decoded records until its next turn. Beyond this total, a turn lasts until they are processed. */
+const MAX_DECODED_BYTES = 64 << 20;
+
 interface ReadyPartitionsOptions {
   readonly cluster: Cluster;
   readonly topicCodecs: TopicCodecs;
-  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes" | "maxPartitionBytes" | "membership">;
+  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes" | "maxBytes" | "maxPartitionBytes" | "membership">;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
 }
@@ -24,6 +29,10 @@ export class ReadyPartitions {
   readonly #ready = new Set<Partition>();
   readonly #closing: AbortSignal;
   readonly #failed = new Set<Partition>();
+  readonly #clock: Clock;
+  /** The partition that was picked last. */
+  #current: Partition | undefined;
+  #turnEndsMs = 0;
   /** Whether the consumer delivers lazily decoded batches (`UnreadBatch`) instead of records. */
   decodesLazily = false;
 
@@ -34,8 +43,9 @@ export class ReadyPartitions {
     onDecodable: (partition: Partition) => void,
   ) {
     this.#topicCodecs = topicCodecs;
-    const wantedBytes = settings.membership?.hooks?.fillsBatches === true ? settings.maxPartitionBytes : null;
+    const wantedBytes = settings.membership?.hooks?.fillsBatches === true ? Math.min(settings.maxBytes, settings.maxPartitionBytes) : null;
     this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes, wantedBytes);
+    this.#clock = cluster.host.clock;
     this.#closing = signal;
     this.#onDecodable = onDecodable;
     this.#fetcher = fetcher;
@@ -60,8 +70,30 @@ export class ReadyPartitions {
   next(): Promise<Cursor | "obsolete"> | null {
     const failure = this.#nextFailure();
     if (failure !== null) throw failure;
+    if (this.#current?.isInterrupted === true && this.#current.undelivered === null) {
+      this.#current.isInterrupted = false;
+      // It may have counted as blocked, and not been fetched.
+      this.#fetcher.schedule();
+    }
     const partition = this.#pick();
+    this.#current = partition;
     return partition === undefined ? null : this.#cursor(partition);
+  }
+
+  /** Ends the current turn if its time is over and another partition waits. */
+  tryEndTurn(all: readonly Partition[]): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#turnEndsMs) return false;
+    const current = this.#current;
+    const begun = all.filter((each) => !each.stopped && (each === current || each.undelivered !== null || each.heldBack));
+    const hasRoom = begun.reduce((sum, { decodedBytes }) => sum + decodedBytes, 0) <= MAX_DECODED_BYTES;
+    if (!hasRoom || !all.some((each) => each !== current && each.ready)) {
+      this.#turnEndsMs = nowMs + TURN_MS;
+      return false;
+    }
+    // It goes behind the partitions that have become ready during its turn.
+    if (current !== undefined && this.#ready.delete(current)) this.#ready.add(current);
+    return true;
   }
 
   #nextFailure(): ConsumeError | null {
@@ -73,9 +105,11 @@ export class ReadyPartitions {
   }
 
   #pick(): Partition | undefined {
-    // A large batch is finished first, so that it is decompressed only once.
+    const nowMs = this.#clock.monotonicMs();
+    // A large batch keeps the rest of the turn, so that a fast reader decompresses it only once.
     const unfinished = this.#decoder.unfinishedPartition;
-    if (unfinished?.ready === true && this.#ready.delete(unfinished)) return unfinished;
+    if (nowMs < this.#turnEndsMs && unfinished?.ready === true && this.#ready.delete(unfinished)) return unfinished;
+    this.#turnEndsMs = nowMs + TURN_MS;
     for (const partition of this.#ready) {
       this.#ready.delete(partition);
       if (partition.ready) return partition;
@@ -84,7 +118,7 @@ export class ReadyPartitions {
   }
 
   async #cursor(partition: Partition): Promise<Cursor | "obsolete"> {
-    // Records that were already decoded when the reader stopped or the partition was paused go first.
+    // Records that are already decoded go first.
     const { undelivered } = partition;
     if (undelivered !== null) {
       partition.undelivered = null;

@@ -10,11 +10,18 @@ const CHECK_EVERY_MS = 5_000;
 
 type Cause = Pick<ConsumerStall, "cause" | "reason">;
 
+const TURN: Cause = {
+  cause: "turn",
+  reason: "the callback or loop is busy with other partitions; process more of them concurrently, or add consumers",
+};
+
 /** Where a partition was at a check, and since when. */
 interface Seen {
   readonly processed: number;
   /** Only set for a partition that has nothing to read, whose progress is a successful fetch. */
   readonly fetches: number | null;
+  /** The wait for a turn does not count against the callback that follows it. */
+  readonly awaitsTurn: boolean;
   readonly sinceMs: number;
   /** Set once it has lasted too long. */
   cause: Cause | null;
@@ -69,8 +76,9 @@ export class StallWatch {
       const { processed, fetchState, highWatermark, fetchOffset } = partition;
       const fetches = cause.cause === "fetch" && highWatermark <= fetchOffset ? fetchState.successes : null;
       const last = before.get(partition);
-      const isSame = last?.processed === processed && last.fetches === fetches;
-      const seen = isSame ? last : { processed, fetches, sinceMs: nowMs, cause: null };
+      const awaitsTurn = cause === TURN;
+      const isSame = last?.processed === processed && last.fetches === fetches && last.awaitsTurn === awaitsTurn;
+      const seen = isSame ? last : { processed, fetches, awaitsTurn, sinceMs: nowMs, cause: null };
       this.#seen.set(partition, seen);
       // A long poll may be longer than that.
       if (nowMs - seen.sinceMs < STALLED_AFTER_MS + (fetches === null ? 0 : this.#settings.maxWaitMs)) continue;
@@ -95,12 +103,13 @@ export class StallWatch {
   }
 }
 
-/** What a partition waits for; null if that is the application's choice, or its turn. */
+/** What a partition waits for; null if that is the application's choice, or it has nothing to read. */
 function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
   const { processed, fetchOffset, fetchState, highWatermark } = partition;
   if (partition.processing.isActive || (partition.openBatch.isAtRedelivered && !partition.paused))
     return { cause: "processing", reason: `the record at offset ${processed} is still being processed or retried` };
-  if (partition.paused || partition.failure !== null || partition.ready || partition.heldBack || partition.finished) return null;
+  if (partition.paused || partition.failure !== null || (partition.finished && !partition.heldBack)) return null;
+  if (partition.ready || partition.heldBack) return partition.suspended ? null : TURN;
   if (partition.unstableSinceMs !== null)
     return { cause: "transaction", reason: "an open transaction has yet to commit the offset at which it starts" };
   if (partition.suspended) return { cause: "rebalance", reason: "a rebalance has not ended; onAssigned or onRevoked may still be running" };
@@ -113,6 +122,6 @@ function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
       reason: `a transaction is open from offset ${highWatermark} on; ottla transaction list --open shows it`,
     };
   // It waits for room in the buffer, which the reader is making.
-  if (fetchState.lastError === null && fetchState.node === null && isReaderBusy) return null;
+  if (fetchState.lastError === null && fetchState.node === null && isReaderBusy) return highWatermark === fetchOffset ? null : TURN;
   return { cause: "fetch", reason: `offset ${fetchOffset} cannot be fetched: ${fetchState.lastError ?? "the broker sends no records"}` };
 }

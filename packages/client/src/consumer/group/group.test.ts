@@ -124,10 +124,8 @@ describe("the members of a group", () => {
     const slow = member(cluster, { workMs: 7_000 });
     await cluster.clock.advance(10_000);
     const fast = member(cluster);
-    await cluster.clock.advance(60_000);
-    expect([...slow.processed, ...fast.processed].toSorted()).toEqual(
-      [...values(0, 10), ...values(1, 10)].toSorted().slice(0, slow.processed.length + fast.processed.length),
-    );
+    await cluster.clock.advance(90_000);
+    expect([...slow.processed, ...fast.processed].toSorted()).toEqual([...values(0, 10), ...values(1, 10)]);
     expect(new Set([...slow.processed, ...fast.processed]).size).toBe(slow.processed.length + fast.processed.length);
     expect(fast.processed.length).toBeGreaterThanOrEqual(8);
     expect(slow.events.filter((event) => event.startsWith("lost"))).toEqual([]);

@@ -95,9 +95,11 @@ export class ParallelRun {
 
   async #takeRecords(): Promise<void> {
     const { source, settings, budget } = this.#options;
+    // The records of a few partitions can fill all slots for minutes. A batch frees its slot when it ends.
+    const tryEndTurn = (): boolean => settings.each === "record" && source.partitions.tryEndTurn();
     for (;;) {
       // Wait for a free slot. A free slot means that no queued task can run, so take more records.
-      await this.#waitUntil(() => this.#busy < settings.concurrency || this.#ending.signal.aborted);
+      await this.#waitUntil(() => this.#busy < settings.concurrency || this.#ending.signal.aborted || tryEndTurn());
       if (this.#ending.signal.aborted || budget.left <= 0) return;
       const cursor = await source.next(this.#ending.signal);
       if (cursor === null) return;

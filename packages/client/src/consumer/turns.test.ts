@@ -1,0 +1,75 @@
+import { encodeBatch } from "@ottla/protocol";
+import { delay } from "@ottla/runtime";
+import { expect, test } from "vitest";
+import type { ConsumerRecord } from "../records.ts";
+import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
+import type { Consumer } from "./consumer.ts";
+import { fill, numbers } from "./consumer.test.kit.ts";
+
+type Callback = (record: ConsumerRecord) => Promise<void>;
+
+const ALL = { assign: ["t"], offsetReset: "earliest" } as const;
+const READERS: Record<string, (consumer: Consumer<ConsumerRecord>, eachRecord: Callback) => Promise<void>> = {
+  run: (consumer, eachRecord) => consumer.run({ eachRecord }),
+  "run with retries": (consumer, eachRecord) => consumer.run({ eachRecord, retry: { attempts: 2 } }),
+  "run with concurrency": (consumer, eachRecord) => consumer.run({ eachRecord, concurrency: 2 }),
+  runExactlyOnce: (consumer, eachRecord) => consumer.runExactlyOnce({ eachRecord }),
+  async loop(consumer, eachRecord) {
+    for await (const record of consumer) await eachRecord(record);
+  },
+};
+
+test.each(Object.entries(READERS))("a slow %s reads all partitions in turn, and each record once", async (_, read) => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 3);
+  for (const partition of [0, 1, 2]) await fill(cluster, "t", numbers(40), { partition });
+  const seen: ConsumerRecord[] = [];
+  const consumer = cluster.client().consumer({ ...ALL, group: "g", until: "end" });
+  await cluster.run(read(consumer, (record) => delay(cluster.clock, 100).then(() => void seen.push(record))));
+  expect(new Set(seen.slice(0, 30).map(({ partition }) => partition)).size).toBe(3);
+  for (const number of [0, 1, 2])
+    expect(seen.filter(({ partition }) => partition === number).map(({ value }) => String(value))).toEqual(numbers(40));
+});
+
+test("backlogs that fill the buffer leave a turn to a quiet partition, and are read whole", async () => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 4);
+  for (const partition of [0, 1, 2]) await fill(cluster, "t", numbers(300), { partition, batchBytes: 1_000 });
+  const seen: string[][] = [[], [], [], []];
+  const consumer = cluster.client().consumer({ ...ALL, prefetchBytes: 2_000, maxPartitionBytes: 1_000, maxWaitMs: 500, count: 901 });
+  const running = consumer.run({
+    async eachRecord({ partition, value }) {
+      seen[partition]?.push(String(value));
+      if (seen[3]?.length === 0) await delay(cluster.clock, 500);
+    },
+  });
+  await cluster.clock.advance(5_000);
+  await fill(cluster, "t", ["quiet"], { partition: 3 });
+  await cluster.clock.advance(5_000);
+  expect(seen[3]).toEqual(["quiet"]);
+  await cluster.run(running);
+  expect(seen.slice(0, 3)).toEqual([numbers(300), numbers(300), numbers(300)]);
+});
+
+test.each([
+  ["a batch that is decoded in parts does not keep the turn", { count: 21_000, bytes: 0, begun: 3 }],
+  ["turns keep a limited size of decoded records", { count: 40, bytes: 1 << 20, begun: 2 }],
+])("%s", { tags: "slow" }, async (_, { count, bytes, begun }) => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 3);
+  const record = { key: null, value: new Uint8Array(bytes), timestamp: 1, headers: [] };
+  const batch = await encodeBatch(
+    Array.from({ length: count }, () => record),
+    { codec: "gzip", codecs: cluster.host.codecs },
+  );
+  for (const partition of [0, 1, 2]) cluster.partition("t", partition).append(batch.slice());
+  const seen = new Set<number>();
+  const eachRecord: Callback = ({ partition }) => delay(cluster.clock, 1_000).then(() => void seen.add(partition));
+  await cluster.run(
+    cluster
+      .client()
+      .consumer({ ...ALL, count: 10 })
+      .run({ eachRecord }),
+  );
+  expect(seen.size).toBe(begun);
+});
