@@ -35,6 +35,12 @@ export class Assigned {
     return this.#partitions.all.flatMap((state) => this.#owned.get(state) ?? []);
   }
 
+  /** Whether messages are being processed, or wait for that. */
+  get isBusy(): boolean {
+    const { all, lostInProgress } = this.#partitions;
+    return lostInProgress.length > 0 || all.some(({ processing, ready }) => processing.isActive || ready);
+  }
+
   get(name: TopicPartition): Owned {
     const owned = this.#owned.get(this.#partitions.find(name));
     assert(owned !== undefined, "records are delivered after onAssigned");

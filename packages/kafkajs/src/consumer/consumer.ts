@@ -37,7 +37,8 @@ export function createConsumer(shared: Shared, config: ConsumerConfig): Consumer
 
   function stopAnd(finish: () => Promise<void>): Promise<void> {
     stoppedMember = current?.member ?? stoppedMember;
-    stopped = current === null ? finish() : current.stop().then(finish);
+    // kafkajs schedules its restart after the listeners of CRASH, so a stop in one of them does not cancel it.
+    stopped = current === null || current.isAnnouncingRestart ? finish() : current.stop().then(finish);
     return waitUnlessInCallback(stopped);
   }
 

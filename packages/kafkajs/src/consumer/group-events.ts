@@ -1,7 +1,6 @@
 import type { TopicPartition } from "@ottla/client";
 import type { MemberHooks } from "@ottla/client/internal";
-import type { pb } from "@ottla/protocol";
-import type { Offsets, Unchecked } from "../api/client.ts";
+import type { Offsets } from "../api/client.ts";
 import type { Session } from "../session/session.ts";
 import { toAssignment } from "./assigners.ts";
 
@@ -25,6 +24,10 @@ export class GroupEvents {
 
   constructor(options: GroupEventsOptions) {
     this.#options = options;
+  }
+
+  get isJoining(): boolean {
+    return this.#joiningSinceMs !== null;
   }
 
   onRebalancing(): void {
@@ -83,15 +86,6 @@ export class GroupEvents {
   onCommitted({ topics }: Offsets): void {
     const { session, groupId, memberId } = this.#options;
     session.events.emit("COMMIT_OFFSETS", { groupId, memberId: memberId(), groupGenerationId: this.#generation, topics });
-  }
-
-  onFetch(node: number): (response: pb.FetchResponse) => void {
-    const { events } = this.#options.session;
-    const startedMs = Date.now();
-    // kafkajs declares a number, and gives text.
-    const nodeId: Unchecked = `${node}`;
-    events.emit("FETCH_START", { nodeId });
-    return ({ partitions }) => events.emit("FETCH", { nodeId, numberOfBatches: partitions.length, duration: Date.now() - startedMs });
   }
 
   get #member(): { groupId: string; memberId: string } {

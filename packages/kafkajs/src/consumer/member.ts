@@ -8,12 +8,14 @@ import { Assigned } from "./assigned.ts";
 import { Committer } from "./committer.ts";
 import type { Controls } from "./controls.ts";
 import { Delivery, type DeliveryContext } from "./delivery.ts";
+import { FetchEvents } from "./fetch-events.ts";
 import { GroupEvents } from "./group-events.ts";
 import { HeartbeatPacer } from "./heartbeat-pacer.ts";
 import type { ConsumerSettings, RunSettings } from "./settings.ts";
 
 /** kafkajs takes these for mistakes in the program, which no retry fixes. */
 const PROGRAMMING_ERRORS = new Set(["TypeError", "RangeError", "ReferenceError", "SyntaxError"]);
+const MIN_IDLE_FETCH_MS = 10;
 
 export interface MemberOptions {
   readonly session: Session;
@@ -33,6 +35,8 @@ export class Member {
   readonly committer: Committer;
   readonly #options: MemberOptions;
   readonly #consumer: Consumer<ReceivedRecord>;
+  readonly #groupEvents: GroupEvents;
+  readonly #fetchEvents: FetchEvents;
   /** How often a callback has failed since the last join. */
   #retries = 0;
   #hasJoined = false;
@@ -45,6 +49,8 @@ export class Member {
     const isClassic = client.groupProtocol !== "consumer";
     const events = new GroupEvents({ session, groupId: client.group, topics, isClassic, memberId: () => this.#consumer.memberId });
     this.#options = options;
+    this.#groupEvents = events;
+    this.#fetchEvents = new FetchEvents(session.events, () => this.assigned.isBusy);
     this.connection = session.connection;
     this.#consumer = this.connection.ottla.consumer({
       ...client,
@@ -64,7 +70,7 @@ export class Member {
         earliestTopics,
         onRebalancing: () => events.onRebalancing(),
         onSynced: (result) => events.onSynced(result),
-        onFetch: (node) => events.onFetch(node),
+        onFetch: (node) => this.#fetchEvents.onFetch(node),
         onReconciled: () => {
           if (!events.onReconciled(this.assigned.all)) return;
           this.#retries = 0;
@@ -105,15 +111,23 @@ export class Member {
       if (group === settings.client.group) this.committer.onCommittedInTransaction(label, offset);
     };
     commitListeners.add(listener);
+    const waitMs = Math.max(MIN_IDLE_FETCH_MS, settings.client.maxWaitMs ?? 0);
+    const idleFetches = setInterval(() => this.#reportIfNothingToFetch(waitMs), waitMs);
     try {
       while (!stopping.aborted) {
         const failure = await this.#consumeUntilFailure();
         if (failure !== null && !stopping.aborted) await this.#waitForRetry(failure.error);
       }
     } finally {
+      clearInterval(idleFetches);
       commitListeners.delete(listener);
       await this.#consumer.close();
     }
+  }
+
+  #reportIfNothingToFetch(waitedMs: number): void {
+    if (this.#groupEvents.isJoining || this.assigned.all.some(({ state }) => !state.paused)) return;
+    for (const node of this.connection.cluster.metadata.brokers.keys()) this.#fetchEvents.onNothingToFetch(node, waitedMs);
   }
 
   async #consumeUntilFailure(): Promise<{ readonly error: unknown } | null> {
@@ -141,8 +155,10 @@ export class Member {
     let failure: { readonly error: unknown } | null = null;
     const eachBatch = async (batch: ConsumerBatch<ReceivedRecord>): Promise<void> => {
       const delivery = new Delivery(context, batch);
+      this.#fetchEvents.beforeBatch();
       try {
         await delivery.run();
+        this.#fetchEvents.afterBatch();
       } catch (error) {
         if (isRebalanceError(error)) return;
         failure ??= { error };

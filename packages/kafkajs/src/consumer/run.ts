@@ -20,6 +20,8 @@ export class Run {
   isConsuming = false;
   hasStarted = false;
   hasEnded = false;
+  /** Set while the listeners of a CRASH with `restart: true` are called. */
+  isAnnouncingRestart = false;
   readonly #options: RunOptions;
   readonly #previous: Promise<void>;
   readonly #stopping = new AbortController();
@@ -90,12 +92,16 @@ export class Run {
     if (!signal.aborted) await session.disconnect();
     const restart = !signal.aborted && mayRecover(crash) && (await this.#wantsRestart(crash)) && !signal.aborted;
     this.hasEnded = !restart;
+    this.isAnnouncingRestart = restart;
     session.events.emit("CRASH", { error: crash, groupId, restart });
+    this.isAnnouncingRestart = false;
     this.#onStarted();
     if (!restart) return;
     const retryTime = crash instanceof KafkaJSNumberOfRetriesExceeded ? crash.retryTime : session.retry.waitMs(0);
     session.logger.error(`The consumer restarts in ${retryTime} ms`, { groupId, retryTime });
-    await delay(nodeClock, retryTime, signal).catch(() => {});
+    await delay(nodeClock, retryTime, signal).catch(() =>
+      session.logger.warn("A call of stop, disconnect or run has canceled the restart", { groupId }),
+    );
   }
 
   async #wantsRestart(error: Error): Promise<boolean> {

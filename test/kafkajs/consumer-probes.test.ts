@@ -1,0 +1,80 @@
+// The events on which health checks and supervisors rely.
+import { startCluster } from "@ottla/test";
+import { expect, test } from "vitest";
+import { libraries, Scene, useBoth } from "./both.ts";
+import { append, collect, orderOf, payloadsOf, subscriber, until, untilCommitted, watchPartitions } from "./consuming.ts";
+
+const { onBoth } = useBoth();
+
+test.concurrent.for(["stop", "disconnect"] as const)("%s in a listener of CRASH does not cancel the restart", async (end) => {
+  const result = await onBoth(async (scene) => {
+    const consumer = await subscriber(scene, await scene.topic("t", { records: 1 }), { retry: { retries: 1, initialRetryTime: 100 } });
+    const crashes = payloadsOf(consumer, "CRASH");
+    consumer.on(consumer.events.CRASH, () => void consumer[end]());
+    await collect(consumer, { eachMessage: () => (crashes.length === 0 ? Promise.reject(new Error("not yet")) : Promise.resolve()) });
+    await untilCommitted(scene, { "t-0": 1 });
+    return crashes[0];
+  });
+  expect(result).toMatchObject({ restart: true });
+});
+
+test.concurrent("FETCH continues for a member without partitions, and for one that has paused all", async () => {
+  const result = await onBoth(async (scene) => {
+    const topic = await scene.topic("t");
+    const consumers = [await subscriber(scene, topic), await subscriber(scene, topic)];
+    const partitions = consumers.map((consumer) => watchPartitions(consumer, topic));
+    await Promise.all(consumers.map((consumer) => collect(consumer)));
+    await until(() => new Set(partitions.map((read) => read()?.length)), new Set([0, 1]));
+    for (const consumer of consumers) consumer.pause([{ topic }]);
+    const fetches = consumers.map((consumer) => payloadsOf(consumer, "FETCH"));
+    await until(() => fetches.every(({ length }) => length > 5));
+    return fetches.map((each) => [each[5]?.["numberOfBatches"], /^\d+$/.test(String(each[5]?.["nodeId"]))]);
+  });
+  expect(result).toEqual([
+    [0, true],
+    [0, true],
+  ]);
+});
+
+test.concurrent("FETCH comes between the batches of a broker, and not during a slow callback", async () => {
+  await using cluster = await startCluster();
+  for (const library of Object.values(libraries)) {
+    await using scene = new Scene(library, cluster.kafkaBootstrap);
+    const topic = await scene.topic("t", { records: 1 });
+    const consumer = await subscriber(scene, topic);
+    const order = orderOf(consumer, ["FETCH_START", "FETCH", "START_BATCH_PROCESS", "END_BATCH_PROCESS"]);
+    const heartbeats = payloadsOf(consumer, "HEARTBEAT");
+    await collect(consumer, {
+      async eachMessage(payload) {
+        if (payload.message.offset === "0") await append(scene, topic, ["next"]);
+        heartbeats.length = 0;
+        await until(() => payload.heartbeat().then(() => heartbeats.length >= 3));
+      },
+    });
+    const round = ["START_BATCH_PROCESS", "END_BATCH_PROCESS", "FETCH_START", "FETCH"];
+    const fromFirstBatch = (): string[] => order.slice(order.indexOf("START_BATCH_PROCESS"));
+    await until(() => fromFirstBatch().length >= 8);
+    expect(fromFirstBatch().slice(0, 8)).toEqual([...round, ...round]);
+  }
+});
+
+test.concurrent.for(["kafkajs", "ottla"] as const)("an idle consumer of %s emits CRASH in a total outage, and recovers", async (name) => {
+  await using cluster = await startCluster();
+  await using scene = new Scene(libraries[name], cluster.kafkaBootstrap);
+  const topic = await scene.topic("t", { records: 1 });
+  const kafka = scene.kafka({ retry: { retries: 2, initialRetryTime: 50 } });
+  const consumer = await scene.connect(
+    kafka.consumer({ groupId: scene.group, sessionTimeout: 6_000, heartbeatInterval: 100, maxWaitTimeInMs: 50 }),
+  );
+  await consumer.subscribe({ topic, fromBeginning: true });
+  const seen = await collect(consumer);
+  await untilCommitted(scene, { "t-0": 1 });
+  const crashes = payloadsOf(consumer, "CRASH");
+  const broker = cluster.broker(await cluster.leaderOf(topic).id);
+  await broker.kill();
+  await until(() => crashes.length > 0);
+  expect(crashes[0]).toMatchObject({ restart: true });
+  await broker.start();
+  await append(scene, topic, ["after"]);
+  await until(() => seen, ["0:0", "after"]);
+});
