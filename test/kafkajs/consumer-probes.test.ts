@@ -3,6 +3,7 @@ import { startCluster } from "@ottla/test";
 import { expect, test } from "vitest";
 import { libraries, Scene, useBoth } from "./both.ts";
 import { append, collect, orderOf, payloadsOf, subscriber, until, untilCommitted, watchPartitions } from "./consuming.ts";
+import { Switch } from "./switch.ts";
 
 const { onBoth } = useBoth();
 
@@ -77,4 +78,27 @@ test.concurrent.for(["kafkajs", "ottla"] as const)("an idle consumer of %s emits
   await broker.start();
   await append(scene, topic, ["after"]);
   await until(() => seen, ["0:0", "after"]);
+});
+
+test.concurrent.for(["at once", "after a crash"])("a consumer drops its offsets and seeks if its cluster is replaced %s", async (when) => {
+  await using first = await startCluster();
+  await using second = await startCluster();
+  await using scene = new Scene(libraries.ottla, second.kafkaBootstrap);
+  const topic = await scene.topic("t", { partitions: 2, records: 2 });
+  await using old = new Scene(libraries.ottla, first.kafkaBootstrap);
+  await old.native.admin().createTopic({ name: topic, partitions: 1 });
+  await append(old, topic, ["old"]);
+  const address = new Switch();
+  await address.leadTo(old.brokers);
+  const kafka = scene.kafka({ socketFactory: address.socketFactory, retry: { retries: when === "at once" ? 5 : 0 } });
+  const consumer = await scene.connect(kafka.consumer({ groupId: scene.group }));
+  const [crashes, commits] = [payloadsOf(consumer, "CRASH"), payloadsOf(consumer, "COMMIT_OFFSETS")];
+  await consumer.subscribe({ topic, fromBeginning: true });
+  const seen = await collect(consumer);
+  await until(() => seen.length > 0 && commits.length > 0);
+  consumer.seek({ topic, partition: 1, offset: "1" });
+  if (when === "after a crash") await address.leadTo([]).then(() => until(() => crashes.length > 0));
+  await address.leadTo(scene.brokers);
+  await untilCommitted(scene, { "t-0": 2, "t-1": 2 });
+  expect([seen.toSorted(), crashes.length > 0]).toEqual([["0:0", "0:1", "1:0", "1:1", "old"], when === "after a crash"]);
 });

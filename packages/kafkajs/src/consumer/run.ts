@@ -1,8 +1,9 @@
-import { abortable, delay, messageOf, nodeClock } from "@ottla/runtime";
+import { abortable, delay, messageOf, nodeClock, onAbort } from "@ottla/runtime";
 import type { TopicPartition } from "../api/client.ts";
 import { KafkaJSNumberOfRetriesExceeded } from "../api/errors.ts";
 import { Controls } from "./controls.ts";
 import { Member, type MemberOptions } from "./member.ts";
+import { watchForOutage } from "./outage.ts";
 
 /** A chain of causes may be a cycle. */
 const MAX_CAUSES = 100;
@@ -25,6 +26,8 @@ export class Run {
   readonly #options: RunOptions;
   readonly #previous: Promise<void>;
   readonly #stopping = new AbortController();
+  /** The cluster of the last member. */
+  #clusterId: string | undefined;
   #onStarted: () => void = () => {};
   /** Resolves when the member has left its group, with the error if it has crashed. */
   #left: Promise<Error | null> = Promise.resolve(null);
@@ -68,26 +71,64 @@ export class Run {
     try {
       this.isConsuming = true;
       await this.#previous;
-      // Health checks that have seen DISCONNECT wait for CONNECT.
-      if (this.isConsuming) await abortable(session.connect(), this.#stopping.signal);
-      if (!this.isConsuming) return null;
-      this.member = new Member({ ...this.#options, controls: this.controls, stopping: this.#stopping.signal, onJoined: this.#onStarted });
-      await this.member.consume();
+      while (this.isConsuming) {
+        await abortable(this.#connect(), this.#stopping.signal);
+        if (this.isConsuming) await this.#consume();
+      }
       return null;
     } catch (error) {
       return this.#stopping.signal.aborted ? null : (session.translate(error) as Error);
     } finally {
       this.isConsuming = false;
-      this.member = null;
       session.events.emit("STOP");
     }
   }
 
-  async #onCrash(crash: Error): Promise<void> {
+  async #connect(): Promise<void> {
+    const { session, settings, subscription } = this.#options;
+    // Health checks that have seen DISCONNECT wait for CONNECT.
+    await session.connect();
+    if (!this.isConsuming) return;
+    const { cluster, topics } = session.connection;
+    const previousId = this.#clusterId ?? cluster.id;
+    this.#clusterId = cluster.id;
+    if (cluster.id === previousId) return;
+    const what = `The consumer has moved from cluster ${previousId} to ${cluster.id}, and continues at its group's offsets there`;
+    session.logger.warn(what, { groupId: settings.client.group });
+    this.controls.seeks.clear();
+    // This creates topics as `subscribe` did. The member reports those that stay missing.
+    await Promise.allSettled(Array.from(subscription.keys(), (name) => topics.load(name)));
+  }
+
+  /** Runs one member until the consumer is stopped or its cluster is replaced.
+   * @throws the error with which the consumer crashes */
+  async #consume(): Promise<void> {
+    const { connection, retry } = this.#options.session;
+    const ending = new AbortController();
+    const signals = [this.#stopping.signal, connection.replaced];
+    const stopListening = signals.map((signal) => onAbort(signal, () => ending.abort()));
+    using _ = watchForOutage(connection.cluster, retry.totalMs, (error) => ending.abort(error));
+    try {
+      this.member = new Member({ ...this.#options, controls: this.controls, stopping: ending.signal, onJoined: this.#onStarted });
+      await this.member.consume();
+      ending.signal.throwIfAborted();
+    } catch (error) {
+      if (!signals.some(({ aborted }) => aborted)) throw error;
+    } finally {
+      this.member = null;
+      for (const stop of stopListening) stop();
+    }
+  }
+
+  async #onCrash(crash: Error & { readonly detail?: string }): Promise<void> {
     const { session, settings } = this.#options;
     const { signal } = this.#stopping;
     const groupId = settings.client.group;
-    session.logger.error(`The consumer has crashed: ${crash.name}: ${crash.message}`, { groupId, stack: crash.stack });
+    session.logger.error(`The consumer has crashed: ${crash.name}: ${crash.message}`, {
+      groupId,
+      detail: crash.detail,
+      stack: crash.stack,
+    });
     // A listener of STOP may have stopped this run, and begun another one with the same client.
     if (!signal.aborted) await session.disconnect();
     const restart = !signal.aborted && mayRecover(crash) && (await this.#wantsRestart(crash)) && !signal.aborted;
