@@ -48,7 +48,7 @@ export const errors = {
   UNSUPPORTED_SASL_MECHANISM: row(33, "fatal", "The server does not offer this SASL mechanism."),
   ILLEGAL_SASL_STATE: row(34, "fatal", "The request is not allowed in this state of the authentication."),
   UNSUPPORTED_VERSION: row(35, "fatal", "The server does not support this version of the request."),
-  TOPIC_ALREADY_EXISTS: row(36, "fatal", "There is a topic of this name already."),
+  TOPIC_ALREADY_EXISTS: row(36, "fatal", "A topic with this name already exists."),
   INVALID_PARTITIONS: row(37, "fatal", "The number of partitions is not allowed."),
   INVALID_REPLICATION_FACTOR: row(38, "fatal", "The number of replicas is not allowed, or there are not as many brokers."),
   INVALID_REPLICA_ASSIGNMENT: row(39, "fatal", "The replica assignment is invalid."),

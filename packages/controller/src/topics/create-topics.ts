@@ -61,8 +61,8 @@ function planOrRefuse(context: Context, topic: pb.NewTopic, budget: { partitions
 function planOf(context: Context, topic: pb.NewTopic): Plan {
   const { state } = context.entry;
   checkTopicName(topic.name);
-  if (state.topics.byName(topic.name))
-    throw new ProtocolError("TOPIC_ALREADY_EXISTS", `Cannot create topic "${topic.name}": it exists already`);
+  // Scripts look for Kafka's sentence.
+  if (state.topics.byName(topic.name)) throw new ProtocolError("TOPIC_ALREADY_EXISTS", `Topic '${topic.name}' already exists.`);
   const own = new Map<string, string>();
   for (const { name, value } of topic.configs) {
     if (value === undefined) continue;
