@@ -31,7 +31,23 @@ const aggregateErrorHere = inBoth(AggregateError, main.AggregateError);
 const rangeErrorHere = inBoth(RangeError, main.RangeError);
 const typeErrorHere = inBoth(TypeError, main.TypeError);
 const promiseHere = inBoth(Promise, main.Promise);
+const uint8ArrayHere = inBoth(Uint8Array, main.Uint8Array);
+
+// The environment jsdom and older versions of Jest lack these globals, or have a browser's, which Node.js's own functions reject.
+const { AbortController, AbortSignal, structuredClone } = main;
+/** Looked up at each call, because a test may install fake timers at any time. */
+const timers = (): typeof globalThis => (typeof globalThis.setImmediate === "function" ? globalThis : main);
+const setImmediateHere = (...call: Parameters<typeof setImmediate>): NodeJS.Immediate => timers().setImmediate(...call);
+const clearImmediateHere = (immediate: NodeJS.Immediate): void => timers().clearImmediate(immediate);
+
+export { TextDecoder, TextEncoder } from "node:util";
 export {
+  AbortController,
+  AbortSignal,
+  structuredClone,
+  setImmediateHere as setImmediate,
+  clearImmediateHere as clearImmediate,
+  uint8ArrayHere as Uint8Array,
   errorHere as Error,
   aggregateErrorHere as AggregateError,
   rangeErrorHere as RangeError,

@@ -30,12 +30,15 @@ const durationParserInTestKit: Plugin = {
 /** The entry point `/internal` has types of its own but the same module, so that no class exists twice. */
 const withInternalExports: Plugin = {
   name: "with-internal-exports",
-  setup: (bundle) =>
+  setup(bundle) {
+    // Jest before 28 does not read `exports`, and so finds only a package's main module.
+    bundle.onResolve({ filter: /^@ottla\/\w+\/internal$/ }, ({ path }) => ({ path: dirname(path), external: true }));
     bundle.onLoad({ filter: /packages[\\/]\w+[\\/]src[\\/]index\.ts$/ }, async ({ path }) =>
       existsSync(join(dirname(path), "internal.ts"))
         ? { contents: `${await readFile(path, "utf8")}\nexport * from "./internal.ts";`, loader: "ts" }
         : null,
-    ),
+    );
+  },
 };
 
 /**

@@ -8,6 +8,7 @@ export * from "./api/errors.ts";
 export type * from "./api/events.ts";
 export type * from "./api/producer.ts";
 export * from "./api/unused-errors.ts";
+export type * from "./api/unused-types.ts";
 export { AssignerProtocol, PartitionAssigners } from "./consumer/assigners.ts";
 export { Kafka } from "./kafka.ts";
 export { CompressionCodecs } from "./producer/compression.ts";

@@ -34,6 +34,8 @@ const PACKAGING_TOOLS = {
   "@types/node": "20.19.43",
   esbuild: "0.28.2",
   jest: "29.7.0",
+  "jest-27": "npm:jest@27.5.1",
+  "jest-environment-jsdom": "29.7.0",
   kafkajs: "2.2.4",
   "node-types-for-4": "npm:@types/node@18.11.18",
   "typescript-4": "npm:typescript@4.9.5",

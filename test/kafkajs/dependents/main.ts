@@ -23,7 +23,7 @@ const PARTS = ["dependents", "packaging", "original", "differential"];
 const DEPENDENTS = ["nest/shop.spec.mjs", "billing/billing.spec.cjs", "libraries.spec.cjs", "tracers/tracers.spec.cjs"];
 const PACKAGING = ["loading/loading.spec.cjs", "types/types.spec.cjs"];
 /** These tests do not use the given cluster. */
-const OWN_BROKERS = "**/{admin-cluster,admin-types,consumer-faults,logging-and-errors,security,socket-factory}.test.ts";
+const OWN_BROKERS = "**/{admin-cluster,admin-types,consumer-faults,logging-and-errors,outages,security,socket-factory}.test.ts";
 const TEST_TIMEOUT_MS = 300_000;
 
 const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;

@@ -6,6 +6,7 @@ import {
   KafkaJSNonRetriableError,
   KafkaJSProtocolError,
 } from "./errors.ts";
+import type { KafkaJSStaleTopicMetadataAssignmentMetadata } from "./unused-types.ts";
 
 type Source = Error | string;
 
@@ -35,7 +36,10 @@ export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
   declare readonly topic: string;
   declare readonly unknownPartitions: number;
 
-  constructor(source: Source, { topic, unknownPartitions }: Partial<KafkaJSStaleTopicMetadataAssignment> = {}) {
+  constructor(
+    source: Source,
+    { topic, unknownPartitions }: Partial<KafkaJSStaleTopicMetadataAssignment> | KafkaJSStaleTopicMetadataAssignmentMetadata = {},
+  ) {
     super(source);
     Object.assign(this, { topic, unknownPartitions });
   }

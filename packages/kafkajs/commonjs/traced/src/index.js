@@ -7,7 +7,14 @@ const traceProducer = require("./producer/index.js");
  * @param {object} kafka */
 const clusterOf = (kafka) => ({ brokerPool: { metadata: Reflect.get(kafka, Symbol.for("@ottla/kafkajs.shared")).call(kafka) } });
 
-module.exports = class Kafka extends Untraced {
+module.exports = class Client extends Untraced {
+  /** New Relic rewrites the constructor of the class of this name in this file.
+   * @param {import("../../../index.cjs").KafkaConfig} config */
+  // oxlint-disable-next-line no-useless-constructor
+  constructor(config) {
+    super(config);
+  }
+
   /** @override @param {import("../../../index.cjs").ProducerConfig} [config] */
   producer(config) {
     return traceProducer({ producer: super.producer(config), cluster: clusterOf(this) });

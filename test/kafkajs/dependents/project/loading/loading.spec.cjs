@@ -51,7 +51,20 @@ test("a minified bundle of esbuild runs without node_modules", async () => {
   assert.equal(node(outfile, ...(await createTopics(["bundled"]))), "0 KafkaJSError true\n");
 });
 
-test("Jest runs it, mocks it and spies on it", () => {
-  const config = { rootDir: __dirname, testRegex: "jest\\.cjs$", transform: {}, cacheDirectory: join(HOME, "jest"), testTimeout: 120_000 };
-  node(join(TOOLS, "jest/bin/jest.js"), "--runInBand", "--no-watchman", "--config", JSON.stringify(config));
-});
+for (const [jest, environment] of [
+  ["jest", "node"],
+  ["jest", "jsdom"],
+  ["jest-27", "node"],
+  ["jest-27", "jsdom"],
+])
+  test(`${jest} runs it, mocks it and spies on it in the environment ${environment}`, () => {
+    const config = {
+      rootDir: __dirname,
+      testRegex: "jest\\.cjs$",
+      moduleFileExtensions: ["js", "cjs", "json"],
+      transform: {},
+      cacheDirectory: join(HOME, "jest"),
+      testTimeout: 120_000,
+    };
+    node(join(TOOLS, jest, "bin/jest.js"), `--env=${environment}`, "--runInBand", "--no-watchman", "--config", JSON.stringify(config));
+  });

@@ -71,3 +71,12 @@ for (const loader of ["require", "import"]) {
     );
   });
 }
+
+test("New Relic records each send and message once", async (t) => {
+  const metrics = JSON.parse((await runTraffic(t, "./newrelic.mjs", "require")).trim().split("\n").at(-1));
+  const calls = metrics.flatMap(
+    (line) =>
+      /^(?:MessageBroker|OtherTransaction\/Message)\/Kafka\/Topic\/(\w+)\/Named\/.*\.(\w+: \d+)$/.exec(line)?.slice(1).join(" ") ?? [],
+  );
+  assert.deepEqual(calls.sort(), ["Consume single: 1", "Produce batch: 1", "Produce single: 1"], metrics.join("\n"));
+});

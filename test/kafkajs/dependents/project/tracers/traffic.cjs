@@ -16,8 +16,11 @@ async function main() {
   const kafka = new Kafka({ brokers: process.env.BROKERS.split(","), logLevel: logLevel.NOTHING });
   const producers = [kafka.producer(), kafka.producer({ transactionalId: transactional, idempotent: true })];
   for (const producer of producers) await producer.connect();
-  await producers[0].send({ topic: single, messages: [{ value: "tea" }] });
-  await producers[0].sendBatch({ topicMessages: [{ topic: batch, messages: [{ value: "tea" }] }] });
+  const { aroundSends = (send) => send() } = globalThis;
+  await aroundSends(async () => {
+    await producers[0].send({ topic: single, messages: [{ value: "tea" }] });
+    await producers[0].sendBatch({ topicMessages: [{ topic: batch, messages: [{ value: "tea" }] }] });
+  });
   const transaction = await producers[1].transaction();
   await transaction.send({ topic: transactional, messages: [{ value: "tea" }] });
   await transaction.commit();

@@ -8,8 +8,8 @@ const ts5 = require(join(TOOLS, "typescript-5"));
 const original = join(TOOLS, "kafkajs/types/index.d.ts");
 
 const KNOWN_DIFFERENCES = [
-  // kafkajs's inner workings, and helpers of its declarations.
-  /^(ApiVersions|Broker|BrokerMetadata|ConsumerGroup|CoordinatorMetadata|KafkaJS\w+Metadata|Without|XOR) is missing$/,
+  // Helpers of kafkajs's declarations.
+  /^(Without|XOR) is missing$/,
   // Our `Cluster` has only the methods for assigners.
   /^(Cluster lacks properties|(PartitionAssigner|ConsumerConfig) does not accept kafkajs's)$/,
   // Ours also declare fields that kafkajs only sets.
