@@ -104,7 +104,7 @@ export function useBoth(): Record<"onBoth" | "onOttla" | "onKafkajs", (program: 
   };
 }
 
-/** Errors are compared without their messages, which differ. */
+/** Errors are compared without their messages, many of which differ. */
 function toPlain(this: Record<string, unknown>, key: string, value: unknown): unknown {
   const raw = this[key];
   if (Buffer.isBuffer(raw)) return `<${raw.toString("latin1")}>`;

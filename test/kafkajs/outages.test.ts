@@ -10,7 +10,7 @@ let second: Cluster;
 beforeAll(async () => void ([first, second] = await Promise.all([startCluster(), startCluster()])));
 afterAll(() => Promise.all([first.close(), second.close()]));
 
-/** A program on the first cluster. The scene, and so each check, is on the second. No call ends by its timeout. */
+/** A program on the first cluster, whichever the scene is on. None of its calls ends by its timeout. */
 async function start(scene: Scene, config: Partial<KafkaConfig> = {}) {
   const address = new Switch();
   await address.leadTo(first.kafkaBootstrap);
@@ -38,7 +38,7 @@ describe.concurrent.each(Object.entries(libraries))("%s", (_, library) => {
     await address.leadTo([]);
     const calls = [sendValue(producer, topic), sendValue(producer, `${topic}2`), admin.describeCluster(), admin.fetchTopicOffsets(topic)];
     const errors = await Promise.all(calls.map(failureOf));
-    for (const error of errors) expect(error).toBeInstanceOf(library.KafkaJSError);
+    for (const error of errors) expect(error.message).toMatch(/^Connection error: connect ECONNREFUSED 127.0.0.1:\d+/);
     await address.leadTo(scene.brokers);
     await admin.describeCluster();
     expect(await sendValue(producer, topic)).toMatchObject([{ baseOffset: "1" }]);
@@ -79,3 +79,31 @@ test.concurrent.each(["commit", "abort"] as const)(
     expect(await firstValues(scene, topic, 1)).toEqual(["whole"]);
   },
 );
+
+test.concurrent("an idempotent producer does not resend what the old cluster may have stored", async () => {
+  await using scene = new Scene(libraries.ottla, first.kafkaBootstrap);
+  const { address, kafka, topic } = await start(scene);
+  const producer = await scene.connect(kafka.producer({ idempotent: true }));
+  await sendValue(producer, topic);
+  address.dropResponses();
+  const failure = failureOf(sendValue(producer, topic));
+  await firstValues(scene, topic, 2);
+  await address.leadTo(second.kafkaBootstrap);
+  expect((await failure).message).toContain("has replaced");
+  expect(await sendValue(producer, topic)).toMatchObject([{ baseOffset: "0" }]);
+});
+
+test.concurrent("a transaction begins on a standby whose brokers have other addresses, once the old ones are gone", async () => {
+  await using scene = new Scene(libraries.ottla, second.kafkaBootstrap);
+  await using old = await startCluster();
+  let brokers = old.kafkaBootstrap;
+  const topic = await scene.topic("t");
+  const producer = await scene.connect(scene.kafka({ brokers: () => brokers }).producer({ transactionalId: topic }));
+  brokers = scene.brokers;
+  await sendValue(producer, topic, "old");
+  await old.close();
+  const transaction = await producer.transaction();
+  await sendValue(transaction, topic, "new");
+  await transaction.commit();
+  expect(await firstValues(scene, topic, 1)).toEqual(["new"]);
+});

@@ -125,7 +125,10 @@ test.concurrent("a call with an invalid part stores nothing", async () => {
 test.concurrent("what kafkajs drops or hangs on is rejected by name, and other calls go on", () =>
   onOttla(async (scene) => {
     const [topic, producer] = await Promise.all([scene.topic("t"), scene.producer()]);
-    const rejected = (options: object, text: string) => expect(sendValue(producer, topic, "v", options)).rejects.toThrow(text);
+    const rejected = async (options: object, text: string) => {
+      const error: Error & { detail?: string } = await failureOf(sendValue(producer, topic, "v", options));
+      expect(error.detail ?? error.message).toContain(text);
+    };
     await Promise.all([
       rejected({ topic: "x".repeat(100_000) }, "the limit is 249"),
       rejected({ topic: "a b" }, "a b"),

@@ -13,6 +13,10 @@ export class Switch {
     return socket;
   };
 
+  dropResponses(): void {
+    for (const socket of this.#sockets) socket.removeAllListeners("data");
+  }
+
   /** Breaks the open connections. Without a broker, new ones are refused. */
   async leadTo([broker]: readonly string[]): Promise<void> {
     this.#port = broker === undefined ? await freePort() : Number(new URL(`tcp://${broker}`).port);

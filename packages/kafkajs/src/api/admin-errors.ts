@@ -53,7 +53,7 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
   readonly partitions: KafkaJSDeleteTopicRecordsErrorPartition[];
 
   constructor({ topic, partitions }: KafkaJSDeleteTopicRecordsErrorTopic) {
-    const reasons = partitions.map(({ partition, error }) => `partition ${partition}: ${error.message}`).join("; ");
+    const reasons = partitions.map(({ partition, error }) => `partition ${partition}: ${error.detail ?? error.message}`).join("; ");
     super(`Cannot delete records of topic "${topic}": ${reasons}`, { retriable: partitions.every(({ error }) => error.retriable) });
     this.partitions = partitions;
   }

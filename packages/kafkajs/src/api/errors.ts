@@ -2,7 +2,9 @@
 import type { PartitionMetadata } from "./client.ts";
 
 /** A message, or the error to take it from. */
-type Source = string | { message: string; helpUrl?: string | undefined; retriable?: boolean; type?: string; code?: unknown };
+type Source =
+  | string
+  | { message: string; detail?: string | undefined; helpUrl?: string | undefined; retriable?: boolean; type?: string; code?: unknown };
 
 function fieldsOf(source: Source): Exclude<Source, string> {
   return typeof source === "object" && source !== null ? source : { message: source };
@@ -13,12 +15,15 @@ export class KafkaJSError extends Error {
   /** A consumer whose callback throws an error that is not retriable crashes, and does not restart. */
   readonly retriable: boolean;
   declare readonly helpUrl?: string;
+  /** What has failed and why, if `message` is only the standard message of an error code. kafkajs lacks this property. */
+  declare readonly detail?: string;
   declare readonly cause?: Error;
 
   constructor(source: Source = "", { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
     super(fieldsOf(source).message, { cause });
     this.retriable = retriable;
-    Object.assign(this, { helpUrl: fieldsOf(source).helpUrl });
+    const { helpUrl, detail } = fieldsOf(source);
+    Object.assign(this, { helpUrl }, detail && { detail });
   }
 }
 

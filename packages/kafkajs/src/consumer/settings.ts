@@ -34,7 +34,7 @@ export function consumerSettings(session: Session, config: ConsumerConfig): Cons
   ignored.check(config, [...SESSION_OPTIONS, ...GROUP_OPTIONS, ...FETCH_OPTIONS]);
   const group = nameOf("groupId", config.groupId);
   const limited = (name: keyof ConsumerConfig, byDefault: number, min: number, max: number): number =>
-    ignored.limited(name, config[name] ?? byDefault, { min, max });
+    ignored.limited(name, config[name], { byDefault, min, max });
   const sessionTimeoutMs = limited("sessionTimeout", 30_000, 1_000, 3_600_000);
   const heartbeatIntervalMs = limited("heartbeatInterval", 3_000, 10, Infinity);
   if (heartbeatIntervalMs >= sessionTimeoutMs)

@@ -1,7 +1,7 @@
 import type { Producer, SendOptions } from "@ottla/client";
 import { groupBy } from "@ottla/runtime";
 import type { ProducerBatch, ProducerConfig, RecordMetadata, Sender, TopicMessages } from "../api/producer.ts";
-import { invalid, listOf, nameOf, numberOption } from "../session/options.ts";
+import { invalid, listOf, nameOf, numberOption, orDefault } from "../session/options.ts";
 import type { Connection, Session } from "../session/session.ts";
 import { CODEC_NAMES } from "./compression.ts";
 import { checkMessages } from "./messages.ts";
@@ -54,7 +54,7 @@ export class ConnectedProducer {
 
   /** @throws also before it returns */
   send(batch: ProducerBatch, parts: TopicMessages[], transaction: Route | null): Promise<RecordMetadata[]> {
-    const given: unknown = batch.acks ?? -1;
+    const given = orDefault(batch.acks, -1);
     const acks = Number(given);
     if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid("acks", given, "-1, 0 or 1");
     if (acks !== -1 && (this.#isIdempotent || transaction !== null))
@@ -92,11 +92,10 @@ export class ConnectedProducer {
   }
 
   #addRoute(acks: -1 | 0 | 1): Route {
-    if (this.#forbidsDuplicates && acks === 1)
-      throw invalid("acks", acks, "-1 or 0 with retry.retries: 0, because a retry could duplicate messages");
+    const idempotent = acks !== 0 && this.#forbidsDuplicates;
     const producer = this.connection.ottla.producer({
-      acks: acks === -1 ? "all" : acks,
-      idempotent: acks === -1 && this.#forbidsDuplicates,
+      acks: acks === -1 || idempotent ? "all" : acks,
+      idempotent,
       deliveryTimeoutMs: this.#session.timeoutMs,
     });
     const route = { producer, target: producer, hasResults: acks !== 0 };
@@ -112,7 +111,7 @@ export class ConnectedProducer {
 }
 
 function sendOptionsOf({ compression: type, timeout }: ProducerBatch): SendOptions {
-  const compression = CODEC_NAMES[type ?? 0];
+  const compression = CODEC_NAMES[type || 0];
   if (compression === undefined) throw invalid("compression", type, "one of CompressionTypes");
   return { overrides: { compression, ackTimeoutMs: Math.ceil(numberOption("timeout", timeout || null, 30_000)) } };
 }

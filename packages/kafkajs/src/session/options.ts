@@ -25,11 +25,16 @@ export class IgnoredOptions {
   check(options: object, used: readonly string[]): void {
     for (const [name, value] of Object.entries(options))
       if (value != null && !used.includes(name)) this.add(name, WITHOUT_EFFECT.get(name) ?? "kafkajs does not know it either");
+      else if (Number.isNaN(value)) this.add(`${name}: NaN`, "the default applies; check the variable that it comes from");
   }
 
   /** The nearest number that the client accepts. */
-  limited(name: string, value: unknown, { min, max }: { readonly min: number; readonly max: number }): number {
-    const given = Math.ceil(numberOption(name, value, 0));
+  limited(
+    name: string,
+    value: unknown,
+    { byDefault, min, max }: { readonly byDefault: number; readonly min: number; readonly max: number },
+  ): number {
+    const given = Math.ceil(numberOption(name, value, byDefault));
     const used = Math.min(Math.max(min, given), max);
     if (used !== given) this.add(`${name}: ${given}`, `its limit is ${used}`);
     return used;
@@ -47,9 +52,14 @@ export function invalid(name: string, value: unknown, expected: string): KafkaJS
   return new KafkaJSNonRetriableError(`Invalid ${name} ${shown}: it must be ${expected}`);
 }
 
+/** NaN is what parsing an unset environment variable gives. */
+export function orDefault(value: unknown, byDefault: number): unknown {
+  return value == null || Number.isNaN(value) ? byDefault : value;
+}
+
 /** Numbers often come from environment variables, and kafkajs works with most of them as text. */
 export function numberOption(name: string, value: unknown, byDefault: number): number {
-  const number = Number(value ?? byDefault);
+  const number = Number(orDefault(value, byDefault));
   if (number >= 0) return number;
   throw invalid(name, value, "a number, at least 0");
 }

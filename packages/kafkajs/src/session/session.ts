@@ -69,7 +69,11 @@ export class Session<R extends Role = Role> {
     this.logger = shared.logger.namespace(NAMESPACES[role]);
     this.events = new Events(role, this.logger);
     this.retry = new RetryPolicy(retry);
-    this.#requestTimeoutMs = shared.ignored.limited("requestTimeout", shared.config.requestTimeout || 30_000, { min: 100, max: HOUR_MS });
+    this.#requestTimeoutMs = shared.ignored.limited("requestTimeout", shared.config.requestTimeout || null, {
+      byDefault: 30_000,
+      min: 100,
+      max: HOUR_MS,
+    });
     this.timeoutMs = Math.min(this.#requestTimeoutMs + this.retry.totalMs, MAX_TIMEOUT_MS);
   }
 
@@ -179,7 +183,11 @@ export class Session<R extends Role = Role> {
       socketFactory: socketFactoryOf(config),
       logger: asClientLogger(this.logger),
       requestTimeoutMs: this.#requestTimeoutMs,
-      metadataMaxAgeMs: this.shared.ignored.limited("metadataMaxAge", metadataMaxAge ?? 300_000, { min: 100, max: MAX_TIMEOUT_MS }),
+      metadataMaxAgeMs: this.shared.ignored.limited("metadataMaxAge", metadataMaxAge, {
+        byDefault: 300_000,
+        min: 100,
+        max: MAX_TIMEOUT_MS,
+      }),
     });
     const { cluster } = ottla.context;
     const replaced = new AbortController();

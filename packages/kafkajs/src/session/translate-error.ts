@@ -11,6 +11,7 @@ import {
 } from "../api/errors.ts";
 import type { Role } from "./events.ts";
 import type { RetryPolicy } from "./retry-policy.ts";
+import { STANDARD_MESSAGES } from "./standard-messages.ts";
 
 /** kafkajs has the names that Kafka used before. */
 const OLD_NAMES: Partial<Record<ErrorName, string>> = {
@@ -48,10 +49,10 @@ function inKafkajsTerms(message: string): string {
   return TERMS.reduce((text, [term, replacement]) => text.replace(term, replacement), message);
 }
 
-export function protocolError(error: ErrorName, message: string = errors[error].meaning): KafkaJSProtocolError {
+export function protocolError(error: ErrorName, detail: string = errors[error].meaning): KafkaJSProtocolError {
   const name = OLD_CODES[error] ?? error;
   const { code, retriable } = errors[name];
-  return new KafkaJSProtocolError({ message, type: OLD_NAMES[name] ?? name, code, retriable });
+  return new KafkaJSProtocolError({ message: STANDARD_MESSAGES[code] ?? detail, detail, type: OLD_NAMES[name] ?? name, code, retriable });
 }
 
 /** Whether an error says that the partitions are being reassigned, which the consumer handles by itself. */
@@ -77,10 +78,14 @@ function lastAttemptOf(error: unknown): KafkaJSError | null {
     return error instanceof Error && error.name === "TimeoutError" ? new KafkaJSRequestTimeoutError(error.message) : null;
   const message = inKafkajsTerms(error.message);
   if (error.error === "SASL_AUTHENTICATION_FAILED") return new KafkaJSSASLAuthenticationError(message);
-  const { broker = "", reason: code, sent } = connectionErrorIn(error) ?? {};
-  if (CONNECTION_ERRORS.has(error.error)) return new KafkaJSConnectionError(message, { broker, code });
+  const { broker: label = "", reason: code, sent } = connectionErrorIn(error) ?? {};
+  const broker = label.replace(/^broker \d+ \((.*)\)$/, "$1");
+  // Programs look for the words of Node.js. For other codes, the client's message has them.
+  const symptom = code === "ECONNREFUSED" ? `connect ECONNREFUSED ${broker}. ` : "";
+  const unreachable = (): KafkaJSError => new KafkaJSConnectionError(`Connection error: ${symptom}${message}`, { broker, code });
+  if (CONNECTION_ERRORS.has(error.error)) return unreachable();
   if (error.error !== "REQUEST_TIMED_OUT" || sent === undefined) return protocolError(error.error, message);
-  return sent ? new KafkaJSRequestTimeoutError(message, { broker }) : new KafkaJSConnectionError(message, { broker, code });
+  return sent ? new KafkaJSRequestTimeoutError(message, { broker }) : unreachable();
 }
 
 function connectionErrorIn(error: unknown): ConnectionError | null {
