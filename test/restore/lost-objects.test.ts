@@ -109,7 +109,20 @@ test("a repair whose first check finds nothing new still waits for the check aft
   expect((await at.after(at.admin().repairBackup())).problems).toMatchObject([{ topic: "archive", offsets: { from, until } }]);
 });
 
-test("a consumer gets the tiered records although their manifest is replaced and collected while it is read", async () => {
+async function consumeArchive(at: Operated) {
+  await using consumer = at.client().consumer({ assign: [{ topic: "archive", offset: "beginning" }], until: "end" });
+  const offsets: number[] = [];
+  await consumer.run({ eachRecord: ({ offset }) => void offsets.push(offset) });
+  return offsets;
+}
+
+const lookUpArchive = async (at: Operated) =>
+  (await at.admin().listOffsets([{ topic: "archive", partition: 0, at: 1 }])).map(({ offset }) => offset);
+
+test.each([
+  ["a consumer", consumeArchive, [...Array(60).keys()]],
+  ["a lookup by time", lookUpArchive, [0]],
+])("%s finds the tiered records although their manifest is replaced and collected while it is read", async (_, read, offsets) => {
   await using at = await Operated.with({ archive: TIERED }, { "remote.backup.retention.ms": 1000 });
   const { manifest } = await at.objectsOf("archive");
   at.stores.fault = ({ kind, key }) => {
@@ -117,15 +130,15 @@ test("a consumer gets the tiered records although their manifest is replaced and
     at.stores.fault = null;
     return { slowMs: 12_000 };
   };
-  const consumer = at.client().consumer({ assign: [{ topic: "archive", offset: "beginning" }], until: "end" });
-  const offsets: number[] = [];
-  const outcome = consumer.run({ eachRecord: ({ offset }) => void offsets.push(offset) }).then(() => "done", messageOf);
+  const outcome = read(at).catch(messageOf);
   await at.pass(100);
   await at.send("archive", 2);
   await at.pass(5800);
   expect(at.bucket().keys()).not.toContain(manifest);
-  expect([await at.run(outcome), offsets]).toEqual(["done", [...Array(60).keys()]]);
-  await at.run(consumer.close());
+  expect(await at.run(outcome)).toEqual(offsets);
+  // The client repeats a lookup while the first one still waits.
+  await at.pass(12_000);
+  expect(at.warnings.join()).not.toContain("is missing");
 });
 
 test("the status is not up to date until a restore point has the repair", async () => {

@@ -26,3 +26,16 @@ test("a file that has just been opened is not closed to make room for another, w
     expect(await first, `after ${turns} turns`).toBe(files.acquireIfOpen("/d/first"));
   }
 });
+
+test("a file whose sync has failed is never reported as synced, also after it is opened again", async () => {
+  const { disk, clock } = memoryHost();
+  await clock.run(disk.makeDirectory("/d"));
+  const files = new OpenFiles(disk, 16, () => {});
+  const first = await clock.run(files.acquire("/d/a", "create"));
+  disk.fault = (operation, path) => (operation === "sync" ? new DiskError(operation, path, "EIO") : undefined);
+  await expect(clock.run(files.sync(first))).rejects.toThrow("EIO");
+  disk.fault = () => undefined;
+  files.release(first);
+  files.closeWithoutSync("/d/a");
+  await expect(clock.run(files.acquire("/d/a", "write").then((again) => files.sync(again)))).rejects.toThrow("EIO");
+});
