@@ -1,5 +1,5 @@
 // @ottla/sql beside pg-boss and plain inserts, on one Postgres and one node with default settings. It needs Node.js 22 and Debian's Postgres.
-// --rounds N  --jobs N (10000)  --only PATTERN: of jobs, latency and inserts
+// --rounds N  --jobs N (10000)  --only PATTERN: of jobs, latency, inserts and backlog
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { json, Ottla, topic } from "@ottla/client";
@@ -63,6 +63,7 @@ if (isChosen("inserts"))
   );
 stop.abort();
 await relay;
+for (const factor of isChosen("backlog") ? [10, 10, 100] : []) console.log(await drained(factor * Number(own.jobs)));
 
 /** After a round that warms up. */
 async function repeat<T>(measure: () => Promise<T>): Promise<T[]> {
@@ -183,4 +184,22 @@ async function inserted(count: number): Promise<number> {
         ),
       );
   });
+}
+
+/** A relay starts behind this many rows. Whether it is done is asked of the topic, because counting the rows would slow it down. */
+async function drained(count: number): Promise<string> {
+  const name = await newTopic();
+  await execute(connected, "truncate ottla_outbox");
+  const records = Array.from({ length: BATCH }, (_, at) => ({ key: String(at), value: JOB.text }));
+  await enqueue(count / BATCH, (tx) => outbox.sendAll(tx, name, records));
+  const done = new AbortController();
+  const relaying = outbox.run({ signal: done.signal });
+  let peakBytes = 0;
+  await using consumer = ottla.consumer({ assign: [{ topic: name, offset: 0 }], count });
+  const rate = await rateOf(count, () =>
+    consumer.run({ eachBatch: () => void (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())) }),
+  );
+  done.abort();
+  await relaying;
+  return `a backlog of ${count} rows: ${(count / rate).toFixed(1)} s, at most ${Math.round(peakBytes / 1e6)} MB resident`;
 }
