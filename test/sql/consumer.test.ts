@@ -44,8 +44,72 @@ test("a group continues where it was without a database, also after a restore to
   const restore = await w.backUpDatabase();
   await consume();
   await restore();
+  await expect(consume()).rejects.toThrow("--topic orders:0 --to-offset 1 --execute");
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
   await consume();
   expect(await w.seen()).toEqual(["b", "c"]);
+});
+
+test("a dropped table of offsets stops the consumer, and the message leads out", async () => {
+  await w.produce("a");
+  await consume();
+  await w.pglite.exec("drop table ottla_offsets");
+  await w.database.createTables();
+  await w.produce("b");
+  for (let start = 0; start < 2; start++) await expect(consume()).rejects.toThrow("--topic orders --to-current");
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  await consume();
+  expect(await w.seen()).toEqual(["a", "b"]);
+});
+
+test("a partition that moves between run and runExactlyOnce has each record applied once", async () => {
+  let previous: { close(): Promise<void> } | undefined;
+  for (const step of numbered(5)) {
+    const consumer = w.client().consumer(GROUP);
+    if (Number(step) % 2 === 0)
+      void consumer.run({ eachRecord: (record) => w.pglite.transaction(async (tx) => void (await insert(record, tx))) });
+    else void consumer.runExactlyOnce({ database: w.database, eachRecord: insert });
+    await w.produce(`${step} beside`);
+    await w.run(previous?.close() ?? Promise.resolve());
+    await w.produce(`${step} alone`);
+    await w.clock.advance(12_000);
+    previous = consumer;
+  }
+  expect(await w.seen()).toEqual(numbered(5).flatMap((step) => [`${step} beside`, `${step} alone`]));
+});
+
+test("a commit to the group from a callback that then fails skips no record", async () => {
+  await w.produce("a");
+  const consumer = w.ottla.consumer({ ...GROUP, autoCommit: false });
+  const eachRecord = () => consumer.commit([{ ...ORDERS, offset: 1 }]).then(() => Promise.reject(new Error("on purpose")));
+  await expect(w.run(consumer.runExactlyOnce({ database: w.database, eachRecord }))).rejects.toThrow("on purpose");
+  await w.run(consumer.close());
+  await consume();
+  expect(await w.seen()).toEqual(["a"]);
+});
+
+test.each([
+  ["rolls back", "rollback"],
+  ["commits and fails", "commit; insert into seen (value) values ('a'); commit; select 1 / 0"],
+])("a callback that %s stops the consumer until an operator has looked", async (_, sql) => {
+  await w.produce("a", "b");
+  const eachRecord = (record: ReceivedRecord, tx: Transaction) => tx.exec(sql).then(() => insert(record, tx));
+  await expect(consume({ eachRecord, deadLetterTopic: "failed" })).rejects.toThrow("may be applied in part");
+  const error = await consume().catch(String);
+  await w.pglite.exec(`delete from seen; ${String(error).replace(/.*run: /, "")}`);
+  await consume();
+  expect(await w.seen()).toEqual(["a", "b"]);
+});
+
+test("a consumer waits for a database that is down at its start, but not for one that refuses it", async () => {
+  await w.produce("a");
+  const codes = ["28P01", "ECONNREFUSED", undefined];
+  const database = w.hooked((commit) =>
+    codes.length > 0 ? Promise.reject(Object.assign(new Error("no"), { code: codes.shift() })) : commit(),
+  );
+  await expect(consume({ database })).rejects.toMatchObject({ code: "28P01" });
+  await consume({ database });
+  expect(await w.seen()).toEqual(["a"]);
 });
 
 test("a restored database rewinds an idle consumer, and so does an operator", async () => {

@@ -1,3 +1,4 @@
+import { PGlite } from "@electric-sql/pglite";
 import * as opentelemetry from "@opentelemetry/api";
 import { json, Ottla, topic } from "@ottla/client";
 import { createOutbox, fromPGlite, tablesSql } from "@ottla/sql";
@@ -5,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { z } from "zod";
 import { Sdk } from "../cluster/opentelemetry.test.kit.ts";
 import { grpcTest } from "../cluster/protocol.test.kit.ts";
-import { numbered, usePGlite, world } from "./sql.test.kit.ts";
+import { insert, numbered, usePGlite, world } from "./sql.test.kit.ts";
 
 usePGlite();
 let w: Awaited<ReturnType<typeof world>>;
@@ -273,9 +274,49 @@ test("in the driver's transaction, sends of several steps keep their order, and 
     await expect(outbox.send(tx, validatedLater, { value: "invalid" })).rejects.toThrow("invalid value");
     await Promise.all([outbox.send(tx, validatedLater, { value: "a" }), outbox.send(tx, "orders", { value: "b" })]);
   });
-  await w.pglite.transaction(async (tx) => void outbox.send(tx, validatedLater, { value: "c" }).catch(() => {}));
+  await w.pglite.transaction(async (tx) => void outbox.send(tx, validatedLater, { value: "c" }));
+  // Past the adapter, which would hold the commit back.
+  await PGlite.prototype.transaction.call(w.pglite, async (tx) => void outbox.send(tx, validatedLater, { value: "d" }).catch(() => {}));
   await outbox.retryParked();
   await relayFor();
-  expect(await w.values()).toEqual(["a", "b"]);
+  expect(await w.values()).toEqual(["a", "b", "c"]);
   expect(await w.column("select error from ottla_outbox")).toEqual([expect.stringContaining("was not awaited")]);
+});
+
+test("a relay waits for a database and a cluster that are down at its start", async () => {
+  await send("a");
+  let failures = 3;
+  const machine = w.machine("service");
+  machine.network.setFault({ stalled: true });
+  w.clock.after(100_000, () => machine.network.setFault({}));
+  const database = w.hooked((commit) => (failures-- > 0 ? Promise.reject(new Error("connect ECONNREFUSED")) : commit()));
+  await relayFor(130_000, createOutbox(w.client(machine), database));
+  expect(await w.values()).toEqual(["a"]);
+});
+
+test("a relay whose DELETE has no effect stops, and sends nothing twice", async () => {
+  await w.pglite.exec("create rule kept as on delete to ottla_outbox do instead nothing");
+  await send("a");
+  await expect(relayFor()).rejects.toThrow('DELETE on "ottla_outbox" has had no effect');
+  await w.pglite.exec("drop rule kept on ottla_outbox");
+  await relayFor();
+  expect(await w.values()).toEqual(["a"]);
+});
+
+test("one call continues on a wiped cluster, and changes nothing on the same one", async () => {
+  const pass = async (value: string) => {
+    await send(value);
+    await w.fresh((ottla) => w.database.resetForNewCluster(ottla));
+    await relayFor(6_000, createOutbox(w.client(), w.database));
+    await w.fresh((ottla) =>
+      ottla.consumer({ group: "g", topics: ["orders"], until: "end" }).runExactlyOnce({ database: w.database, eachRecord: insert }),
+    );
+  };
+  await pass("a");
+  await pass("b");
+  await w.restore([]);
+  await expect(relayFor(6_000, createOutbox(w.client(), w.database))).rejects.toThrow("resetForNewCluster");
+  await w.create("orders");
+  await pass("c");
+  expect(await w.seen()).toEqual(["a", "b", "c"]);
 });

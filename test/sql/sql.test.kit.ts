@@ -41,6 +41,7 @@ export async function world(nodes = 1) {
       const logs = new WeakMap<Transaction, string[]>();
       return new Database<Transaction>({
         dialect: "postgres",
+        isTransaction: () => true,
         async transaction<T>(callback: (tx: Transaction) => Promise<T>) {
           const statements: string[] = [];
           return (await hook(() => pglite.transaction((tx) => callback(logs.set(tx, statements) && tx)), statements)) as T;

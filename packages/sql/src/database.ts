@@ -1,8 +1,10 @@
-import type { DatabaseRunOptions, OffsetDatabase } from "@ottla/client";
+import type { DatabaseRunOptions, OffsetDatabase, Ottla } from "@ottla/client";
 import type { ConsumerParts } from "@ottla/client/internal";
 import { DatabaseRun } from "./consumer/run.ts";
 import { runSettings } from "./consumer/settings.ts";
 import type { Adapter } from "./sql/adapter.ts";
+import { resetForNewCluster } from "./new-cluster.ts";
+import { textOf } from "./sql/columns.ts";
 import { Executor } from "./sql/executor.ts";
 import type { TableOptions, TableSet } from "./sql/tables.ts";
 
@@ -30,15 +32,28 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
     });
   }
 
-  /** Creates the tables that are missing. Several processes may call it at the same time.
+  /** Creates the tables that are missing. Any process may call it at any time: those that exist are not locked, and need no privilege.
    * @param only both sets by default */
   async createTables(only?: TableSet): Promise<void> {
-    const { adapter, tables } = this.executor;
-    // In Postgres, concurrent calls of "create table if not exists" collide. This lock ends with the transaction, so PgBouncer allows it.
-    const lock = adapter.dialect === "postgres" ? [`select 1 from pg_advisory_xact_lock(${CREATION_LOCK})`] : [];
-    await this.executor.transaction(async (tx) => {
-      for (const sql of [...lock, ...tables.statements(only)]) await adapter.query(tx, sql, []);
+    const { executor } = this;
+    const { adapter, tables, syntax } = executor;
+    const { catalog } = syntax;
+    await executor.transaction(async (tx) => {
+      // In Postgres, concurrent calls of "create table if not exists" collide. This lock ends with the transaction, so PgBouncer allows it.
+      if (adapter.dialect === "postgres") await adapter.query(tx, `select 1 from pg_advisory_xact_lock(${CREATION_LOCK})`, []);
+      const existing = catalog === null ? [] : await executor.query(tx, (bind) => catalog(bind(tables.schema)));
+      for (const sql of tables.statements(only, new Set(existing.map(({ name }) => textOf(name))))) await adapter.query(tx, sql, []);
+      if (syntax.schemaOf !== null) await executor.locate(tx);
     });
+  }
+
+  /**
+   * Lets the relay and consumers continue after the cluster was wiped, as in development. It deletes the offsets of topics that are gone
+   * or new, and restarts the relay's count if the cluster has none of its batches. Waiting rows stay. Call it before they run.
+   * Not for production, where a wrong address would look the same.
+   */
+  resetForNewCluster(ottla: Ottla, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    return resetForNewCluster(this.executor, ottla, options.signal);
   }
 
   /** @internal */

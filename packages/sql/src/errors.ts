@@ -8,3 +8,11 @@ export class SqlError extends Error {
     this.code = code;
   }
 }
+
+export const AFTER_A_WIPE = "If you have wiped the cluster, call database.resetForNewCluster(ottla)";
+
+/** @param statement such as "DELETE" */
+export function noEffectError(statement: string, table: string): SqlError {
+  const fix = "Remove the row-level security, rule or trigger that prevents it";
+  return new SqlError("INVALID_STATE", `Cannot continue: ${statement} on ${table} has had no effect. ${fix}`);
+}

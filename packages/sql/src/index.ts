@@ -1,5 +1,7 @@
-export { fromMysql2, fromPg, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
-export { fromDrizzle, fromKysely, fromPrisma } from "./adapters/query-builders.ts";
+export { fromMysql2, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
+export { fromMikroOrm, fromSequelize, fromTypeOrm } from "./adapters/orms.ts";
+export { fromPg } from "./adapters/pg.ts";
+export { fromDrizzle, fromKnex, fromKysely, fromPrisma, fromPrisma8 } from "./adapters/query-builders.ts";
 export { fromSqlite } from "./adapters/sqlite.ts";
 export { Database } from "./database.ts";
 export { SqlError } from "./errors.ts";

@@ -1,9 +1,16 @@
+import { OptionError } from "@ottla/client";
 import type { Cluster } from "@ottla/client/internal";
+import { ProtocolError } from "@ottla/protocol";
 import { backoffMs, delay } from "@ottla/runtime";
-import { describe } from "./sql/failures.ts";
+import { describe, isRefusal } from "./sql/failures.ts";
 
 const RETRY = { firstMs: 20, maxMs: 2_000 };
 const ERROR_EVERY_MS = 10_000;
+
+/** Whether a failure at the start is one that waiting cannot cure. A server that is down has too many forms to be recognized. */
+export function isMisconfiguration(error: unknown): boolean {
+  return error instanceof ProtocolError ? !error.retriable : error instanceof OptionError || isRefusal(error);
+}
 
 /** Failures in a row that are retried without limit. Each is a warning, and those that last are errors. */
 export class Outage {

@@ -1,7 +1,9 @@
 // Each adapter with its real library. The suite installs them here, and compiles this file to check that `tx` has the driver's type.
-import { type Database, fromDrizzle, fromKysely, fromMysql2, fromPg, fromPostgresJs, fromPrisma, fromSqlite } from "@ottla/sql";
+import { fromDrizzle, fromKysely, fromMysql2, fromPg, fromPostgresJs, fromPrisma, fromSqlite } from "@ottla/sql";
 import type { Dialect } from "kysely";
 import type { Connected, DRIVER_NAMES } from "../servers/drivers.ts";
+import { connected } from "./connected.ts";
+import { handWritten, knex, mikroOrm, prisma8, sequelize, typeOrm } from "./orms.ts";
 
 export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Promise<Connected>> = {
   async "postgres/pg"(url) {
@@ -9,6 +11,13 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPg(pool),
       pool,
+      async (work) => {
+        const client = await pool.connect();
+        await byHand(
+          (sql) => client.query(sql),
+          () => work(client),
+        ).finally(() => client.release());
+      },
       async (tx, sql) => (await tx.query({ text: sql })).rows,
       (tx) => (id) => tx.query("insert into accounts values ($1)", [id]),
       () => pool.end(),
@@ -20,6 +29,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPostgresJs(sql),
       sql,
+      (work) => sql.begin(work),
       async (tx, text) => [...(await tx`${tx.unsafe(text)}`)],
       (tx) => (id) => tx`insert into accounts ${tx({ id })}`,
       () => sql.end(),
@@ -33,6 +43,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromDrizzle(db, sql),
       db,
+      (work) => db.transaction(work),
       async (tx, text) => (await tx.execute(text)).rows,
       (tx) => {
         const begun = tx.insert(pgTable("accounts", { id: integer() }));
@@ -47,16 +58,38 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPrisma(prisma, "postgres"),
       prisma,
+      (work) => prisma.$transaction(work, { timeout: 60_000 }),
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
       (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),
     );
   },
+  "postgres/prisma8": prisma8,
+  "postgres/knex": knex,
+  "postgres/typeorm": typeOrm,
+  "postgres/sequelize": sequelize,
+  "postgres/mikro-orm": mikroOrm,
+  "postgres/hand-written": handWritten,
+  "mysql/knex": knex,
+  "mysql/typeorm": typeOrm,
+  "mysql/sequelize": sequelize,
+  "mysql/mikro-orm": mikroOrm,
+  "mysql/hand-written": handWritten,
   async "mysql/mysql2"(url) {
-    const pool = (await import("mysql2/promise")).createPool(url);
+    const pool = (await import("mysql2/promise")).createPool({
+      uri: url,
+      typeCast: (field, next) => (field.type.endsWith("BLOB") ? field.string() : next()),
+    });
     return connected(
       fromMysql2(pool),
       pool,
+      async (work) => {
+        const connection = await pool.getConnection();
+        await byHand(
+          (sql) => connection[sql === "begin" ? "beginTransaction" : sql](),
+          () => work(connection),
+        ).finally(() => connection.release());
+      },
       async (tx, sql) => (await tx.query({ sql }))[0],
       (tx) => (id) => tx.execute("insert into accounts values (?)", [id]),
       () => pool.end(),
@@ -71,6 +104,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromDrizzle(db, sql),
       db,
+      (work) => db.transaction(work),
       async (tx, text) => (await tx.execute(text))[0],
       (tx) => {
         const begun = tx.insert(mysqlTable("accounts", { id: int() }));
@@ -85,6 +119,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPrisma(prisma, "mysql"),
       prisma,
+      (work) => prisma.$transaction(work, { timeout: 60_000 }),
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
       (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),
@@ -92,9 +127,11 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
   },
   async "sqlite/better-sqlite3"(file) {
     const db = await betterSqlite(file);
+    const database = fromSqlite(db);
     return connected(
-      fromSqlite(db),
+      database,
       db,
+      (work) => database.transaction(work),
       async (tx, sql) => (tx.prepare(sql).reader ? tx.prepare(sql).all() : tx.exec(sql)),
       (tx) => {
         const begun = tx.prepare("insert into accounts values (?)");
@@ -105,9 +142,11 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
   },
   async "sqlite/node:sqlite"(file) {
     const db = new (await import("node:sqlite")).DatabaseSync(file, { timeout: 1_000 });
+    const database = fromSqlite(db);
     return connected(
-      fromSqlite(db),
+      database,
       db,
+      (work) => database.transaction(work),
       async (tx, sql) => tx.prepare(sql).all(),
       (tx) => {
         const begun = tx.prepare("insert into accounts values (?)");
@@ -121,22 +160,24 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
 
 export const loadPgBoss = async (): Promise<unknown> => (await import("pg-boss")).PgBoss;
 
-function connected<Tx>(
-  database: Database<Tx>,
-  pool: unknown,
-  query: (tx: NoInfer<Tx>, sql: string) => Promise<unknown>,
-  prepareInsert: (tx: NoInfer<Tx>) => (id: number) => unknown,
-  close: () => unknown,
-): Connected {
-  return { database, pool, query, prepareInsert, [Symbol.asyncDispose]: async () => void (await close()) } as Connected;
+async function byHand(run: (sql: "begin" | "commit" | "rollback") => Promise<unknown>, work: () => Promise<unknown>): Promise<void> {
+  await run("begin");
+  try {
+    await work();
+    await run("commit");
+  } catch (error) {
+    await run("rollback");
+    throw error;
+  }
 }
 
 async function kysely(dialect: Dialect): Promise<Connected> {
-  const { CamelCasePlugin, Kysely, sql } = await import("kysely");
-  const db = new Kysely<{ accounts: { id: number } }>({ dialect, plugins: [new CamelCasePlugin()] });
+  const { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, sql } = await import("kysely");
+  const db = new Kysely<{ accounts: { id: number } }>({ dialect, plugins: [new CamelCasePlugin(), new ParseJSONResultsPlugin()] });
   return connected(
     fromKysely(db),
     db,
+    (work) => db.transaction().execute(work),
     async (tx, text) => (await sql.raw(text).execute(tx)).rows,
     (tx) => {
       const begun = tx.insertInto("accounts");
@@ -147,7 +188,8 @@ async function kysely(dialect: Dialect): Promise<Connected> {
 }
 
 async function pgPool(connectionString: string) {
-  const pool = new (await import("pg")).Pool({ connectionString });
+  // Every column stays text.
+  const pool = new (await import("pg")).Pool({ connectionString, types: { getTypeParser: () => String } });
   return pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));
 }
 

@@ -5,6 +5,8 @@ export interface CommitCutter extends Disposable {
   readonly port: number;
   /** How many of the next COMMITs of consumers and relays lose their response. */
   left: number;
+  /** How many of the next BEGINs lose their connection. */
+  begins: number;
 }
 
 /** A proxy that passes a COMMIT on, and closes the connection when the response comes. */
@@ -17,6 +19,10 @@ export async function startCommitCutter(serverPort: number): Promise<CommitCutte
     client.pipe(server);
     client.on("data", (chunk) => {
       const text = chunk.toString("latin1");
+      if (cutter.begins > 0 && /begin|start transaction/i.test(text)) {
+        cutter.begins--;
+        close();
+      }
       hasWritten ||= /delete .*from|insert into (ledger|seen)/.test(text);
       if (!hasWritten || !/(?<!auto)commit/i.test(text)) return;
       hasWritten = false;
@@ -26,6 +32,6 @@ export async function startCommitCutter(serverPort: number): Promise<CommitCutte
     server.on("data", (chunk) => (isDoomed ? close() : client.write(chunk)));
   });
   await once(proxy.listen(0, "127.0.0.1"), "listening");
-  const cutter = { port: (proxy.address() as AddressInfo).port, left: 0, [Symbol.dispose]: () => void proxy.close() };
+  const cutter = { port: (proxy.address() as AddressInfo).port, left: 0, begins: 0, [Symbol.dispose]: () => void proxy.close() };
   return cutter;
 }

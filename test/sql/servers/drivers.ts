@@ -12,10 +12,21 @@ export const DRIVER_NAMES = [
   "postgres/kysely",
   "postgres/drizzle",
   "postgres/prisma",
+  "postgres/prisma8",
+  "postgres/knex",
+  "postgres/typeorm",
+  "postgres/sequelize",
+  "postgres/mikro-orm",
+  "postgres/hand-written",
   "mysql/mysql2",
   "mysql/kysely",
   "mysql/drizzle",
   "mysql/prisma",
+  "mysql/knex",
+  "mysql/typeorm",
+  "mysql/sequelize",
+  "mysql/mikro-orm",
+  "mysql/hand-written",
   "sqlite/better-sqlite3",
   "sqlite/node:sqlite",
   "sqlite/kysely",
@@ -27,6 +38,8 @@ export interface Connected extends AsyncDisposable {
   readonly pool: unknown;
   /** Uses the driver itself, as an application does. */
   query(tx: unknown, sql: string): Promise<Row[]>;
+  /** The library's own way to run a transaction. */
+  transaction(callback: (tx: unknown) => Promise<unknown>): Promise<unknown>;
   /** Begins an insert into the table "accounts" with the driver's query builder, if it has one. */
   prepareInsert(tx: unknown): (id: number) => unknown;
 }

@@ -9,10 +9,11 @@ import { wholeNumber } from "../../support/whole-number.ts";
 import { checkAdapter } from "./adapter-check.ts";
 import { runBank } from "./bank.ts";
 import { DRIVERS_FOLDER, installDrivers } from "./drivers.ts";
+import { checkHabits } from "./habits.ts";
 import { SITES, startSite } from "./site.ts";
 
 const USAGE = `npm run suite sql -- [options]
-  --only PATTERN   a regular expression for the checks: "types", "SITE DRIVER" and "SITE bank", with the sites ${SITES.join(", ")}
+  --only PATTERN   a regular expression for the checks: "types", "SITE DRIVER", "SITE DRIVER habits" and "SITE bank", with the sites ${SITES.join(", ")}
   --kafka VERSION  three brokers of Apache Kafka in place of Ottla
   --rounds N       how often the bank gets each fault (1)
   --seed N         chooses the bank's drivers and victims`;
@@ -46,8 +47,11 @@ async function checkAll(directory: string): Promise<void> {
   await using cluster = await (values.kafka === undefined ? startOttla(directory, settings) : startKafka(directory, values.kafka));
   for (const kind of SITES) {
     await using site = await startSite(kind, directory);
-    for (const driver of site.drivers)
-      await check(`${kind} ${driver.replace(/.*\//, "")}`, () => checkAdapter(driver, site, cluster.bootstrap));
+    for (const driver of site.drivers) {
+      const name = `${kind} ${driver.replace(/.*\//, "")}`;
+      await check(name, () => checkAdapter(driver, site, cluster.bootstrap));
+      if (kind !== "pgbouncer") await check(`${name} habits`, () => checkHabits(driver, site, cluster.bootstrap));
+    }
     if (kind !== "pgbouncer") await check(`${kind} bank`, () => runBank(site, cluster, { directory, seed, rounds }));
   }
 }

@@ -56,7 +56,7 @@ export class Commits {
   retentionMs = 0;
   /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
   findUncommitted: ((partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>) | null = null;
-  /** Set by @ottla/sql: the metadata for automatic commits, which then leave out the partitions without any. */
+  /** Set by @ottla/sql: the metadata for all commits, which then leave out the partitions without any. */
   metadataOf: ((partition: Partition) => string | undefined) | null = null;
   #lastCommit: Promise<unknown> = Promise.resolve();
   readonly #released = new WeakSet<Partition>();
@@ -91,7 +91,9 @@ export class Commits {
    * @throws AdminError naming each offset that was refused; ProtocolError */
   commitOffsets(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
     const earlier = this.#lastCommit;
-    const withEpochs = offsets.map(withEpoch);
+    const { metadataOf } = this;
+    const marked = metadataOf && offsets.map((each) => ({ ...each, metadata: metadataOf(each.partition) }));
+    const withEpochs = (marked?.filter(({ metadata }) => metadata !== undefined) ?? offsets).map(withEpoch);
     const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
     // If this commit is aborted before its turn, `earlier` may still be running, so the next commit must wait for `earlier` instead.
     this.#lastCommit = stored.catch(() => earlier); // the caller gets the error through `stored`
@@ -151,8 +153,7 @@ export class Commits {
     if (this.#inTransaction) return;
     const offsets = partitions
       .filter(({ processed, committed }) => processed >= 0 && processed !== committed)
-      .map((partition) => ({ partition, offset: partition.processed, metadata: this.metadataOf?.(partition) }))
-      .filter(({ metadata }) => this.metadataOf === null || metadata !== undefined);
+      .map((partition) => ({ partition, offset: partition.processed }));
     await this.commitOffsets(offsets, limits);
   }
 

@@ -1,48 +1,8 @@
-// Drivers are typed by their shape, so that this package depends on none.
-import { OptionError } from "@ottla/client";
 import { Database } from "../database.ts";
 import type { Adapter, Row, Value } from "../sql/adapter.ts";
+import { afterSends, endTransaction, intercept, isOpen, watchTransactions } from "../sql/open-transactions.ts";
 import type { TableOptions } from "../sql/tables.ts";
-
-interface PgClient {
-  query(sql: string, values?: Value[]): Promise<{ rows: Row[] }>;
-  getTransactionStatus?(): string | null;
-  release(destroy?: boolean): void;
-  on(event: "error", listener: () => void): unknown;
-  off(event: "error", listener: () => void): unknown;
-}
-
-/** For a `Pool` of pg. */
-export function fromPg<Tx extends PgClient>(
-  pool: { connect(): Promise<Tx>; connect(callback: never): void; readonly totalCount: number },
-  options?: TableOptions,
-): Database<Tx> {
-  requireShape(pool, "totalCount", "fromPg", "a Pool of pg, not a Client");
-  const adapter: Adapter<Tx> = {
-    dialect: "postgres",
-    async transaction(callback) {
-      const client = await pool.connect();
-      // Without a listener, a lost connection ends the process. The next query reports it.
-      const ignore = (): void => {};
-      client.on("error", ignore);
-      try {
-        await client.query("begin");
-        const result = await callback(client);
-        await client.query("commit");
-        client.off("error", ignore);
-        client.release();
-        return result;
-      } catch (error) {
-        // Closing rolls back, and unlike ROLLBACK does not wait for a query that hangs.
-        client.release(true);
-        throw error;
-      }
-    },
-    query: async (client, sql, values) => (await client.query(sql, values)).rows,
-    isTransaction: (tx) => !("totalCount" in tx) && tx.getTransactionStatus?.() !== "I",
-  };
-  return new Database(adapter, options);
-}
+import { requireShape } from "./shapes.ts";
 
 /** For the `sql` function of postgres.js. */
 export function fromPostgresJs<Tx extends { unsafe(sql: string, values: never[]): PromiseLike<unknown> }>(
@@ -50,11 +10,12 @@ export function fromPostgresJs<Tx extends { unsafe(sql: string, values: never[])
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(sql, "begin", "fromPostgresJs", "the result of postgres(url)");
+  watchTransactions(sql, "begin", "savepoint");
   const adapter: Adapter<Tx> = {
     dialect: "postgres",
     transaction: async <T>(callback: (tx: Tx) => Promise<T>) => (await sql.begin("", callback)) as T,
     query: async (tx, text, values) => (await tx.unsafe(text, values as never[])) as Row[],
-    isTransaction: (tx) => !Object.is(tx, sql),
+    isTransaction: (tx) => !Object.is(tx, sql) && isOpen(tx),
   };
   return new Database(adapter, options);
 }
@@ -65,11 +26,12 @@ export function fromPGlite<Tx extends { query(sql: string, values: Value[]): Pro
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(db, "transaction", "fromPGlite", "a PGlite");
+  watchTransactions(db, "transaction");
   const adapter: Adapter<Tx> = {
     dialect: "postgres",
     transaction: (callback) => db.transaction(callback),
     query: async (tx, sql, values) => (await tx.query(sql, values)).rows as Row[],
-    isTransaction: (tx) => !Object.is(tx, db),
+    isTransaction: (tx) => !Object.is(tx, db) && isOpen(tx),
   };
   return new Database(adapter, options);
 }
@@ -82,9 +44,12 @@ interface MysqlConnection {
   unprepare(sql: string): void;
 }
 
+const uncast = (_: unknown, next: () => unknown): unknown => next();
+
 /** For a pool of mysql2/promise. */
 export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): Promise<Tx> }, options?: TableOptions): Database<Tx> {
   requireShape(pool, "pool", "fromMysql2", 'a pool of "mysql2/promise", or pool.promise()');
+  intercept(pool, "getConnection", async (call, args) => watchConnection(Object(await call(args))));
   const adapter: Adapter<Tx> = {
     dialect: "mysql",
     async transaction(callback) {
@@ -102,19 +67,31 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
       }
     },
     async query(connection, sql, values) {
+      // The pool's own options for results do not apply.
+      const query = { sql, rowsAsArray: false, nestTables: false, typeCast: uncast } as never;
       // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
-      const [rows] = await (values.length === 0 ? connection.query(sql) : connection.execute(sql, values));
+      const [rows] = await (values.length === 0 ? connection.query(query) : connection.execute(query, values));
       // Statements with lists or ids rarely come again, and the server's limit on prepared ones is for all its clients together.
-      if (values.length > 0 && /\), \(| in \(| union /.test(sql)) connection.unprepare(sql);
+      if (values.length > 0 && /\), \(| in \(| union /.test(sql)) connection.unprepare(query);
       return rows as Row[];
     },
-    isTransaction: (tx) => !("getConnection" in tx),
+    isTransaction: (tx) => !("getConnection" in tx) && isOpen(tx),
   };
   return new Database(adapter, options);
 }
 
-/** @throws OptionError */
-export function requireShape(driver: object, property: string, adapter: string, expected: string): void {
-  if (Reflect.get(Object(driver), property) === undefined)
-    throw new OptionError("database", `Cannot use ${adapter} with this: it needs ${expected}`);
+/** The pool makes a new object each time that it lends a connection, so one that was released stays ended. */
+function watchConnection(connection: object): object {
+  intercept(connection, "release", (call, args) => {
+    // A send in progress must not continue in the transaction of the connection's next user.
+    const ending = endTransaction(connection);
+    if (ending === null) call(args);
+    else void ending.then(() => call(args));
+  });
+  intercept(connection, "commit", (call, args) => afterSends(connection, () => call(args)));
+  for (const method of ["query", "execute"])
+    intercept(connection, method, (call, args) =>
+      /^\s*commit\b/i.test(String(args[0])) ? afterSends(connection, () => call(args)) : call(args),
+    );
+  return connection;
 }

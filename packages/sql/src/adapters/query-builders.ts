@@ -1,8 +1,9 @@
 import { OptionError } from "@ottla/client";
 import { Database } from "../database.ts";
 import { type Adapter, type Dialect, hasRows, type Row, type Value } from "../sql/adapter.ts";
+import { intercept, isOpen, watchTransactions } from "../sql/open-transactions.ts";
 import type { TableOptions } from "../sql/tables.ts";
-import { requireShape } from "./drivers.ts";
+import { requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
 
 /** For a `Kysely` on Postgres, MySQL or SQLite. */
 export function fromKysely<Tx extends { readonly isTransaction: boolean; executeQuery(query: never): Promise<{ rows: unknown[] }> }>(
@@ -10,6 +11,7 @@ export function fromKysely<Tx extends { readonly isTransaction: boolean; execute
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(db, "selectFrom", "fromKysely", "a Kysely");
+  watchKysely(db);
   const builder = db as unknown as { selectFrom(table: string): { where(...condition: unknown[]): { compile(): { sql: string } } } };
   const adapter: Adapter<Tx> = {
     dialect: dialectOf(builder.selectFrom("t").where("a", "=", 1).compile().sql),
@@ -17,9 +19,37 @@ export function fromKysely<Tx extends { readonly isTransaction: boolean; execute
     async query(tx, sql, parameters) {
       // What `CompiledQuery.raw` returns.
       const compiled = { sql, parameters, query: { kind: "RawNode", sqlFragments: [sql], parameters: [] }, queryId: { queryId: "ottla" } };
-      return (await tx.executeQuery(compiled as never)).rows as Row[];
+      const plain = (tx as Tx & { withoutPlugins(): Tx }).withoutPlugins();
+      return (await plain.executeQuery(compiled as never)).rows as Row[];
     },
-    isTransaction: (tx) => tx.isTransaction,
+    isTransaction: (tx) => tx.isTransaction && isOpen(tx),
+  };
+  return new Database(adapter, options);
+}
+
+/** Each step before `execute` returns a new builder. */
+function watchKysely(builder: object): object {
+  watchTransactions(builder, "execute");
+  for (const step of ["transaction", "setIsolationLevel", "setAccessMode"])
+    intercept(builder, step, (call, args) => watchKysely(Object(call(args))));
+  return builder;
+}
+
+/** For Knex on Postgres or MySQL. */
+export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql: string, values: never): PromiseLike<unknown> }>(
+  knex: { transactionProvider(): () => Promise<Tx>; readonly client: { readonly dialect: string } },
+  options?: TableOptions,
+): Database<Tx> {
+  requireShape(knex, "transactionProvider", "fromKnex", "the result of knex(config)");
+  const dialect = serverDialect("fromKnex", knex.client.dialect);
+  // `knex.transaction` is read-only, and calls this.
+  watchTransactions(Object(Reflect.get(knex, "context")), "transaction");
+  const adapter: Adapter<Tx> = {
+    dialect,
+    transaction: async (callback) => await Reflect.apply(Reflect.get(knex, "transaction"), knex, [callback]),
+    // Unlike `await`, `then` starts the query at once, and so before a later one of the application.
+    query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
+    isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),
   };
   return new Database(adapter, options);
 }
@@ -49,19 +79,50 @@ export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unkn
     ) === "postgres"
       ? "postgres"
       : "mysql";
+  watchTransactions(db, "transaction");
   const adapter: Adapter<Tx> = {
     dialect,
-    transaction: (callback) => db.transaction(callback),
-    async query(tx, text, values) {
-      const strings = text.split(/\$\d+|\?/);
-      const result = await tx.execute(sql(Object.assign(strings, { raw: strings }), ...values) as never);
-      // The result is that of the driver below.
-      if (!Array.isArray(result)) return (result as { rows: Row[] }).rows;
-      return dialect === "mysql" ? result[0] : result;
-    },
-    isTransaction: (tx) => "rollback" in tx,
+    transaction: (callback) => drizzleTransaction(Reflect.get(db, "$primary") ?? db, callback),
+    query: async (tx, text, values) => rowsOf(dialect, await tx.execute(sql(splitAtPlaceholders(text), ...values) as never)),
+    isTransaction: (tx) => "rollback" in tx && isOpen(tx),
   };
   return new Database(adapter, options);
+}
+
+interface DrizzleOnPool<Tx> {
+  readonly session?: { readonly client?: { readonly totalCount?: number; connect(): Promise<{ release: (destroy: boolean) => void }> } };
+  transaction<T>(callback: (tx: Tx) => Promise<T>): Promise<T>;
+}
+
+/** Drizzle 0.45 never releases a connection of pg whose BEGIN fails. So it gets a view of the pool that tells us which one it took. */
+async function drizzleTransaction<Tx, T>(db: DrizzleOnPool<Tx>, callback: (tx: Tx) => Promise<T>): Promise<T> {
+  const { session } = db;
+  const pool = session?.client;
+  if (session === undefined || pool?.totalCount === undefined) return await db.transaction(callback);
+  let releaseLeaked = (): void => {};
+  const connect = async (): Promise<object> => {
+    const client = await pool.connect();
+    // The pool sets a new `release` each time that it lends the client.
+    const { release } = client;
+    releaseLeaked = () => release(true);
+    client.release = (destroy) => {
+      releaseLeaked = () => {};
+      release(destroy);
+    };
+    return client;
+  };
+  const viewOf = <O extends object>(original: O, changes: object): O => Object.assign(Object.create(original), changes);
+  try {
+    return await viewOf(db, { session: viewOf(session, { client: viewOf(pool, { connect }) }) }).transaction(callback);
+  } finally {
+    releaseLeaked();
+  }
+}
+
+/** @param result that of the driver below the library */
+function rowsOf(dialect: Dialect, result: unknown): Row[] {
+  if (!Array.isArray(result)) return (result as { rows: Row[] }).rows;
+  return dialect === "mysql" ? result[0] : result;
 }
 
 interface PrismaTransaction {
@@ -75,7 +136,8 @@ export function fromPrisma<Tx extends PrismaTransaction>(
   dialect: Dialect,
   options?: TableOptions,
 ): Database<Tx> {
-  requireShape(prisma, "$transaction", "fromPrisma", "a PrismaClient");
+  requireShape(prisma, "$transaction", "fromPrisma", "a PrismaClient; for Prisma 8, use fromPrisma8(db)");
+  watchTransactions(prisma, "$transaction");
   const adapter: Adapter<Tx> = {
     dialect,
     // By default Prisma ends a transaction after 5 s. Ours must end first, because on MySQL it restores settings of the session.
@@ -85,7 +147,35 @@ export function fromPrisma<Tx extends PrismaTransaction>(
       await tx.$executeRawUnsafe(sql, ...values);
       return [];
     },
-    isTransaction: (tx) => Reflect.get(tx, "$connect") === undefined,
+    isTransaction: (tx) => Reflect.get(tx, "$connect") === undefined && isOpen(tx),
+  };
+  return new Database(adapter, options);
+}
+
+interface Prisma8Statement {
+  returnsRow(columns: { json: "pg/text@1" }): { build(): never };
+  affectedCount(): { build(): never };
+}
+
+/** For the client of `@prisma/orm-postgres`. */
+export function fromPrisma8<Tx extends { query(plan: never): PromiseLike<unknown>; execute(plan: never): PromiseLike<unknown> }>(
+  db: { readonly raw: object; transaction<T>(callback: (tx: Tx) => PromiseLike<T>): Promise<T> },
+  options?: TableOptions,
+): Database<Tx> {
+  requireShape(db, "nativeEnums", "fromPrisma8", 'the client of "@prisma/orm-postgres/runtime"');
+  watchTransactions(db, "transaction");
+  const raw = db.raw as { sql(strings: TemplateStringsArray, ...values: Value[]): Prisma8Statement };
+  const adapter: Adapter<Tx> = {
+    dialect: "postgres",
+    transaction: (callback) => db.transaction(callback),
+    async query(tx, sql, values) {
+      const statement = (text: string): Prisma8Statement => raw.sql(splitAtPlaceholders(text), ...values);
+      if (!hasRows(sql)) return await tx.execute(statement(sql).affectedCount().build()).then(() => []);
+      // Prisma returns only the columns that were declared.
+      const plan = statement(`select row_to_json(t)::text as json from (${sql}) t`).returnsRow({ json: "pg/text@1" }).build();
+      return ((await tx.query(plan)) as { json: string }[]).map(({ json }) => JSON.parse(json));
+    },
+    isTransaction: (tx) => !("connect" in tx) && isOpen(tx),
   };
   return new Database(adapter, options);
 }

@@ -5,7 +5,7 @@ import { Database } from "../database.ts";
 import { SqlError } from "../errors.ts";
 import { type Adapter, hasRows, type Row, type Value } from "../sql/adapter.ts";
 import type { TableOptions } from "../sql/tables.ts";
-import { requireShape } from "./drivers.ts";
+import { requireShape } from "./shapes.ts";
 
 const CACHED_STATEMENTS = 32;
 

@@ -1,8 +1,12 @@
 import type { Partition } from "@ottla/client/internal";
 import { uuidToText } from "@ottla/protocol";
 import { SqlError } from "../errors.ts";
-import type { Value } from "../sql/adapter.ts";
-import { type Bind, type Executor, textOf } from "../sql/executor.ts";
+import type { Bind } from "../sql/adapter.ts";
+import { textOf, textOrNull } from "../sql/columns.ts";
+import type { Executor } from "../sql/executor.ts";
+
+/** Begins a claim until its transaction stores the offset. So a committed one shows that a callback has committed writes without it. */
+const OPEN = "open ";
 
 export interface Position {
   readonly nextOffset: number;
@@ -16,18 +20,22 @@ export interface OffsetRow extends Position {
   readonly firstOffset: number;
   /** Identifies the last transaction that locked the row. */
   readonly claim: string | null;
+  /** Whether that transaction has yet to store its offset. */
+  readonly isOpen: boolean;
 }
 
 /** The statements on one group's rows of the offsets table. */
 export class OffsetRows<Tx> {
-  readonly table: string;
   readonly #sql: Executor<Tx>;
   readonly #group: string;
 
   constructor(sql: Executor<Tx>, group: string) {
-    this.table = sql.tables.offsets;
     this.#sql = sql;
     this.#group = group;
+  }
+
+  get #table(): string {
+    return this.#sql.names.offsets;
   }
 
   /** By the label of the partition. */
@@ -39,9 +47,16 @@ export class OffsetRows<Tx> {
     return (await this.#select(tx, (bind) => this.#where(partition, bind))).get(partition.label);
   }
 
-  /** Unlike SELECT FOR UPDATE this works in SQLite too, and shows later whether the transaction is still the same. */
-  async lock(tx: Tx, partition: Partition, claim: string): Promise<OffsetRow | undefined> {
-    await this.#sql.query(tx, (bind) => `update ${this.table} set claim = ${bind(claim)} where ${this.#where(partition, bind)}`);
+  /**
+   * Claims the row if it is at `nextOffset`, and not open. Unlike SELECT FOR UPDATE this works in SQLite too, and shows later whether the
+   * transaction is still the same.
+   */
+  async lock(tx: Tx, partition: Partition, claim: string, nextOffset: number): Promise<OffsetRow | undefined> {
+    await this.#sql.query(
+      tx,
+      (bind) => `update ${this.#table} set claim = ${bind(OPEN + claim)}
+        where ${this.#where(partition, bind)} and next_offset = ${bind(nextOffset)} and coalesce(claim, '') not like '${OPEN}%'`,
+    );
     return await this.read(tx, partition);
   }
 
@@ -49,15 +64,16 @@ export class OffsetRows<Tx> {
     const columns = "group_id, topic, partition_index, topic_id, first_offset, next_offset";
     const values = [this.#group, topic.name, partition, uuidToText(topic.id), offset, offset];
     const unlessPresent = this.#sql.syntax.unlessPresent("topic");
-    await this.#sql.query(tx, (bind) => `insert into ${this.table} (${columns}) values (${values.map(bind).join(", ")}) ${unlessPresent}`);
+    await this.#sql.query(tx, (bind) => `insert into ${this.#table} (${columns}) values (${values.map(bind).join(", ")}) ${unlessPresent}`);
   }
 
-  async update(tx: Tx, partition: Partition, { nextOffset, lastRecord }: Position): Promise<void> {
-    await this.#sql.query(
-      tx,
-      (bind) =>
-        `update ${this.table} set next_offset = ${bind(nextOffset)}, last_record = ${bind(lastRecord)} where ${this.#where(partition, bind)}`,
-    );
+  /** Closes the claim, and stores the position if there is one. Without that open claim it changes nothing. */
+  async close(tx: Tx, partition: Partition, claim: string, position: Position | null): Promise<OffsetRow | undefined> {
+    await this.#sql.query(tx, (bind) => {
+      const moved = position === null ? "" : `next_offset = ${bind(position.nextOffset)}, last_record = ${bind(position.lastRecord)}, `;
+      return `update ${this.#table} set ${moved}claim = ${bind(claim)} where ${this.#where(partition, bind)} and claim = ${bind(OPEN + claim)}`;
+    });
+    return await this.read(tx, partition);
   }
 
   #where({ topic, partition }: Partition, bind: Bind): string {
@@ -67,22 +83,20 @@ export class OffsetRows<Tx> {
   async #select(tx: Tx, condition: (bind: Bind) => string): Promise<Map<string, OffsetRow>> {
     const { toText } = this.#sql.syntax;
     const numbers = `${toText("partition_index")} as number, ${toText("first_offset")} as began, ${toText("next_offset")} as reached`;
-    type Selected = Record<"number" | "began" | "reached", string> &
-      Record<"topic" | "id", Value> &
-      Record<"record" | "claim", Value | null>;
-    const rows = await this.#sql.query<Selected>(
+    const rows = await this.#sql.query(
       tx,
-      (bind) => `select topic, topic_id as id, ${numbers}, last_record as record, claim from ${this.table} where ${condition(bind)}`,
+      (bind) => `select topic, topic_id as id, ${numbers}, last_record as record, claim from ${this.#table} where ${condition(bind)}`,
     );
     return new Map(
       rows.map(({ topic, id, number, began, reached, record, claim }) => [
-        `${textOf(topic)}-${number}`,
+        `${textOf(topic)}-${textOf(number)}`,
         {
           topicId: textOf(id),
-          firstOffset: this.#offsetOf(began),
-          nextOffset: this.#offsetOf(reached),
-          lastRecord: record && textOf(record),
-          claim: claim && textOf(claim),
+          firstOffset: this.#offsetOf(textOf(began)),
+          nextOffset: this.#offsetOf(textOf(reached)),
+          lastRecord: textOrNull(record),
+          claim: textOrNull(claim)?.replace(OPEN, "") ?? null,
+          isOpen: textOrNull(claim)?.startsWith(OPEN) === true,
         },
       ]),
     );
@@ -93,7 +107,7 @@ export class OffsetRows<Tx> {
     if (Number.isSafeInteger(offset) && offset >= 0) return offset;
     throw new SqlError(
       "INVALID_STATE",
-      `${this.table} has the offset ${text} for group "${this.#group}": it must be from 0 to ${Number.MAX_SAFE_INTEGER}`,
+      `${this.#table} has the offset ${text} for group "${this.#group}": it must be from 0 to ${Number.MAX_SAFE_INTEGER}`,
     );
   }
 }

@@ -1,14 +1,14 @@
 import { Admin } from "@ottla/client";
 import { type ConsumerParts, isSameTopicId, type Partition } from "@ottla/client/internal";
-import { assert, ProtocolError, uuidToText } from "@ottla/protocol";
+import { assert, ottlaCommand, ProtocolError, uuidToText } from "@ottla/protocol";
 import { deadline, forEachConcurrently, Limiter, messageOf } from "@ottla/runtime";
-import { SqlError } from "../errors.ts";
+import { AFTER_A_WIPE, noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
+import { type GroupOffset, markOf, readGroupOffset, START_MARK } from "./group-marks.ts";
 import { isStillInLog } from "./history.ts";
 import { type OffsetRow, OffsetRows } from "./offset-rows.ts";
+import { transact } from "./transaction.ts";
 
-/** Begins the metadata of our commits to the group, which repeats the row (docs/internals/formats/sql.md). */
-const MARK = "@ottla/sql";
 const CONCURRENCY = 16;
 /** How long a partition without a leader may hold up the others. */
 const LEADER_TIMEOUT_MS = 10_000;
@@ -31,7 +31,7 @@ export class Positions<Tx> {
   readonly #admin: Admin;
   readonly #aligned = new WeakMap<Partition, Aligned>();
   /** So that a consumer needs one connection. */
-  readonly #inserts = new Limiter(1);
+  readonly #writes = new Limiter(1);
 
   constructor(sql: Executor<Tx>, parts: ConsumerParts, timeoutMs: number) {
     this.#sql = sql;
@@ -40,7 +40,7 @@ export class Positions<Tx> {
     this.#rows = new OffsetRows(sql, parts.group);
     this.#admin = new Admin(parts.client.cluster);
     // A first commit overwrites no mark, and keeps the start that `offsetReset: "latest"` has found.
-    parts.commits.metadataOf = (partition) => this.#markOf(partition) ?? (partition.committed < 0 ? "" : undefined);
+    parts.commits.metadataOf = (partition) => this.#markOf(partition) ?? (partition.committed < 0 ? START_MARK : undefined);
   }
 
   of(partition: Partition): Aligned | undefined {
@@ -60,7 +60,7 @@ export class Positions<Tx> {
       const row = rows.get(partition.label) ?? (await this.#insert(partition, signal));
       const limit = deadline(host.clock, LEADER_TIMEOUT_MS, "The response of its leader", signal);
       try {
-        if (row !== undefined) await this.#moveTo(partition, row, limit.signal);
+        await this.#moveTo(partition, row, limit.signal);
       } catch (error) {
         signal.throwIfAborted();
         if (!limit.signal.aborted && !(error instanceof ProtocolError && error.retriable)) throw error;
@@ -70,67 +70,89 @@ export class Positions<Tx> {
       }
     });
     // Marks the group's offsets before the first record, and corrects them for the lag.
-    const marks = due.map((partition) => ({ partition, offset: partition.processed, metadata: this.#markOf(partition) }));
+    const offsets = due
+      .filter((partition) => this.of(partition) !== undefined)
+      .map((partition) => ({ partition, offset: partition.processed }));
     await commits
-      .commitOffsets(
-        marks.filter(({ metadata }) => metadata !== undefined),
-        { signal },
-      )
+      .commitOffsets(offsets, { signal })
       .catch((error: unknown) => logger.warn({ error: messageOf(error) }, "cannot commit the database's offsets to the group"));
     return due.length > 0;
   }
 
   #markOf(partition: Partition): string | undefined {
     const aligned = this.of(partition);
-    return aligned && [MARK, uuidToText(partition.topic.id), aligned.firstOffset, aligned.nextOffset].join(" ");
+    return aligned && markOf(partition, aligned);
   }
 
-  /** Null unless the group's offset is ours. The way back of a mirror keeps the mark, but changes the topic and its offsets. */
-  async #readMark(
-    { topic, partition }: Partition,
-    signal: AbortSignal,
-  ): Promise<Record<"offset" | "firstOffset" | "nextOffset", number> | null> {
-    const [committed] = await this.#admin.fetchGroupOffsets(this.#parts.group, [{ topic: topic.name, partition }], { signal });
-    const [mark, topicId, first, next] = committed?.metadata.split(" ") ?? [];
-    if (committed === undefined || mark !== MARK || !isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
-    return { offset: committed.offset, firstOffset: Number(first), nextOffset: Number(next) };
+  /** A group that had no database continues where it is. If it had one, only an operator knows whether the writes went with the row. */
+  async #insert(partition: Partition, signal: AbortSignal): Promise<OffsetRow> {
+    const { client, group } = this.#parts;
+    const { clock } = client.cluster.host;
+    const committed = await readGroupOffset(this.#admin, group, partition, signal);
+    const earlier = this.#aligned.get(partition) ?? (committed?.by === "database" ? committed : undefined);
+    if (earlier === undefined && partition.position < 0) throw partition.failure;
+    const row = await this.#writes.run(async () => {
+      if (earlier === undefined)
+        await this.#sql.locking(clock, this.#timeoutMs, (tx) => this.#rows.insert(tx, partition, partition.position));
+      // Another consumer may have inserted it meanwhile.
+      return await this.#sql.timed(clock, this.#timeoutMs, (tx) => this.#rows.read(tx, partition));
+    });
+    if (row !== undefined) return row;
+    const table = this.#sql.tables.offsets;
+    if (earlier === undefined) throw noEffectError("INSERT", table);
+    throw missingRowError(table, group, partition, earlier);
   }
 
-  /** A group that had no database continues where it is. If it had one, its offset is ahead of a database that has no row. */
-  async #insert(partition: Partition, signal: AbortSignal): Promise<OffsetRow | undefined> {
-    const { client } = this.#parts;
-    const offset = (this.#aligned.get(partition) ?? (await this.#readMark(partition, signal)))?.firstOffset ?? partition.position;
-    if (offset < 0) throw partition.failure;
-    return await this.#inserts.run(() =>
-      this.#sql.locking(client.cluster.host.clock, this.#timeoutMs, async (tx) => {
-        await this.#rows.insert(tx, partition, offset);
-        return await this.#rows.read(tx, partition);
-      }),
+  /** During a rolling deploy, or after its rollback, consumers without the database have processed records that the row does not count.
+   * @returns the row's next offset; null if another consumer has changed it */
+  async #follow(partition: Partition, nextOffset: number, { by, offset }: GroupOffset): Promise<number | null> {
+    const { client, group } = this.#parts;
+    const { logger } = client.cluster;
+    const facts = `group "${group}" is at offset ${offset} of ${partition.label}, and ${this.#sql.tables.offsets} at ${nextOffset}`;
+    if (by === "unknown") {
+      const risk = "A reset of the group has no effect. If another client has processed the records between, they are now processed again";
+      logger.error({ group }, `${facts}. ${risk}`);
+      return nextOffset;
+    }
+    const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
+    const outcome = await this.#writes.run(() =>
+      transact(this.#sql, this.#parts, expected, async () => ({ nextOffset: offset, lastRecord: null })),
     );
+    if (outcome.kind !== "committed") return null;
+    logger.warn(
+      { group },
+      `${facts}. A consumer without the database has processed the records between; set next_offset to apply them here too`,
+    );
+    return offset;
   }
 
   async #moveTo(partition: Partition, row: OffsetRow, signal: AbortSignal): Promise<void> {
     const { client, source, group, settings } = this.#parts;
     const { topic, label } = partition;
-    const { nextOffset, firstOffset } = row;
-    const { table } = this.#rows;
-    const cannot = `Cannot continue ${label} at offset ${nextOffset} for group "${group}"`;
+    const table = this.#sql.tables.offsets;
+    const cannot = `Cannot continue ${label} at offset ${row.nextOffset} for group "${group}"`;
     if (!isSameTopicId(topic.name, row.topicId, uuidToText(topic.id))) {
       const fix = `To continue at the group's offsets, or without any where offsetReset says, delete the topic's rows for this group from ${table}`;
-      throw new SqlError("TOPIC_RECREATED", `${cannot}: the topic was deleted and created again, or this is another cluster. ${fix}`);
+      throw new SqlError(
+        "TOPIC_RECREATED",
+        `${cannot}: the topic was deleted and created again, or this is another cluster. ${AFTER_A_WIPE}. ${fix}`,
+      );
     }
+    const committed = await readGroupOffset(this.#admin, group, partition, signal);
     const [start, end] = await Promise.all([
       this.#listOffset(partition, "earliest", signal),
       this.#listOffset(partition, "latest", signal),
     ]);
-    if (nextOffset > end || (nextOffset > start && !(await isStillInLog(client, partition, row, signal)))) {
+    if (row.nextOffset > end || (row.nextOffset > start && !(await isStillInLog(client, partition, row, signal)))) {
       const why = `the cluster lacks records that the database has, as after a restore from a backup, and now ends at offset ${end}`;
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
     }
+    const isGroupAhead = committed !== null && committed.by !== "database" && committed.offset > row.nextOffset && committed.offset <= end;
+    const nextOffset = isGroupAhead ? await this.#follow(partition, row.nextOffset, committed) : row.nextOffset;
+    if (nextOffset === null) return;
     // The group's offset also passes the transaction markers that follow the last record.
-    const mark = nextOffset < start ? await this.#readMark(partition, signal) : null;
-    if (nextOffset < start && !(mark?.nextOffset === nextOffset && mark.offset >= start)) {
+    if (nextOffset < start && !(committed?.by === "database" && committed.nextOffset === nextOffset && committed.offset >= start)) {
       const lost = `${cannot}: the records before offset ${start} are deleted`;
       if (settings.offsetReset === "none")
         throw new SqlError("DATABASE_BEHIND", `${lost}, and offsetReset is none. Set next_offset in ${table} to skip them`);
@@ -143,7 +165,7 @@ export class Positions<Tx> {
       client.cluster.logger[level]({ group, from: partition.position }, `${label} continues at offset ${target}, which ${table} has`);
       await source.partitions.seek([{ partition, target }]);
     }
-    this.#aligned.set(partition, { generation: partition.generation, firstOffset, nextOffset });
+    this.#aligned.set(partition, { generation: partition.generation, firstOffset: row.firstOffset, nextOffset });
   }
 
   async #listOffset({ topic, partition }: Partition, at: "earliest" | "latest", signal: AbortSignal): Promise<number> {
@@ -151,4 +173,15 @@ export class Positions<Tx> {
     assert(listed !== undefined, "each request has a result");
     return listed.offset;
   }
+}
+
+function missingRowError(table: string, group: string, { topic, partition, label }: Partition, had: Omit<Aligned, "generation">): SqlError {
+  const reset = (of: string, ...to: string[]): string => ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute"]);
+  const lines = [
+    `Cannot continue ${label} for group "${group}": ${table} has no row for it, but had one at offset ${had.nextOffset} or later. Stop the consumers, and choose:`,
+    `- Only that table was dropped or emptied. The group's offsets are exact after a clean stop: ${reset(topic.name, "--to-current")}`,
+    `- The database is new or was wiped: ${reset(topic.name, "--to-earliest")}`,
+    `- It was restored to before that row: ${reset(`${topic.name}:${partition}`, "--to-offset", String(had.firstOffset))}`,
+  ];
+  return new SqlError("DATABASE_BEHIND", lines.join("\n"));
 }

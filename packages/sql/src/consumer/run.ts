@@ -11,10 +11,10 @@ import {
 import { assert, DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
 import { deadline, delay, forwardAbort, onAbort } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
-import { Outage } from "../outage.ts";
+import { isMisconfiguration, Outage } from "../outage.ts";
 import { Sender } from "../outbox/sender.ts";
 import type { Executor } from "../sql/executor.ts";
-import { describe, isSchemaError, isTransient } from "../sql/failures.ts";
+import { describe, isSchemaError } from "../sql/failures.ts";
 import { positionAfter } from "./history.ts";
 import { Positions } from "./positions.ts";
 import type { Batch, RunSettings } from "./settings.ts";
@@ -223,9 +223,9 @@ export class DatabaseRun<Tx> {
     return this.#limits.get(partition) ?? MAX_RECORDS;
   }
 
-  /** @throws the error if it needs an operator, or if the database has never responded, which suggests a wrong address or password */
+  /** @throws the error if it needs an operator */
   async #backOff(error: unknown): Promise<void> {
-    if (error instanceof SqlError || (!this.#hasReachedDatabase && !isTransient(error))) throw error;
+    if (error instanceof SqlError || (!this.#hasReachedDatabase && isMisconfiguration(error))) throw error;
     await this.#outage.backOff(error, this.#ending.signal);
   }
 }

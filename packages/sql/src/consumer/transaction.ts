@@ -1,8 +1,8 @@
 import type { ConsumerParts, Partition } from "@ottla/client/internal";
-import { uuidFromBytes } from "@ottla/protocol";
-import { SqlError } from "../errors.ts";
+import { uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
-import { describe, isCausedByWrites, isTransient } from "../sql/failures.ts";
+import { describe, isCausedByWrites, isDenied, isTransient } from "../sql/failures.ts";
 import { OffsetRows, type Position } from "./offset-rows.ts";
 
 /** `unaligned`: the database may have another offset. `rejected`: rolled back, and the records are at fault. */
@@ -27,41 +27,70 @@ export async function transact<Tx>(
 ): Promise<Outcome> {
   const { clock, random } = client.cluster.host;
   const rows = new OffsetRows(sql, group);
-  const claim = uuidFromBytes(random.uuid());
-  const hasClaim = async (tx: Tx): Promise<boolean> => (await rows.read(tx, partition))?.claim === claim;
+  const claim = uuidToText(uuidFromBytes(random.uuid()));
+  const { failsAfterError, isEmbedded } = sql.syntax;
+  const table = sql.tables.offsets;
+  const subject = `${partition.label} for group "${group}"`;
   // Not taken from the rejection, which a driver may replace by that of its ROLLBACK.
-  const verdict: { rejection?: Outcome; isWorkDone?: true } = {};
+  const verdict: { rejection?: Outcome; fatal?: SqlError; isWorkDone?: true } = {};
+  const onRolledBack = async (tx: Tx, cause?: unknown): Promise<never> => {
+    // In MySQL the guard has kept the later statements from being committed.
+    if (!failsAfterError && !isEmbedded) throw cause ?? new Error(`the callback for ${subject} has continued after a rollback`);
+    verdict.fatal = brokenError(table, subject, nextOffset, cause);
+    // This is committed at once, like the callback's later statements, so a restart does not repeat those either.
+    await rows.lock(tx, partition, claim, nextOffset);
+    throw verdict.fatal;
+  };
   const runWork = async (tx: Tx, expired: AbortSignal): Promise<Position | null> => {
     try {
       return await sql.runCallback(tx, work, expired);
     } catch (error) {
       expired.throwIfAborted();
       // No list of codes covers every lost connection, and a good record must not become a dead letter. So ask the connection.
-      const isOpen = await hasClaim(tx).then((has) => has || sql.syntax.isEmbedded, isCausedByWrites);
-      if (isOpen && !isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
+      const row = await rows.read(tx, partition).catch((failure: unknown) => {
+        if (!isCausedByWrites(failure) && !isDenied(failure)) throw error;
+      });
+      // SQLite itself rolls back after some errors.
+      if (row !== undefined && row.claim !== claim && !isEmbedded) await onRolledBack(tx, error);
+      if (!isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
       throw error;
     }
   };
   try {
     return await sql.locking(clock, timeoutMs, async (tx, expired): Promise<Outcome> => {
-      if ((await rows.lock(tx, partition, claim))?.nextOffset !== nextOffset) return { kind: "unaligned" };
+      const locked = await rows.lock(tx, partition, claim, nextOffset);
+      if (locked?.nextOffset !== nextOffset) return { kind: "unaligned" };
+      if (locked.claim !== claim) throw locked.isOpen ? brokenError(table, subject, nextOffset) : noEffectError("UPDATE", table);
       const position = await runWork(tx, expired);
       verdict.isWorkDone = true;
-      if (!sql.syntax.failsAfterError && !(await hasClaim(tx))) throw endedError(sql, partition);
       // Last, because in Postgres this fails after a swallowed error, whereas COMMIT would roll back silently.
-      if (position !== null) await rows.update(tx, partition, position);
-      return { kind: "committed", nextOffset: position?.nextOffset ?? nextOffset };
+      const stored = await rows.close(tx, partition, claim, position);
+      if (stored !== undefined && stored.claim !== claim) await onRolledBack(tx);
+      if (stored === undefined || stored.isOpen) throw unreachableError(table, subject);
+      return { kind: "committed", nextOffset: stored.nextOffset };
     });
   } catch (cause) {
+    if (verdict.fatal !== undefined) throw verdict.fatal;
     if (verdict.rejection !== undefined) return verdict.rejection;
-    if (verdict.isWorkDone !== true || !isCausedByWrites(cause)) throw cause;
+    if (verdict.isWorkDone !== true) throw cause;
+    if (isDenied(cause)) throw unreachableError(table, subject, cause);
+    if (!isCausedByWrites(cause)) throw cause;
     const why = `a deferred constraint has failed, or the callback has caught the error of a statement: ${describe(cause)}`;
     return { kind: "rejected", error: new Error(`Cannot commit records of ${partition.label}: ${why}`, { cause }) };
   }
 }
 
-/** In SQLite nothing keeps the statements after a rollback from being committed, so a retry would repeat them. */
-function endedError<Tx>(sql: Executor<Tx>, { label }: Partition): Error {
-  const text = `The transaction for ${label} was rolled back, but the callback has caught the error and continued`;
-  return sql.syntax.isEmbedded ? new SqlError("INVALID_STATE", `${text}. Undo its later writes before you restart`) : new Error(text);
+function brokenError(table: string, subject: string, offset: number, cause?: unknown): SqlError {
+  const why = `a callback has run on after a COMMIT or ROLLBACK of its transaction, so the records from offset ${offset} on may be applied in part`;
+  const fix = `Undo those writes, use savepoints in the callback, and run: update ${table} set claim = null where claim like 'open %'`;
+  return new SqlError("INVALID_STATE", `Cannot continue ${subject}: ${why}. ${fix}`, { cause });
+}
+
+function unreachableError(table: string, subject: string, cause?: unknown): SqlError {
+  const fix = "If the callback changes the role, end it with RESET ROLE, or let that role read and update all rows of the table";
+  return new SqlError(
+    "INVALID_STATE",
+    `Cannot store the offset of ${subject}: its row of ${table} is out of reach after the callback. ${fix}`,
+    { cause },
+  );
 }

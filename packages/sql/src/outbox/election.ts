@@ -2,12 +2,11 @@
 import { AdminError, ClosedError, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import { abortable, delay, forwardAbort } from "@ottla/runtime";
-import { SqlError } from "../errors.ts";
-import { Outage } from "../outage.ts";
+import { noEffectError, SqlError } from "../errors.ts";
+import { isMisconfiguration, Outage } from "../outage.ts";
 import { DEFAULT_TIMEOUT_MS } from "../sql/executor.ts";
-import { isTransient } from "../sql/failures.ts";
 import { type Monitor, OVERDUE_MS } from "./monitor.ts";
-import { readRelayRow } from "./progress.ts";
+import { readRelayRow, type RelayRow } from "./progress.ts";
 import { Relay, type RelayParts } from "./relay.ts";
 import { OutboxRows } from "./rows.ts";
 
@@ -31,12 +30,12 @@ export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, 
     try {
       const name = await abortable(readName(parts), signal);
       await createTopic(parts.ottla, name, signal);
-      if (!hasStarted) await checkCompaction(parts.ottla, name, signal);
+      if (!hasStarted) await Promise.all([checkCompaction(parts.ottla, name, signal), abortable(checkRowSecurity(parts), signal)]);
       hasStarted = true;
       return await standForElection(parts, { name, monitor, outage }, signal);
     } catch (error) {
       if (signal.aborted || error instanceof ClosedError) return;
-      if (hasStarted ? isPermanent(error) : !isTransient(error)) throw error;
+      if (isPermanent(error) || (!hasStarted && isMisconfiguration(error))) throw error;
       await outage.backOff(error, signal);
     }
   }
@@ -119,14 +118,23 @@ function readBacklog<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<string | null>
 }
 
 async function readName<Tx>({ ottla, sql, settings }: RelayParts<Tx>): Promise<string> {
-  for (;;) {
-    const row = await sql.locking(ottla.context.cluster.host.clock, settings.transactionTimeoutMs, async (tx) => {
-      const found = await readRelayRow(sql, tx);
-      if (found === undefined) await sql.query(tx, () => sql.tables.insertRelay);
-      return found;
-    });
-    if (row !== undefined) return row.name;
-  }
+  const locking = <T>(work: (tx: Tx) => Promise<T>): Promise<T> =>
+    sql.locking(ottla.context.cluster.host.clock, settings.transactionTimeoutMs, work);
+  const read = (): Promise<RelayRow | undefined> => locking((tx) => readRelayRow(sql, tx));
+  const row = (await read()) ?? (await locking((tx) => sql.query(tx, () => sql.tables.insertRelay(sql.names.relay))).then(read));
+  if (row === undefined) throw noEffectError("INSERT", sql.tables.relay);
+  return row.name;
+}
+
+/** No later check could notice a row that a policy hides. */
+async function checkRowSecurity<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<void> {
+  if (sql.adapter.dialect !== "postgres") return;
+  const { host, logger } = ottla.context.cluster;
+  const active = await sql.timed(host.clock, DEFAULT_TIMEOUT_MS, (tx) =>
+    sql.query(tx, (bind) => `select 1 as active where row_security_active(to_regclass(${bind(sql.names.outbox)}::text)::oid)`),
+  );
+  if (active.length > 0)
+    logger.error({}, `disable row-level security for ${sql.tables.outbox}, or relay as its owner: a row that a policy hides is never sent`);
 }
 
 /** Asks first, so that a user who may not create topics can use an existing one. */

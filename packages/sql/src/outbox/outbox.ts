@@ -71,8 +71,8 @@ export class Outbox<Tx> {
 
   /**
    * Relays committed rows to their topics until the signal aborts or the client closes. Any number of processes may call it, and one at a
-   * time is active. Once started, it waits for a database or cluster that is down.
-   * @throws SqlError; the error of a database or cluster that cannot be reached at the start, or that denies access
+   * time is active. It waits for a database or cluster that is down, also at its start.
+   * @throws SqlError; the error of a database or cluster that denies access
    */
   async run(options: RelayOptions = {}): Promise<void> {
     rejectUnknownOptions("outbox.run", options, ["signal", "pollIntervalMs", "transactionTimeoutMs", "compression", "partitioner"]);

@@ -2,9 +2,9 @@
 import type { Ottla, OutgoingRecord, Producer } from "@ottla/client";
 import { murmur2 } from "@ottla/protocol";
 import { asBuffer, deadline, hashOf } from "@ottla/runtime";
-import { SqlError } from "../errors.ts";
-import type { Value } from "../sql/adapter.ts";
-import { type Executor, textOf } from "../sql/executor.ts";
+import { AFTER_A_WIPE, SqlError } from "../errors.ts";
+import { textOf, textOrNull } from "../sql/columns.ts";
+import type { Executor } from "../sql/executor.ts";
 import type { OutboxRow } from "./rows.ts";
 
 const RECEIPT_KEY = "sent";
@@ -42,16 +42,16 @@ export function receiptRecord(receipt: Receipt): OutgoingRecord {
 }
 
 export async function readRelayRow<Tx>(sql: Executor<Tx>, tx: Tx): Promise<RelayRow | undefined> {
-  const [row] = await sql.query<{ name: Value; number: string; digest: Value; claim: Value | null }>(
+  const [row] = await sql.query(
     tx,
-    () => `select name, ${sql.syntax.toText("batch")} as number, digest, claim from ${sql.tables.relay} where id = 1`,
+    () => `select name, ${sql.syntax.toText("batch")} as number, digest, claim from ${sql.names.relay} where id = 1`,
   );
   return (
     row && {
-      name: `ottla-outbox-${textOf(row.name)}`,
-      batch: Number(row.number),
-      digest: textOf(row.digest),
-      claim: row.claim && textOf(row.claim),
+      name: `ottla-outbox-${textOf(row["name"])}`,
+      batch: Number(row["number"]),
+      digest: textOf(row["digest"]),
+      claim: textOrNull(row["claim"]),
     }
   );
 }
@@ -95,6 +95,20 @@ async function lastReceiptWithin(
   }
 }
 
+export async function hasReceipt(ottla: Ottla, topic: string, limits: { signal?: AbortSignal }): Promise<boolean> {
+  // An open transaction must not hide one.
+  await using consumer = ottla.consumer({
+    assign: [{ topic, offset: "beginning" }],
+    until: "end",
+    isolation: "read_uncommitted",
+    ...limits,
+  });
+  for await (const { key } of consumer) if (String(key) === RECEIPT_KEY) return true;
+  limits.signal?.throwIfAborted();
+  ottla.context.cluster.closing.throwIfAborted();
+  return false;
+}
+
 function parseReceipt(topic: string, text: string): Receipt {
   if (text.length < 100_000 && /^\{"batch":\d+,"digest":"\w+","ids":\["\d+"(,"\d+")*\]\}$/.test(text)) return JSON.parse(text);
   throw new SqlError(
@@ -108,8 +122,9 @@ export function disagreement(table: string, stored: RelayRow, receipt: Receipt):
   const fix = `To accept that and send the waiting rows, run: update ${table} set batch = ${receipt.batch}, digest = '${receipt.digest}'`;
   if (receipt.batch < stored.batch) {
     const why = "The cluster is another one or was restored from a backup, so it lacks records that were sent; or that topic was deleted";
-    return new SqlError("CLUSTER_BEHIND", `${facts}. ${why}. ${fix}`);
+    return new SqlError("CLUSTER_BEHIND", `${facts}. ${why}. ${receipt.batch === 0 ? `${AFTER_A_WIPE}. ` : ""}${fix}`);
   }
-  const why = "The database was restored from a backup, or a relay has run on a copy of it, so waiting rows may have been sent already";
+  const why =
+    "The database was restored from a backup or has failed over to a lagging replica, or a relay has run on a copy of it, so waiting rows may have been sent already";
   return new SqlError("DATABASE_BEHIND", `${facts}. ${why}. If this is the copy, empty that table and the outbox. ${fix}`);
 }

@@ -1,6 +1,7 @@
 import { OptionError, type Ottla, ProduceError, type Producer, type ProducerOptions } from "@ottla/client";
 import { type ErrorName, uuidFromBytes } from "@ottla/protocol";
 import { abortable, type Clock, groupBy, messageOf } from "@ottla/runtime";
+import { noEffectError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { PollTimer } from "./poll-timer.ts";
 import { disagreement, fence, type Progress, readRelayRow, receiptOf, receiptRecord, type RelayRow } from "./progress.ts";
@@ -71,7 +72,11 @@ export class Relay<Tx> {
   /** The database is claimed first, so a relay that still has its claim afterwards has fenced every relay that could send. */
   async #takeOver(): Promise<void> {
     const { ottla, sql } = this.#parts;
-    await this.#locking((tx) => sql.query(tx, (bind) => `update ${sql.tables.relay} set claim = ${bind(this.#claim)} where id = 1`));
+    await this.#locking(async (tx) => {
+      await sql.query(tx, (bind) => `update ${sql.names.relay} set claim = ${bind(this.#claim)} where id = 1`);
+      const stored = await readRelayRow(sql, tx);
+      if (stored !== undefined && stored.claim !== this.#claim) throw noEffectError("UPDATE", sql.tables.relay);
+    });
     const { receipt, offset } = await fence(ottla, this.#producer, this.#name, this.#signal);
     this.#receiptOffset = offset;
     const sent = await this.#locking(async (tx) => {
@@ -154,7 +159,7 @@ export class Relay<Tx> {
     const { sql } = this.#parts;
     const { digest } = this.#progress;
     await this.#locking(async (tx) => {
-      const table = sql.tables.relay;
+      const table = sql.names.relay;
       await sql.query(
         tx,
         (bind) =>

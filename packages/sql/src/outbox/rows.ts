@@ -2,9 +2,10 @@ import type { OutgoingRecord } from "@ottla/client";
 import type { SerializedRecord } from "@ottla/client/internal";
 import { DELIVER_AT } from "@ottla/protocol";
 import { asBuffer, hashOf } from "@ottla/runtime";
-import { SqlError } from "../errors.ts";
+import { noEffectError, SqlError } from "../errors.ts";
 import type { Value } from "../sql/adapter.ts";
-import { type Executor, textOf } from "../sql/executor.ts";
+import { textOf } from "../sql/columns.ts";
+import type { Executor } from "../sql/executor.ts";
 
 export const BATCH_ROWS = 4_000;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
@@ -34,17 +35,6 @@ export interface OutboxRow {
   readonly isBlocked: boolean;
 }
 
-interface Selected {
-  readonly number: string;
-  readonly topic: Value;
-  readonly created: string;
-  readonly size: unknown;
-  readonly k: Uint8Array | null;
-  readonly v: Uint8Array | null;
-  readonly details: Value | null;
-  readonly blocked: unknown;
-}
-
 interface Details {
   /** Values are in base64. */
   readonly headers?: readonly (readonly [string, string | null])[];
@@ -62,11 +52,13 @@ export interface NewRow {
 /** The statements on the outbox table. */
 export class OutboxRows<Tx> {
   readonly #sql: Executor<Tx>;
-  readonly #table: string;
 
   constructor(sql: Executor<Tx>) {
     this.#sql = sql;
-    this.#table = sql.tables.outbox;
+  }
+
+  get #table(): string {
+    return this.#sql.names.outbox;
   }
 
   /** @param markId nothing is inserted if this mark has been rolled back */
@@ -74,7 +66,7 @@ export class OutboxRows<Tx> {
     const columns = "topic, record_key, record_value, details, key_hash, size_bytes, created_ms";
     await this.#sql.query(tx, (bind) => {
       const tuples = rows.map((row) => {
-        const [key, value] = [bytesOf(row.record.key), bytesOf(row.record.value)];
+        const [key, value] = [toBytes(row.record.key), toBytes(row.record.value)];
         const keyHash = key && asBuffer(hashOf("sha256", Buffer.concat([Buffer.from(`${topic} `), key]))).readBigInt64BE();
         return [topic, key, value, detailsOf(row), keyHash, row.record.bytes, nowMs].map(bind).join(", ");
       });
@@ -105,12 +97,12 @@ export class OutboxRows<Tx> {
       tx,
       (bind) => `insert into ${this.#table} (${columns}) values ('', '', 0, 1, ${[token, nowMs, NOT_AWAITED].map(bind).join(", ")})`,
     );
-    const [mark] = await this.#sql.query<{ number: string }>(
+    const [mark] = await this.#sql.query(
       tx,
       (bind) => `select ${this.#sql.syntax.toText("id")} as number from ${this.#table} where parked = 1 and key_hash = ${bind(token)}`,
     );
     if (mark === undefined) throw new SqlError("INVALID_STATE", "Cannot send to the outbox: the transaction has been rolled back");
-    return BigInt(mark.number);
+    return BigInt(textOf(mark["number"]));
   }
 
   async unmark(tx: Tx, id: bigint): Promise<void> {
@@ -146,7 +138,9 @@ export class OutboxRows<Tx> {
     // After a failover of the database, a newer row may have one of the ids.
     const newestMs = Math.max(...rows.map(({ createdMs }) => createdMs));
     const ids = rows.map(({ id }) => id).join(", ");
-    await this.#sql.query(tx, () => `${this.#sql.syntax.deleteByIds(this.#table)} where id in (${ids}) and created_ms <= ${newestMs}`);
+    const condition = `id in (${ids}) and created_ms <= ${newestMs}`;
+    await this.#sql.query(tx, () => `${this.#sql.syntax.deleteByIds(this.#table)} where ${condition}`);
+    await this.#requireNone(tx, "DELETE", condition);
   }
 
   async park(tx: Tx, rows: readonly OutboxRow[], error: string): Promise<void> {
@@ -156,22 +150,26 @@ export class OutboxRows<Tx> {
       tx,
       (bind) => `${this.#sql.syntax.updateByIds(this.#table)} set parked = 1, error = ${bind(text)} where id in (${ids})`,
     );
+    await this.#requireNone(tx, "UPDATE", `id in (${ids}) and parked <> 1`);
+  }
+
+  /** A row that stays would be sent again, without end. */
+  async #requireNone(tx: Tx, statement: string, condition: string): Promise<void> {
+    const left = await this.#sql.query(tx, () => `select 1 as found from ${this.#table} where ${condition}`);
+    if (left.length > 0) throw noEffectError(statement, this.#sql.tables.outbox);
   }
 
   /** Makes parking and unparking take turns. A row that is parked behind one that was just released would block its key again. */
   async lockParking(tx: Tx): Promise<void> {
-    await this.#sql.query(tx, () => `update ${this.#sql.tables.relay} set claim = claim where id = 1`);
+    await this.#sql.query(tx, () => `update ${this.#sql.names.relay} set claim = claim where id = 1`);
   }
 
   async unpark(tx: Tx): Promise<void> {
     await this.lockParking(tx);
     const { toText, updateByIds } = this.#sql.syntax;
-    const parked = await this.#sql.query<{ number: string }>(
-      tx,
-      () => `select ${toText("id")} as number from ${this.#table} where parked = 1 and topic <> ''`,
-    );
+    const parked = await this.#sql.query(tx, () => `select ${toText("id")} as number from ${this.#table} where parked = 1 and topic <> ''`);
     for (let from = 0; from < parked.length; from += BATCH_ROWS) {
-      const ids = parked.slice(from, from + BATCH_ROWS).map(({ number }) => BigInt(number));
+      const ids = parked.slice(from, from + BATCH_ROWS).map(({ number }) => BigInt(textOf(number)));
       await this.#sql.query(tx, () => `${updateByIds(this.#table)} set parked = 0, error = null where id in (${ids.join(", ")})`);
     }
   }
@@ -179,37 +177,34 @@ export class OutboxRows<Tx> {
   async status(tx: Tx, nowMs: number): Promise<OutboxStatus> {
     const { toText } = this.#sql.syntax;
     const columns = `${toText("parked")} as kind, ${toText("count(*)")} as total, ${toText("min(created_ms)")} as oldest`;
-    const kinds = await this.#sql.query<Record<"kind" | "total" | "oldest", string>>(
-      tx,
-      () => `select ${columns} from ${this.#table} group by parked`,
-    );
-    const [waiting, parked] = ["0", "1"].map((wanted) => kinds.find(({ kind }) => kind === wanted));
+    const kinds = await this.#sql.query(tx, () => `select ${columns} from ${this.#table} group by parked`);
+    const [waiting, parked] = ["0", "1"].map((wanted) => kinds.find(({ kind }) => textOf(kind) === wanted));
     return {
-      waiting: Number(waiting?.total ?? 0),
-      parked: Number(parked?.total ?? 0),
-      oldestAgeMs: Math.max(0, nowMs - Number(waiting?.oldest ?? nowMs)),
+      waiting: Number(waiting?.["total"] ?? 0),
+      parked: Number(parked?.["total"] ?? 0),
+      oldestAgeMs: Math.max(0, nowMs - Number(waiting?.["oldest"] ?? nowMs)),
     };
   }
 
   async #select(tx: Tx, clauses: string, content: (column: string) => string): Promise<OutboxRow[]> {
-    const { toText, hasPartialIndexes } = this.#sql.syntax;
+    const { toText, bytes, hasPartialIndexes } = this.#sql.syntax;
     // With "=" and statistics that show few keys, Postgres scans the table for each row.
     const nearest = `p.parked = 1 and p.key_hash ${hasPartialIndexes ? ">=" : "="} o.key_hash order by p.key_hash limit 1`;
     const columns = [
-      `${toText("o.id")} as number, topic, ${toText("created_ms")} as created, size_bytes as size`,
-      `${content("record_key")} as k, ${content("record_value")} as v, ${content("details")} as details`,
-      `case when o.key_hash is not null then o.key_hash = (select p.key_hash from ${this.#table} p where ${nearest}) end as blocked`,
+      `${toText("o.id")} as number, topic, ${toText("created_ms")} as created, ${toText("size_bytes")} as size`,
+      `${content(bytes.select("record_key"))} as k, ${content(bytes.select("record_value"))} as v, ${content("details")} as details`,
+      `case when o.key_hash is null then null when o.key_hash = (select p.key_hash from ${this.#table} p where ${nearest}) then 'yes' end as blocked`,
     ];
-    const rows = await this.#sql.query<Selected>(tx, () => `select ${columns.join(", ")} from ${this.#table} o where ${clauses}`);
+    const rows = await this.#sql.query(tx, () => `select ${columns.join(", ")} from ${this.#table} o where ${clauses}`);
     return rows.map(({ number, topic, k, v, details, created, size, blocked }) => ({
-      id: BigInt(number),
+      id: BigInt(textOf(number)),
       topic: textOf(topic),
-      key: k,
-      value: v,
+      key: k === null ? null : bytes.read(k),
+      value: v === null ? null : bytes.read(v),
       details: textOf(details ?? ""),
       createdMs: Number(created),
       bytes: Number(size),
-      isBlocked: Number(blocked) === 1,
+      isBlocked: blocked !== null,
     }));
   }
 }
@@ -240,6 +235,6 @@ function asciiJson(value: unknown): string {
   return JSON.stringify(value).replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-function bytesOf(field: Value | null): Uint8Array | null {
+function toBytes(field: Value | null): Uint8Array | null {
   return typeof field === "string" ? Buffer.from(field) : field;
 }

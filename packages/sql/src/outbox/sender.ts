@@ -12,6 +12,7 @@ import {
 import { asBuffer, deadline, messageOf, splitBySize } from "@ottla/runtime";
 import type { Executor } from "../sql/executor.ts";
 import { originalOf } from "../sql/lending.ts";
+import { IdentityCheck } from "./identity.ts";
 import { Monitor } from "./monitor.ts";
 import { type NewRow, OutboxRows } from "./rows.ts";
 
@@ -30,6 +31,7 @@ export class Sender<Tx> {
   readonly #client: ClientContext;
   readonly #sql: Executor<Tx>;
   readonly #rows: OutboxRows<Tx>;
+  readonly #identity: IdentityCheck<Tx>;
   readonly #maxRecordBytes: number;
   /** The last one in progress of each transaction, which later sends must not overtake. */
   readonly #markedSends = new WeakMap<object, Promise<void>>();
@@ -39,24 +41,25 @@ export class Sender<Tx> {
     this.#client = client;
     this.#sql = sql;
     this.#rows = new OutboxRows(sql);
+    this.#identity = new IdentityCheck(client.cluster, sql);
     this.#maxRecordBytes = maxRecordBytes;
   }
 
   /** Throws for a wrong `tx` instead of rejecting, so that a synchronous transaction of better-sqlite3 is rolled back. */
   send(given: Tx, topic: AnyTopic, records: readonly AnyRecord[]): Promise<void> {
     const tx = originalOf(given);
-    if (Object(tx) !== tx || records.includes(undefined as never) || this.#sql.adapter.isTransaction?.(tx) === false) {
-      const fix = "pass it first, as in database.transaction((tx) => outbox.send(tx, topic, record))";
-      throw new OptionError("tx", `Cannot send to the outbox without an open transaction: ${fix}`);
-    }
+    const isTransaction = Object(tx) === tx && !records.includes(undefined as never) && this.#sql.isTransaction(tx);
+    if (isTransaction === false) throw noTransactionError();
     this.monitor.checkLater();
     // Before the wait for earlier sends, because the caller may reuse its buffers.
     const encoding = this.#encodeAll(topic, records);
     if (encoding instanceof Promise) encoding.catch(() => {}); // awaited below, unless something has failed before
     const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !this.#markedSends.has(tx as object);
-    return this.#sql.send(tx, () =>
-      isImmediate || this.#sql.owns(tx) ? this.#insert(tx, topic, encoding) : this.#insertMarked(tx, topic, encoding),
-    );
+    const needsMark = isTransaction === undefined || !(isImmediate || this.#sql.owns(tx));
+    return this.#sql.send(tx, async () => {
+      await (needsMark ? this.#insertMarked(tx, topic, encoding, isTransaction) : this.#insert(tx, topic, encoding));
+      await this.#identity.check(tx);
+    });
   }
 
   /** Rows that are ready go to the driver within the call, and so before its COMMIT or ROLLBACK. */
@@ -66,24 +69,31 @@ export class Sender<Tx> {
   }
 
   /**
-   * For a send of several steps in the driver's own transaction or savepoint, which may end between them without our knowledge. A mark is
-   * inserted at once, and the rows only where it exists. If the mark is committed and the rest fails, it stays as a parked row.
+   * For a send of several steps in a transaction or savepoint that may end between them without our knowledge. A mark is inserted at
+   * once, and the rows only where it exists. If the mark is committed and the rest fails, it stays as a parked row.
+   * @param isTransaction undefined if the server must confirm that the mark is part of a transaction
    */
-  async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding): Promise<void> {
+  async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
     const earlier = this.#markedSends.get(tx as object);
     const token = asBuffer(this.#client.cluster.host.random.uuid()).readBigInt64BE();
     const sending = this.#rows.mark(tx, token, this.#nowMs()).then(async (markId) => {
       await earlier;
-      const [encoded] = await Promise.allSettled([encoding]);
+      const [encoded] = await Promise.allSettled([isTransaction ? encoding : this.#requireTransaction(tx).then(() => encoding)]);
       if (encoded.status === "fulfilled") await this.#insert(tx, topic, encoded.value, markId);
-      await this.#rows.unmark(tx, markId);
-      if (encoded.status === "rejected") throw encoded.reason;
+      const [unmarked] = await Promise.allSettled([this.#rows.unmark(tx, markId)]);
+      for (const step of [encoded, unmarked]) if (step.status === "rejected") throw step.reason;
     });
     const settled = sending.catch(() => {});
     this.#markedSends.set(tx as object, settled);
     await settled;
     if (this.#markedSends.get(tx as object) === settled) this.#markedSends.delete(tx as object);
     await sending;
+  }
+
+  async #requireTransaction(tx: Tx): Promise<void> {
+    const sql = this.#sql;
+    const isInside = await sql.syntax.isInTransaction((statement) => sql.query(tx, () => statement), sql.names);
+    if (!isInside) throw noTransactionError();
   }
 
   #nowMs(): number {
@@ -143,6 +153,11 @@ export class Sender<Tx> {
       cancel();
     }
   }
+}
+
+function noTransactionError(): OptionError {
+  const fix = "pass it first and await the call, as in database.transaction((tx) => outbox.send(tx, topic, record))";
+  return new OptionError("tx", `Cannot send to the outbox without an open transaction: ${fix}`);
 }
 
 /** @throws OptionError */

@@ -2,6 +2,8 @@
 export type Dialect = "postgres" | "mysql" | "sqlite";
 /** Numbers travel as text in both directions, because each driver has its own idea of a 64-bit integer. */
 export type Value = string | Uint8Array;
+/** Adds a value to a statement, and returns its placeholder. */
+export type Bind = (value: Value | number | bigint | null) => string;
 export type Row = Readonly<Record<string, unknown>>;
 
 /** What this package needs of a driver. */
@@ -12,8 +14,17 @@ export interface Adapter<Tx> {
   transaction<T>(callback: (tx: Tx) => Promise<T>, timeoutMs: number): Promise<T>;
   /** Placeholders are `$1`, `$2` and so on in Postgres, and otherwise `?`. Only a statement that begins with "select" has rows. */
   query(tx: Tx, sql: string, values: Value[]): Promise<readonly Row[]>;
-  /** False for what is certainly no transaction, such as the pool. */
-  isTransaction?(tx: Tx): boolean;
+  /**
+   * True if a statement that is passed to `query` now runs in an open transaction, and false for the pool or a transaction that has ended.
+   * Without an answer, `outbox.send` asks the server, with four more statements.
+   */
+  isTransaction?(tx: Tx): boolean | undefined;
+  /** Writes the changes that a unit of work has collected.
+   * @internal */
+  flush?(tx: Tx): Promise<void>;
+  /** Makes the further queries of a failed callback fail, but not those of `query`. With this, callbacks get `tx` itself and no stand-in.
+   * @internal */
+  cutOff?(tx: Tx): void;
 }
 
 export function hasRows(sql: string): boolean {

@@ -1,37 +1,51 @@
 import { abortable, asBuffer, type Clock, deadline } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
-import { type Adapter, hasRows, type Value } from "./adapter.ts";
-import { SYNTAX, type Syntax } from "./dialects.ts";
-import { describe, isMissingTable } from "./failures.ts";
-import { lend, runReturned } from "./lending.ts";
+import { type Adapter, type Bind, hasRows, type Row, type Value } from "./adapter.ts";
+import { textOrNull } from "./columns.ts";
+import { SYNTAX, type Syntax, type TableNames } from "./dialects.ts";
+import { describe, isDenied, isMissingTable } from "./failures.ts";
+import { endedError, lend, runReturned } from "./lending.ts";
+import { trackSend } from "./open-transactions.ts";
 import { type TableOptions, Tables } from "./tables.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
 /** Lets a living process roll back before the server closes its connection. */
 const SERVER_GRACE_MS = 1_000;
 
-/** Adds a value to a statement, and returns its placeholder. */
-export type Bind = (value: Value | number | bigint | null) => string;
+/** A transaction that this package has begun. */
+interface Owned {
+  /** Settles when its sends have; null while it has none. */
+  sends: Promise<unknown> | null;
+  isCallbackOver: boolean;
+  /** Whether {@link Syntax.guard} is in force. */
+  isGuarded: boolean;
+}
 
 /** Runs this package's statements and transactions with an adapter. */
 export class Executor<Tx> {
   readonly adapter: Adapter<Tx>;
   readonly syntax: Syntax;
+  /** As the application has named them, for messages and DDL. */
   readonly tables: Tables;
+  /** The tables with the schemas in which our own connection has found them, so that a callback's search path cannot redirect us. */
+  names: TableNames;
+  /** {@link Syntax.identity} on our own connection; null while that is unknown. */
+  outboxIdentity: string | null = null;
+  #isLocated = false;
   /** Called when rows of the outbox have been committed, or may soon be. */
   readonly onSent = new Set<() => void>();
-  /** For each open transaction of ours: settles when its sends have; null while it has none. */
-  readonly #sends = new Map<Tx, Promise<unknown> | null>();
+  readonly #owned = new Map<Tx, Owned>();
 
   constructor(adapter: Adapter<Tx>, options: TableOptions) {
     this.adapter = adapter;
     this.tables = new Tables(adapter.dialect, options);
+    this.names = this.tables;
     this.syntax = SYNTAX[adapter.dialect];
   }
 
   /** Columns need names of one lowercase word, because drivers can be told to change others to camel case.
    * @throws SqlError if a table is missing */
-  async query<R = never>(tx: Tx, build: (bind: Bind) => string): Promise<readonly R[]> {
+  async query(tx: Tx, build: (bind: Bind) => string): Promise<readonly Row[]> {
     const values: Value[] = [];
     const add = (value: Value): string => this.syntax.placeholder(values.push(value));
     const sql = build((value) => {
@@ -41,30 +55,56 @@ export class Executor<Tx> {
     });
     try {
       const rows = await this.adapter.query(tx, sql, values);
-      return hasRows(sql) ? (rows as readonly R[]) : [];
+      return hasRows(sql) ? rows : [];
     } catch (cause) {
       if (!isMissingTable(cause)) throw cause;
+      this.#isLocated = false;
       const statements = this.tables.statements(sql.includes(this.tables.offsets) ? "offsets" : "outbox").join(";\n");
       const fix = `Call database.createTables(), or add this to your migrations:\n\n${statements};`;
       throw new SqlError("TABLE_MISSING", `A table of @ottla/sql is missing (${describe(cause)}). ${fix}`, { cause });
     }
   }
 
+  /** Finds the tables and the identity of the outbox, in a transaction of ours in which the application has run nothing. */
+  async locate(tx: Tx): Promise<void> {
+    const { tables, syntax } = this;
+    const { schemaOf } = syntax;
+    let isFound = true;
+    if (schemaOf !== null) {
+      const keys = ["offsets", "outbox", "relay"] as const;
+      const [row] = await this.query(tx, (bind) => `select ${keys.map((key) => `${schemaOf(tables[key], bind)} as ${key}`).join(", ")}`);
+      const find = (key: keyof TableNames): string => tables.inSchema(key, textOrNull(row?.[key]));
+      this.names = { offsets: find("offsets"), outbox: find("outbox"), relay: find("relay") };
+      isFound = keys.some((key) => row?.[key] !== null);
+    }
+    this.outboxIdentity = await this.identityIn(tx);
+    this.#isLocated = isFound;
+  }
+
+  /** Null if there is no outbox, or no privilege to tell. */
+  async identityIn(tx: Tx): Promise<string | null> {
+    try {
+      const [row] = await this.query(tx, (bind) => this.syntax.identity(this.names, bind));
+      return row === undefined ? null : textOrNull(row["place"]);
+    } catch (error) {
+      if (isMissingTable(error) || isDenied(error)) return null;
+      throw error;
+    }
+  }
+
   async transaction<T>(work: (tx: Tx) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
-    let hasSent = false;
+    // Apart from the work, whose first statement may be SET TRANSACTION.
+    if (!this.#isLocated && this.syntax.schemaOf !== null) await this.adapter.transaction((tx) => this.locate(tx), timeoutMs);
+    const owned: Owned = { sends: null, isCallbackOver: false, isGuarded: false };
     let forget = (): void => {};
     try {
       // In an object, because postgres.js takes a returned array for queries.
       const { result } = await this.adapter.transaction(async (tx) => {
-        this.#sends.set(tx, null);
-        forget = () => {
-          forget = () => {};
-          hasSent = this.#sends.get(tx) !== null;
-          this.#sends.delete(tx);
-        };
-        return { result: await work(tx).finally(() => forget()) };
+        this.#owned.set(tx, owned);
+        forget = () => void (this.#owned.get(tx) === owned && this.#owned.delete(tx));
+        return { result: await work(tx).finally(forget) };
       }, timeoutMs);
-      if (hasSent) this.#notify();
+      if (owned.sends !== null) this.#notify();
       return result;
     } finally {
       // postgres.js rejects as soon as it loses the connection, while the work continues.
@@ -75,31 +115,48 @@ export class Executor<Tx> {
   /** Runs the application's code within a transaction of ours, and waits for the sends that it has not awaited.
    * @param expired ends the wait for the code, so that one that hangs keeps no connection */
   async runCallback<T>(tx: Tx, callback: (tx: Tx) => T | PromiseLike<T>, expired?: AbortSignal): Promise<T> {
-    let isOver = false;
-    const lent = lend(tx, () => isOver || !this.#sends.has(tx));
-    try {
-      const result = await abortable(runReturned(callback(lent)), this.syntax.isEmbedded ? undefined : expired);
-      isOver = true;
-      if (!this.#sends.has(tx)) throw new Error("The transaction has lost its connection");
-      await this.#sends.get(tx);
+    const { adapter } = this;
+    const owned = this.#requireOwned(tx);
+    const lent = adapter.cutOff === undefined ? lend(tx, () => owned.isCallbackOver || !this.owns(tx)) : tx;
+    const run = async (): Promise<T> => {
+      const result = await runReturned(callback(lent));
+      await adapter.flush?.(tx);
       return result;
-    } finally {
-      isOver = true;
-      await this.#sends.get(tx)?.catch(() => {});
+    };
+    try {
+      const result = await abortable(run(), this.syntax.isEmbedded ? undefined : expired);
+      owned.isCallbackOver = true;
+      await this.#requireOwned(tx).sends;
+      return result;
+    } catch (error) {
+      owned.isCallbackOver = true;
+      adapter.cutOff?.(tx);
+      await owned.sends?.catch(() => {});
+      throw error;
     }
   }
 
   /** Whether this package has begun the transaction, and so ends it only after its sends. */
   owns(tx: Tx): boolean {
-    return this.#sends.has(tx);
+    return this.#owned.has(tx);
+  }
+
+  /** Whether a statement that is started now runs in a transaction. Undefined if only the server can tell. */
+  isTransaction(tx: Tx): boolean | undefined {
+    const owned = this.#owned.get(tx);
+    const known = this.adapter.isTransaction?.(tx) ?? (owned && true);
+    // A deadlock of an earlier statement, which may still be running, ends the transaction without the driver's knowledge.
+    const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded && owned?.isGuarded !== true;
+    return known === true && mayEndUnnoticed ? undefined : known;
   }
 
   /** In a transaction of ours, sends keep their order, and one that fails rolls it back. */
   send(tx: Tx, insert: () => Promise<void>): Promise<void> {
-    const earlier = this.#sends.get(tx);
-    if (earlier === undefined) return insert().then(() => this.#notify());
-    const sent = earlier === null ? insert() : earlier.then(insert);
-    this.#sends.set(tx, sent);
+    const owned = this.#owned.get(tx);
+    if (owned === undefined) return trackSend(tx as object, insert()).then(() => this.#notify());
+    if (owned.isCallbackOver) throw endedError();
+    const sent = owned.sends === null ? insert() : owned.sends.then(insert);
+    owned.sends = sent;
     sent.catch(() => {}); // the transaction reports it
     return sent;
   }
@@ -116,30 +173,34 @@ export class Executor<Tx> {
 
   /** {@link timed}, for a transaction that takes locks for which other processes may wait. */
   locking<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
-    const { begin, commit, rollback } = this.syntax.guard(timeoutMs + SERVER_GRACE_MS);
+    const { begin, commit, rollback, afterRollback = [] } = this.syntax.guard(timeoutMs + SERVER_GRACE_MS);
     return this.timed(clock, timeoutMs, async (tx, expired) => {
       const run = async (statements: readonly string[] = []): Promise<void> => {
         for (const sql of statements) await this.adapter.query(tx, sql, []);
       };
       await run(begin);
+      this.#requireOwned(tx).isGuarded = true;
       try {
         const result = await work(tx, expired);
         expired.throwIfAborted();
         await run(commit);
         return result;
       } catch (error) {
-        await run(rollback).catch(() => {}); // the connection is lost, which rolls back too
+        await run(rollback)
+          .then(() => Promise.all(afterRollback.map((sql) => run([sql]))))
+          .catch(() => {}); // the connection is lost, which rolls back too
         throw error;
       }
     });
   }
 
+  #requireOwned(tx: Tx): Owned {
+    const owned = this.#owned.get(tx);
+    if (owned === undefined) throw new Error("The transaction has lost its connection");
+    return owned;
+  }
+
   #notify(): void {
     for (const listener of this.onSent) listener();
   }
-}
-
-/** Some drivers return the text of a column with a binary collation as bytes. */
-export function textOf(column: Value): string {
-  return typeof column === "string" ? column : asBuffer(column).toString();
 }

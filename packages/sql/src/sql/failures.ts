@@ -17,11 +17,21 @@ interface DriverError {
   readonly errcode?: number;
   readonly originalCode?: unknown;
   readonly meta?: { readonly code?: unknown; readonly driverAdapterError?: unknown };
+  readonly sqlState?: unknown;
   readonly cause?: unknown;
+  /** The cause in Sequelize. */
+  readonly original?: unknown;
 }
 
 export const isTransient = (error: unknown): boolean => hasCode(error, TRANSIENT) || describe(error) === "Query read timeout";
-export const isCausedByWrites = (error: unknown): boolean => hasCode(error, CAUSED_BY_WRITES);
+export const isDenied = (error: unknown): boolean => hasCode(error, /^(42501|114[23])$/);
+/** A wrong user, password or database, or a missing privilege. */
+export const isRefusal = (error: unknown): boolean => isDenied(error) || hasCode(error, /^(28...|3D000|104[459]|P100[03]|P1010)$/);
+
+export function isCausedByWrites(error: unknown): boolean {
+  // The text is for a library that hides the code.
+  return hasCode(error, CAUSED_BY_WRITES) || describe(error).includes("current transaction is aborted");
+}
 
 export function isMissingTable(error: unknown): boolean {
   return hasCode(error, /^(42P01|1146)$/) || describe(error).includes("no such table");
@@ -30,18 +40,23 @@ export function isMissingTable(error: unknown): boolean {
 /** A missing table, column or privilege, which every record would meet. */
 export function isSchemaError(error: unknown): boolean {
   return (
-    isMissingTable(error) || hasCode(error, /^(42703|42501|1054|1142|P202[12])$/) || /no such column|has no column/.test(describe(error))
+    isMissingTable(error) ||
+    isDenied(error) ||
+    hasCode(error, /^(42703|1054|P202[12])$/) ||
+    /no such column|has no column/.test(describe(error))
   );
 }
 
-/** The error's message, or that of its cause if it is Drizzle's, which has the whole statement with its values, and not the reason. */
+/** The error's message, or that of its cause if it is Drizzle's or Sequelize's, which leave out the reason. */
 export function describe(error: unknown): string {
-  return messageOf(causesOf(error).find((each) => each instanceof Error && !("params" in each && each.cause)) ?? error);
+  return messageOf(
+    causesOf(error).find((each) => each instanceof Error && !("params" in each && each.cause) && !("original" in each)) ?? error,
+  );
 }
 
-function hasCode(error: unknown, pattern: RegExp): boolean {
-  return causesOf(error).some(({ code, errno, errcode = 0, originalCode, meta }) =>
-    [code, errno, originalCode, meta?.code, `SQLITE_${SQLITE_NAMES[errcode & 0xff]}`].some((each) => pattern.test(String(each))),
+export function hasCode(error: unknown, pattern: RegExp): boolean {
+  return causesOf(error).some(({ code, errno, errcode = 0, originalCode, sqlState, meta }) =>
+    [code, errno, originalCode, sqlState, meta?.code, `SQLITE_${SQLITE_NAMES[errcode & 0xff]}`].some((each) => pattern.test(String(each))),
   );
 }
 
@@ -50,7 +65,7 @@ function causesOf(error: unknown): DriverError[] {
   for (let next = error; typeof next === "object" && next !== null && causes.length < MAX_CAUSES;) {
     const each: DriverError = next;
     causes.push(each);
-    next = each.cause ?? each.meta?.driverAdapterError;
+    next = each.cause ?? each.original ?? each.meta?.driverAdapterError;
   }
   return causes;
 }

@@ -15,6 +15,8 @@ export function lend<T>(tx: T, isOver: () => boolean): T {
   const handler: ProxyHandler<object> = {
     get(target, key) {
       const value: unknown = Reflect.get(target, key);
+      // Such as the models of Prisma, or the connection of Sequelize.
+      if (target === tx && typeof value === "object" && value !== null && isOver()) throw endedError();
       // A proxy must not replace a frozen property.
       const isMethod =
         typeof value === "function" && key !== "constructor" && Reflect.getOwnPropertyDescriptor(target, key)?.writable !== false;
@@ -62,7 +64,7 @@ function mayRunQueries(value: unknown): value is object {
   return prototype !== null && prototype !== Promise.prototype && Object.getPrototypeOf(prototype) !== null;
 }
 
-function endedError(): SqlError {
+export function endedError(): SqlError {
   return new SqlError("INVALID_STATE", "Cannot use tx, or what was made from it: its callback has returned, failed or timed out");
 }
 

@@ -1,7 +1,9 @@
 import { OptionError } from "@ottla/client";
 import { enumOption, rejectUnknownOptions } from "@ottla/client/internal";
 import type { Dialect } from "./adapter.ts";
-import { SYNTAX } from "./dialects.ts";
+import { SYNTAX, type TableNames } from "./dialects.ts";
+
+const NAME = /^[\p{L}\p{N}_ -]+$/u;
 
 export interface TableOptions {
   /** Begins the name of each table; "ottla_" by default. Each prefix has an outbox of its own. */
@@ -24,6 +26,8 @@ export class Tables {
   readonly offsets: string;
   readonly outbox: string;
   readonly relay: string;
+  readonly schema: string | null;
+  readonly #prefix: string;
   readonly #dialect: Dialect;
   readonly #indexOnOutbox: string;
 
@@ -34,6 +38,8 @@ export class Tables {
     const { quote } = SYNTAX[dialect];
     const local = (name: string): string => `${quote}${checkedName("prefix", prefix, 50)}${name}${quote}`;
     const inSchema = schema === undefined ? "" : `${quote}${checkedName("schema", schema, 63)}${quote}.`;
+    this.schema = schema ?? null;
+    this.#prefix = prefix;
     this.offsets = inSchema + local("offsets");
     this.outbox = inSchema + local("outbox");
     this.relay = inSchema + local("relay");
@@ -41,31 +47,37 @@ export class Tables {
     this.#indexOnOutbox = dialect === "sqlite" ? `${inSchema}${index} on ${local("outbox")}` : `${index} on ${this.outbox}`;
   }
 
-  /** Gives the outbox a random name, unless it has one. */
-  get insertRelay(): string {
-    const { randomHex, unlessPresent } = SYNTAX[this.#dialect];
-    return `insert into ${this.relay} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
+  /** The name of a table in the schema where it was found, unless that has no usable name. */
+  inSchema(table: keyof TableNames, schema: string | null): string {
+    const { quote } = SYNTAX[this.#dialect];
+    return this.schema === null && schema !== null && NAME.test(schema) ? `${quote}${schema}${quote}.${this[table]}` : this[table];
   }
 
-  statements(only?: TableSet): string[] {
+  /** Gives the outbox a random name, unless it has one. */
+  insertRelay(table = this.relay): string {
+    const { randomHex, unlessPresent } = SYNTAX[this.#dialect];
+    return `insert into ${table} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
+  }
+
+  /** @param existing the names of tables and indexes to leave out */
+  statements(only?: TableSet, existing: ReadonlySet<string> = new Set()): string[] {
+    const unlessExisting = (name: string, statement: string): string[] => (existing.has(this.#prefix + name) ? [] : [statement]);
     const { types, tableOptions, hasPartialIndexes } = SYNTAX[this.#dialect];
-    const table = (name: string, columns: readonly string[]): string =>
-      `create table if not exists ${name} (\n  ${columns.join(",\n  ")}\n)${tableOptions}`;
-    const offsets = [
-      table(this.offsets, [
-        "group_id varchar(255) not null",
-        "topic varchar(255) not null",
-        "partition_index integer not null",
-        "topic_id varchar(36) not null",
-        "first_offset bigint not null",
-        "next_offset bigint not null",
-        "last_record text",
-        "claim varchar(36)",
-        "primary key (group_id, topic, partition_index)",
-      ]),
-    ];
+    const table = (name: keyof TableNames, columns: readonly string[]): string[] =>
+      unlessExisting(name, `create table if not exists ${this[name]} (\n  ${columns.join(",\n  ")}\n)${tableOptions}`);
+    const offsets = table("offsets", [
+      "group_id varchar(255) not null",
+      "topic varchar(255) not null",
+      "partition_index integer not null",
+      "topic_id varchar(36) not null",
+      "first_offset bigint not null",
+      "next_offset bigint not null",
+      "last_record text",
+      "claim varchar(36)",
+      "primary key (group_id, topic, partition_index)",
+    ]);
     const outbox = [
-      table(this.outbox, [
+      ...table("outbox", [
         `id ${types.id}`,
         "topic varchar(255) not null",
         `record_key ${types.bytes}`,
@@ -78,15 +90,17 @@ export class Tables {
         "error text",
         ...(hasPartialIndexes ? [] : ["index parked (key_hash, parked)"]),
       ]),
-      ...(hasPartialIndexes ? [`create index if not exists ${this.#indexOnOutbox} (key_hash) where parked = 1`] : []),
-      table(this.relay, [
+      ...(hasPartialIndexes
+        ? unlessExisting("outbox_parked", `create index if not exists ${this.#indexOnOutbox} (key_hash) where parked = 1`)
+        : []),
+      ...table("relay", [
         "id integer primary key",
         "name varchar(200) not null",
         "batch bigint not null",
         "digest varchar(64) not null",
         "claim varchar(36)",
       ]),
-      this.insertRelay,
+      ...unlessExisting("relay", this.insertRelay()),
     ];
     return { offsets, outbox, all: [...offsets, ...outbox] }[enumOption<TableSet | "all">("only", only, "all", ["offsets", "outbox"])];
   }
@@ -94,7 +108,7 @@ export class Tables {
 
 /** Quoting is not enough: drivers find placeholders within quotes, and Postgres cuts a long name silently. */
 function checkedName(option: string, name: string, maxBytes: number): string {
-  if (typeof name === "string" && /^[\p{L}\p{N}_ -]+$/u.test(name) && Buffer.byteLength(name) <= maxBytes) return name;
+  if (typeof name === "string" && NAME.test(name) && Buffer.byteLength(name) <= maxBytes) return name;
   const rule = `it must be 1 to ${maxBytes} bytes of letters, digits, spaces, "_" and "-"`;
   throw new OptionError(option, `Cannot use ${option}: ${JSON.stringify(name)}: ${rule}`);
 }

@@ -1,0 +1,23 @@
+// Libraries are typed and recognized by their shape, so that this package depends on none.
+import { OptionError } from "@ottla/client";
+import type { Dialect } from "../sql/adapter.ts";
+
+/** @throws OptionError */
+export function requireShape(driver: object, property: string, adapter: string, expected: string): void {
+  if (Reflect.get(Object(driver), property) === undefined)
+    throw new OptionError("database", `Cannot use ${adapter} with this: it needs ${expected}`);
+}
+
+/** @param name what the library calls its database
+ * @throws OptionError */
+export function serverDialect(adapter: string, name: string): Dialect {
+  if (name.startsWith("postgres")) return "postgres";
+  if (name === "mysql" || name === "mariadb") return "mysql";
+  throw new OptionError("database", `Cannot use ${adapter} with ${name}: the database must be Postgres, MySQL or MariaDB`);
+}
+
+/** Our statements use each value once, in order, and have no other `$` or `?`. */
+export function splitAtPlaceholders(sql: string): TemplateStringsArray {
+  const strings = sql.split(/\$\d+|\?/);
+  return Object.assign(strings, { raw: strings });
+}

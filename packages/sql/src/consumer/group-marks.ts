@@ -1,0 +1,38 @@
+// The metadata of our commits to the group, which repeats the database's row (docs/internals/formats/sql.md).
+import type { Admin } from "@ottla/client";
+import { isSameTopicId, type Partition } from "@ottla/client/internal";
+import { uuidToText } from "@ottla/protocol";
+
+const MARK = "@ottla/sql";
+/** For a commit that only keeps the start which `offsetReset` has found, before the database has been asked. */
+export const START_MARK = `${MARK}-start`;
+
+interface Range {
+  readonly firstOffset: number;
+  readonly nextOffset: number;
+}
+
+/** The group's offset, by who has committed it. `unknown` is a tool that resets offsets, or a client that sends no leader epochs. */
+export type GroupOffset = { readonly offset: number } & (({ readonly by: "database" } & Range) | { readonly by: "consumer" | "unknown" });
+
+export function markOf({ topic }: Partition, { firstOffset, nextOffset }: Range): string {
+  return [MARK, uuidToText(topic.id), firstOffset, nextOffset].join(" ");
+}
+
+/** Null if the group's offset says nothing about what was processed. */
+export async function readGroupOffset(
+  admin: Admin,
+  group: string,
+  { topic, partition }: Partition,
+  signal: AbortSignal,
+): Promise<GroupOffset | null> {
+  const [committed] = await admin.fetchGroupOffsets(group, [{ topic: topic.name, partition }], { signal });
+  if (committed === undefined || committed.metadata === START_MARK) return null;
+  const { offset, leaderEpoch, metadata } = committed;
+  const [mark, topicId, first, next] = metadata.split(" ");
+  // The epoch is that of the last record which the committer has read.
+  if (mark !== MARK) return { by: leaderEpoch >= 0 ? "consumer" : "unknown", offset };
+  // The way back of a mirror keeps the mark, but changes the topic and its offsets.
+  if (!isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
+  return { by: "database", offset, firstOffset: Number(first), nextOffset: Number(next) };
+}

@@ -1,0 +1,238 @@
+// What applications do to the connection, the transaction and the schema that they share with @ottla/sql.
+import assert from "node:assert/strict";
+import { Ottla, type ReceivedRecord } from "@ottla/client";
+import { silentLogger } from "@ottla/runtime";
+import { createOutbox, type Dialect, type Outbox, tablesSql } from "@ottla/sql";
+import { connect, type Connected, execute } from "./drivers.ts";
+import type { Site } from "./site.ts";
+
+interface Application extends Connected {
+  readonly driver: string;
+  readonly dialect: Dialect;
+  readonly site: Site;
+  /** Of the database and the topic, which has three records. */
+  readonly name: string;
+  readonly url: string;
+  readonly outbox: Outbox<unknown>;
+  send(tx: unknown): Promise<void>;
+  count(table: string): Promise<number>;
+  /** With a new group. */
+  consume(eachRecord: (record: ReceivedRecord, tx: unknown) => unknown): Promise<void>;
+}
+
+const SERVERS = ["postgres", "mysql"];
+const ALL = [...SERVERS, "sqlite"];
+const HABITS = [
+  [sendsDuringRollback, ALL],
+  [sendsInFailedSavepoint, SERVERS],
+  [sendsIntoNextTransaction, SERVERS],
+  [sendsWithoutAwaiting, ALL],
+  [sendsSideBySide, ALL],
+  [sendsAfterDeadlock, ["mysql"]],
+  [sendsWithOtherDatabase, ALL],
+  [writesOnAfterFailure, ALL],
+  [switchesSchema, SERVERS],
+  [switchesRole, ["postgres"]],
+  [endsTheTransaction, SERVERS],
+  [createsTablesWhileServing, SERVERS],
+  [losesIdleConnections, SERVERS],
+] as const;
+
+export async function checkHabits(driver: string, site: Site, bootstrap: string): Promise<void> {
+  const { name, url } = site.createDatabase();
+  await using connected = await connect(driver, url);
+  await using ottla = new Ottla({ bootstrap, logger: silentLogger });
+  const { database } = connected;
+  const { dialect } = database.executor.adapter;
+  const outbox = createOutbox(ottla, database);
+  await database.createTables();
+  await execute(connected, "create table accounts (id integer)");
+  await ottla.admin().createTopic({ name, partitions: 1 });
+  await ottla.producer().sendAll(name, [{ value: "a" }, { value: "b" }, { value: "c" }]);
+  let groups = 0;
+  const application: Application = {
+    ...connected,
+    driver,
+    dialect,
+    site,
+    name,
+    url,
+    outbox,
+    send: async (tx) => outbox.send(tx, name, { value: "" }),
+    count: async (table) => (await execute(connected, `select 1 as one from ${table}`)).length,
+    async consume(eachRecord) {
+      const signal = AbortSignal.timeout(60_000);
+      await using consumer = ottla.consumer({
+        group: `${name}-${++groups}`,
+        assign: [name],
+        offsetReset: "earliest",
+        until: "end",
+        signal,
+      });
+      await consumer.runExactlyOnce({ database, eachRecord });
+      signal.throwIfAborted();
+    },
+  };
+  for (const [habit, dialects] of HABITS) {
+    if (!dialects.some((each) => each === dialect)) continue;
+    await habit(application).catch((cause: unknown) => Promise.reject(new Error(habit.name, { cause })));
+    for (const table of ["ottla_outbox", "accounts"]) await execute(connected, `delete from ${table}`);
+  }
+}
+
+const fail = (): Promise<never> => Promise.reject(new Error("on purpose"));
+
+/** One branch of a `Promise.all` fails, and the other sends before, during or after the ROLLBACK. */
+async function sendsDuringRollback({ transaction, query, send, outbox }: Application): Promise<void> {
+  for (let steps = 0; steps < 4; steps++) {
+    let branch = Promise.resolve();
+    const sendLater = async (tx: unknown): Promise<void> => {
+      for (let step = 0; step < steps; step++) await query(tx, "select 1");
+      await send(tx);
+    };
+    await assert.rejects(transaction((tx) => Promise.all([(branch = sendLater(tx)), fail()])));
+    await branch.catch(() => {});
+  }
+  assert.equal((await outbox.status()).waiting, 0);
+}
+
+async function sendsInFailedSavepoint({ driver, transaction, send, count }: Application): Promise<void> {
+  // Its `transaction` only throws.
+  if (driver.endsWith("kysely")) return;
+  await transaction(async (tx) => {
+    const { transaction: nest, transactional, savepoint } = Object(tx);
+    let sending = Promise.resolve();
+    // Not every library has a method for this.
+    await (nest ?? transactional ?? savepoint)
+      ?.call(tx, (inner: unknown) => Promise.all([(sending = send(inner)), fail()]))
+      .catch(() => {});
+    await sending.catch(() => {});
+    await send(tx);
+  });
+  assert.equal(await count("ottla_outbox"), 1);
+}
+
+async function sendsIntoNextTransaction({ driver, transaction, send, count }: Application): Promise<void> {
+  // The pool of pg lends the same object again, so there it is the next transaction's own `tx`.
+  if (driver.endsWith("/pg")) return;
+  let stale: unknown;
+  await assert.rejects(transaction(async (tx) => Promise.all([(stale = tx), fail()])));
+  await transaction(() => assert.rejects(send(stale)));
+  assert.equal(await count("ottla_outbox"), 0);
+}
+
+async function sendsWithoutAwaiting({ driver, transaction, send, outbox }: Application): Promise<void> {
+  let sends: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
+  await transaction(async (tx) => void (sends = Promise.allSettled([send(tx), send(tx)])));
+  const accepted = (await sends).filter(({ status }) => status === "fulfilled").length;
+  // These adapters do not see the library's transactions begin, so the sends are rejected.
+  const expected = /mikro-orm|hand-written/.test(driver) ? 0 : 2;
+  assert.deepEqual([accepted, (await outbox.status()).waiting], [expected, expected]);
+}
+
+async function sendsSideBySide({ driver, transaction, query, send, count }: Application): Promise<void> {
+  await transaction(async (tx) => {
+    const all = Promise.all([query(tx, "select 1"), send(tx), send(tx), query(tx, "select 1")]);
+    if (driver.endsWith("/pg")) assert.deepEqual(Reflect.get(Object(tx), "_queryQueue"), [], "pg 9 has no queue");
+    await all;
+  });
+  assert.equal(await count("ottla_outbox"), 2);
+}
+
+/** To the driver, the server's rollback after a deadlock is like one that it has not sent itself. */
+async function sendsAfterDeadlock({ database, transaction, query, send, count }: Application): Promise<void> {
+  const work = (tx: unknown): Promise<void> => query(tx, "rollback").then(() => send(tx));
+  await assert.rejects(transaction(work), /without an open transaction/);
+  await assert.rejects(database.transaction(work), /without an open transaction/);
+  assert.equal(await count("ottla_outbox"), 0);
+}
+
+async function sendsWithOtherDatabase({ driver, dialect, site, send, count }: Application): Promise<void> {
+  await using other = await connect(driver, site.createDatabase().url);
+  await other.database.createTables();
+  // In MySQL a transaction reaches all databases of its server.
+  if (dialect === "mysql") await other.transaction(send);
+  else await assert.rejects(other.transaction(send), /another database|without an open transaction/);
+  assert.deepEqual(
+    [await count("ottla_outbox"), (await execute(other, "select id from ottla_outbox")).length],
+    [dialect === "mysql" ? 1 : 0, 0],
+  );
+}
+
+async function writesOnAfterFailure({ consume, prepareInsert, count }: Application): Promise<void> {
+  const branches: Promise<void>[] = [];
+  const write = async (tx: unknown): Promise<void> => {
+    for (let id = 10; id < 20; id++) await prepareInsert(tx)(id);
+  };
+  await assert.rejects(
+    consume((_, tx) => {
+      branches.push(write(tx).catch(() => {}));
+      return fail();
+    }),
+    /on purpose/,
+  );
+  await Promise.all(branches);
+  assert.equal(await count("accounts"), 0);
+}
+
+async function switchesSchema(application: Application): Promise<void> {
+  const { dialect, name, transaction, query, send, consume, count } = application;
+  const schema = `${name}_tenant`;
+  for (const sql of [`create schema ${schema}`, ...tablesSql(dialect, { schema })]) await execute(application, sql);
+  const sendAsTenant = async (tx: unknown): Promise<void> => {
+    await query(tx, dialect === "mysql" ? `use ${schema}` : `set local search_path = ${schema}`);
+    await send(tx);
+    if (dialect === "mysql") await query(tx, `use ${name}`);
+  };
+  await transaction(sendAsTenant);
+  await consume((_, tx) => sendAsTenant(tx));
+  assert.equal(await count("ottla_outbox"), 4);
+}
+
+async function switchesRole(application: Application): Promise<void> {
+  const { name, query, consume, count } = application;
+  const write = async (_: unknown, tx: unknown): Promise<void> => {
+    await query(tx, `set local role ${name}`);
+    await query(tx, "insert into accounts values (1)");
+  };
+  for (const sql of [`create role ${name}`, `grant all on accounts to ${name}`]) await execute(application, sql);
+  await assert.rejects(consume(write), /RESET ROLE/);
+  for (const sql of [`grant all on ottla_offsets to ${name}`, "alter table ottla_offsets enable row level security"])
+    await execute(application, sql);
+  await assert.rejects(consume(write), /RESET ROLE/);
+  await consume((record, tx) => write(record, tx).then(() => query(tx, "reset role")));
+  assert.equal(await count("accounts"), 3);
+}
+
+/** A function that was written for a connection of its own. */
+async function endsTheTransaction({ query, consume, count }: Application): Promise<void> {
+  const ending = consume(async (_, tx) => {
+    for (const sql of ["begin", "insert into accounts values (1)", "commit"]) await query(tx, sql);
+    await fail();
+  });
+  await assert.rejects(ending, /may be applied in part/);
+  assert.equal(await count("accounts"), 1);
+}
+
+/** Beside an open transaction that has sent, and as a user who may only send. */
+async function createsTablesWhileServing(application: Application): Promise<void> {
+  const { driver, dialect, name, url, transaction, send, count } = application;
+  const user = dialect === "mysql" ? `${name}_user@localhost` : `${name}_user`;
+  const grants = ["outbox", "relay", "offsets"].map((table) => `grant select, insert, delete on ottla_${table} to ${user}`);
+  for (const sql of [`create user ${user}`, ...grants]) await execute(application, sql);
+  await using starting = await connect(driver, url.replace("root@", `${name}_user@`));
+  await transaction(async (tx) => {
+    await send(tx);
+    await starting.database.createTables();
+    await starting.transaction(send);
+  });
+  assert.equal(await count("ottla_outbox"), 2);
+}
+
+/** As after a failover, more often than the pool has connections. */
+async function losesIdleConnections({ site: { cutter }, outbox }: Application): Promise<void> {
+  assert.ok(cutter);
+  cutter.begins = 12;
+  while (cutter.begins > 0) await outbox.status().catch((error: Error) => assert.doesNotMatch(error.message, /The database's transaction/));
+  assert.equal((await outbox.status()).waiting, 0);
+}
