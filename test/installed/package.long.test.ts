@@ -58,6 +58,7 @@ test("each package holds its code as one module, the types, a licence, a README,
     if (name === "registry") wanted.add("dist/registry-worker.cjs");
     if (name === "kafkajs") {
       wanted.delete("dist/index.d.cts");
+      for (const file of ["NOTICE", "src/errors/package.json"]) wanted.add(file);
       for (const file of ["package.json", "errors.cjs", "errors.d.cts"]) wanted.add(`dist/${file}`);
       for (const file of files) if (file.startsWith("dist/node_modules/kafkajs/")) wanted.add(file);
     }

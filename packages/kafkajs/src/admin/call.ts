@@ -46,8 +46,8 @@ export function throwFirst<T extends Outcome>(outcomes: readonly T[], action: (f
   if (failed) throw errorOf(failed, action(failed));
 }
 
-export function aggregate(title: string, failures: KafkaJSProtocolError[]): KafkaJSAggregateError {
-  return new KafkaJSAggregateError(`${title}: ${failures.map(({ detail }) => detail).join("; ")}`, failures);
+export function aggregate(failures: KafkaJSProtocolError[]): KafkaJSAggregateError {
+  return new KafkaJSAggregateError(failures.map(({ detail }) => detail).join("; "), failures);
 }
 
 export function isUnknownTopic(error: unknown): error is KafkaJSProtocolError {

@@ -22,8 +22,7 @@ export async function deleteGroups({ cluster, limits }: Call, ids: string[]): Re
   const { groups } = await cluster.call("deleteGroups", { case: "deleteGroups", value: { groups: groupIdsOf(ids) } }, limits);
   const results = groups.map(({ group, errorCode }) => ({ groupId: group, errorCode }));
   const failed = results.filter(hasFailed).map((each) => ({ ...each, error: errorOf(each, `delete group "${each.groupId}"`) }));
-  if (failed.length > 0)
-    throw new KafkaJSDeleteGroupsError(`Error in DeleteGroups: ${failed.map(({ error }) => error.detail).join("; ")}`, failed);
+  if (failed.length > 0) throw new KafkaJSDeleteGroupsError(failed.map(({ error }) => error.detail).join("; "), failed);
   return results;
 }
 

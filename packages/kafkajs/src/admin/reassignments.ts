@@ -22,7 +22,7 @@ export async function alterReassignments(call: Call, change: Given<"alterPartiti
       return new KafkaJSAlterPartitionReassignmentsError(errorOf(outcome, `reassign ${name}-${partition}`), name, partition);
     }),
   );
-  if (failures.length > 0) throw aggregate("Errors altering partition reassignments", failures);
+  if (failures.length > 0) throw aggregate(failures);
 }
 
 export async function listReassignments(call: Call, query: Given<"listPartitionReassignments"> = {}): Promise<Unchecked> {

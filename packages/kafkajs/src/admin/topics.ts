@@ -16,7 +16,7 @@ export async function createTopics(call: Call, change: Given<"createTopics">): P
   const response = await call.cluster.call("createTopics", { case: "createTopics", value }, withTimeout(call, timeout).limits);
   const failed = response.topics.filter(hasFailed).toSorted((one, other) => one.name.localeCompare(other.name));
   const failures = failed.map((each) => new KafkaJSCreateTopicError(errorOf(each, `create topic "${each.name}"`), each.name));
-  if (failures.some(({ type }) => type !== "TOPIC_ALREADY_EXISTS")) throw aggregate("Topic creation errors", failures);
+  if (failures.some(({ type }) => type !== "TOPIC_ALREADY_EXISTS")) throw aggregate(failures);
   const created = response.topics.filter((each) => !hasFailed(each)).map(({ name }) => ({ name }));
   if (waitForLeaders && !validateOnly && created.length > 0) {
     const brokers = await untilLed(call, created);

@@ -1,4 +1,7 @@
-/** The standard message of each error code of the Kafka protocol, spelled as kafkajs 2.2 reports it. Programs compare them. */
+/**
+ * The standard message of each error code, which programs compare. The sentences are Apache Kafka's, as kafkajs 2.2 spells them: see this
+ * package's NOTICE.
+ */
 export const STANDARD_MESSAGES: Readonly<Record<number, string>> = {
   [-1]: "The server experienced an unexpected error when processing the request",
   1: "The requested offset is not within the range of offsets maintained by the server",
