@@ -1,5 +1,6 @@
 // The events on which health checks and supervisors rely.
 import { startCluster } from "@ottla/test";
+import type { Offsets } from "kafkajs";
 import { expect, test } from "vitest";
 import { libraries, Scene, useBoth } from "./both.ts";
 import { append, collect, orderOf, payloadsOf, subscriber, until, untilCommitted, watchPartitions } from "./consuming.ts";
@@ -101,4 +102,71 @@ test.concurrent.for(["at once", "after a crash"])("a consumer drops its offsets 
   await address.leadTo(scene.brokers);
   await untilCommitted(scene, { "t-0": 2, "t-1": 2 });
   expect([seen.toSorted(), crashes.length > 0]).toEqual([["0:0", "0:1", "1:0", "1:1", "old"], when === "after a crash"]);
+});
+
+test.concurrent("a transaction does not commit the offset of a replaced cluster's message in the new cluster", async () => {
+  await using first = await startCluster();
+  await using second = await startCluster();
+  await using scene = new Scene(libraries.ottla, second.kafkaBootstrap);
+  const topic = await scene.topic("t", { records: 2 });
+  await using old = new Scene(libraries.ottla, first.kafkaBootstrap);
+  await old.native.admin().createTopic({ name: topic, partitions: 1 });
+  await append(old, topic, ["old"]);
+  const address = new Switch();
+  await address.leadTo(old.brokers);
+  const kafka = scene.kafka({ socketFactory: address.socketFactory });
+  const producer = await scene.connect(kafka.producer({ transactionalId: topic }));
+  const consumer = await scene.connect(kafka.consumer({ groupId: scene.group }));
+  await consumer.subscribe({ topic, fromBeginning: true });
+  const seen = await collect(consumer, {
+    autoCommit: false,
+    async eachMessage({ partition, message }) {
+      if (String(message.value) === "old") await address.leadTo(scene.brokers);
+      const transaction = await producer.transaction();
+      const topics = [{ topic, partitions: [{ partition, offset: `${Number(message.offset) + 1}` }] }];
+      await transaction.sendOffsets({ consumerGroupId: scene.group, topics }).then(transaction.commit, transaction.abort);
+    },
+  });
+  await untilCommitted(scene, { "t-0": 2 });
+  expect(seen).toEqual(["old", "0:0", "0:1"]);
+});
+
+test.concurrent("each of several concurrent calls of commitOffsets has its event", async () => {
+  const result = await onBoth(async (scene) => {
+    const topic = await scene.topic("t", { records: 3 });
+    const consumer = await subscriber(scene, topic);
+    await collect(consumer, { autoCommit: false });
+    const commits = payloadsOf<Offsets>(consumer, "COMMIT_OFFSETS");
+    await Promise.all(["1", "2", "3"].map((offset) => consumer.commitOffsets([{ topic, partition: 0, offset }])));
+    return commits.map(({ topics }) => Number(topics[0]?.partitions[0]?.offset)).toSorted((one, other) => one - other);
+  });
+  expect(result).toEqual([1, 2, 3]);
+});
+
+test.concurrent("FETCH of a paused member ends while no broker can be reached", async () => {
+  await using cluster = await startCluster();
+  await using scene = new Scene(libraries.ottla, cluster.kafkaBootstrap);
+  const topic = await scene.topic("t");
+  const address = new Switch();
+  await address.leadTo(scene.brokers);
+  let connectsSinceFetch = 0;
+  const kafka = scene.kafka({
+    retry: { retries: 1_000 },
+    socketFactory(options) {
+      connectsSinceFetch++;
+      return address.socketFactory(options);
+    },
+  });
+  const consumer = await scene.connect(
+    kafka.consumer({ groupId: scene.group, sessionTimeout: 300_000, heartbeatInterval: 100, maxWaitTimeInMs: 10 }),
+  );
+  consumer.on(consumer.events.FETCH, () => void (connectsSinceFetch = 0));
+  await consumer.subscribe({ topic });
+  await collect(consumer);
+  consumer.pause([{ topic }]);
+  await until(() => connectsSinceFetch, 0);
+  await address.leadTo([]);
+  await until(() => connectsSinceFetch >= 6);
+  await address.leadTo(scene.brokers);
+  await until(() => connectsSinceFetch, 0);
 });

@@ -80,3 +80,9 @@ test.each(errorNames)("%s has the same parent and fields", (name) => {
     expect(ours).toEqual(theirs);
   }
 });
+
+test("a logLevel of NaN is the default, as its warning says", () => {
+  const { kafka, entries } = logging(libraries.ottla, { logLevel: Number.NaN });
+  kafka.logger().debug("hidden");
+  expect(entries.map(({ label }) => label)).toEqual(["WARN"]);
+});

@@ -24,7 +24,7 @@ export class Kafka {
 
   constructor(config: KafkaConfig) {
     const logger = createLogger(config.logLevel, config.logCreator);
-    const shared: Shared = { config: { ...config }, logger, ignored: new IgnoredOptions(logger), commitListeners: new Set() };
+    const shared: Shared = { config: { ...config }, logger, ignored: new IgnoredOptions(logger), members: new Set() };
     shared.ignored.check(config, OPTIONS);
     // A function, so that printing the object does not print the password.
     this[SHARED] = () => {

@@ -34,9 +34,8 @@ export class Committer {
   #last: Promise<unknown> = Promise.resolve();
   /** The commits that have not begun. Concurrent callers share them, so at most one of each kind waits. */
   readonly #queued = new Map<Kind, Promise<void>>();
-  /** The offsets of the next `chosen` commit by partition label, and the same as the program wrote them, for the event. */
+  /** The offsets of the next `chosen` commit by partition label. */
   readonly #chosen = new Map<string, TopicPartitionOffset & { readonly owned: Owned | undefined }>();
-  readonly #reported = new Map<string, TopicPartitionOffsetAndMetadata>();
 
   constructor(options: CommitterOptions) {
     this.#options = options;
@@ -73,23 +72,22 @@ export class Committer {
 
   /** Commits what the program says, also for partitions of other members. */
   async commit(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void> {
-    const { assigned, topics, session } = this.#options;
+    const { assigned, topics, session, commits, events } = this.#options;
     const byLabel = new Map(assigned.all.map((owned) => [owned.state.label, owned]));
     for (const { topic, partition, offset, metadata = "" } of parseOffsets(offsets)) {
       const label = `${topic}-${partition}`;
       this.#chosen.set(label, { topic, partition, offset, metadata, owned: byLabel.get(label) });
     }
-    for (const each of offsets) this.#reported.set(`${each.topic}-${each.partition}`, each);
+    const reported = groupOffsets(offsets);
     await this.#inTurn("chosen", async () => {
-      const reported = groupOffsets([...this.#reported.values()]);
       const toStore = [...this.#chosen.values()].map(async ({ topic, partition, offset, metadata, owned }) => {
         if (owned !== undefined) owned.isOverridden = true;
         return { partition: owned?.state ?? (await topics.unreadPartition(topic, partition)), offset, metadata };
       });
       this.#chosen.clear();
-      this.#reported.clear();
-      await this.#store(await Promise.all(toStore), reported, session.timeoutMs);
+      if (toStore.length > 0) await commits.commitOffsets(await Promise.all(toStore), { timeoutMs: session.timeoutMs });
     });
+    if (offsets.length > 0) events.onCommitted(reported);
   }
 
   onCommittedInTransaction(label: string, offset: number): void {

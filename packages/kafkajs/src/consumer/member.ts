@@ -2,7 +2,7 @@ import { isNativeError } from "node:util/types";
 import { type Consumer, type ConsumerBatch, GroupError, ProtocolError, type ReceivedRecord } from "@ottla/client";
 import { abortable, delay, messageOf, nodeClock, onAbort } from "@ottla/runtime";
 import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from "../api/errors.ts";
-import type { CommitListener, Connection, Session } from "../session/session.ts";
+import type { Connection, RunningMember, Session } from "../session/session.ts";
 import { isRebalanceError } from "../session/translate-error.ts";
 import { Assigned } from "./assigned.ts";
 import { Committer } from "./committer.ts";
@@ -106,11 +106,13 @@ export class Member {
    * @throws the error with which the consumer crashes */
   async consume(): Promise<void> {
     const { session, settings, stopping } = this.#options;
-    const { commitListeners } = session.shared;
-    const listener: CommitListener = (group, label, offset) => {
-      if (group === settings.client.group) this.committer.onCommittedInTransaction(label, offset);
+    const { members } = session.shared;
+    const running: RunningMember = {
+      group: settings.client.group,
+      cluster: this.connection.cluster,
+      onCommitted: (label, offset) => this.committer.onCommittedInTransaction(label, offset),
     };
-    commitListeners.add(listener);
+    members.add(running);
     const waitMs = Math.max(MIN_IDLE_FETCH_MS, settings.client.maxWaitMs ?? 0);
     const idleFetches = setInterval(() => this.#reportIfNothingToFetch(waitMs), waitMs);
     try {
@@ -120,14 +122,15 @@ export class Member {
       }
     } finally {
       clearInterval(idleFetches);
-      commitListeners.delete(listener);
+      members.delete(running);
       await this.#consumer.close();
     }
   }
 
   #reportIfNothingToFetch(waitedMs: number): void {
-    if (this.#groupEvents.isJoining || this.assigned.all.some(({ state }) => !state.paused)) return;
-    for (const node of this.connection.cluster.metadata.brokers.keys()) this.#fetchEvents.onNothingToFetch(node, waitedMs);
+    const { outage, metadata } = this.connection.cluster;
+    if (outage !== null || this.#groupEvents.isJoining || this.assigned.all.some(({ state }) => !state.paused)) return;
+    for (const node of metadata.brokers.keys()) this.#fetchEvents.onNothingToFetch(node, waitedMs);
   }
 
   async #consumeUntilFailure(): Promise<{ readonly error: unknown } | null> {

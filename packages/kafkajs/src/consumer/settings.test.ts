@@ -15,7 +15,7 @@ function withWarnings() {
 /** Takes any object, as programs without types give. */
 function consumer(config: object) {
   const { warnings, logger, ignored } = withWarnings();
-  const session = new Session("consumer", { config: { brokers: [] }, logger, ignored, commitListeners: new Set() }, {});
+  const session = new Session("consumer", { config: { brokers: [] }, logger, ignored, members: new Set() }, {});
   return { ...consumerSettings(session, { groupId: "billing", ...config }), warnings };
 }
 

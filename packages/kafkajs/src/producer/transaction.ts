@@ -1,10 +1,10 @@
 import type { OffsetSource, Producer, Transaction as ClientTransaction } from "@ottla/client";
 import { Commits } from "@ottla/client/internal";
-import { KafkaJSNonRetriableError } from "../api/errors.ts";
+import { KafkaJSError, KafkaJSNonRetriableError } from "../api/errors.ts";
 import type { Transaction } from "../api/producer.ts";
 import { flattenOffsets, parseOffsets } from "../session/offset-lists.ts";
 import { nameOf } from "../session/options.ts";
-import type { Session } from "../session/session.ts";
+import type { RunningMember, Session } from "../session/session.ts";
 import { type ConnectedProducer, senderOf } from "./connected-producer.ts";
 
 /** Makes a handle of the client's transaction, whose callback waits until the program commits or aborts. */
@@ -89,14 +89,20 @@ export class TransactionHandle {
     const offsets = parseOffsets(flattenOffsets(given));
     if (offsets.length === 0) return;
     const { cluster, topics } = this.#connected.connection;
+    const members = (): RunningMember[] => [...this.#session.shared.members].filter((member) => member.group === group);
+    // The producer may have moved during the consumer's callback. In the new cluster, these offsets would skip other messages.
+    const elsewhere = members().find((member) => member.cluster.id !== cluster.id);
+    if (elsewhere !== undefined)
+      throw new KafkaJSError(
+        `Cannot commit offsets in cluster ${cluster.id}: group "${group}" has read from cluster ${elsewhere.cluster.id}; abort the transaction`,
+      );
     const commitWithin: OffsetSource["commitWithin"] = async (transaction) => {
       const toStore = await Promise.all(
         offsets.map(async (each) => ({ ...each, partition: await topics.unreadPartition(each.topic, each.partition) })),
       );
       await new Commits(cluster, group).storeInTransaction(transaction, toStore);
       return () => {
-        for (const listener of this.#session.shared.commitListeners)
-          for (const { partition, offset } of toStore) listener(group, partition.label, offset);
+        for (const member of members()) for (const { partition, offset } of toStore) member.onCommitted(partition.label, offset);
       };
     };
     await target.commitOffsets({ commitWithin }).catch((error: unknown) => Promise.reject(this.#session.translate(error)));

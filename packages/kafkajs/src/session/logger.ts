@@ -8,7 +8,7 @@ type Label = keyof typeof CONSOLE_METHODS;
 export function createLogger(configured: logLevel = logLevel.INFO, creator: logCreator = () => logToConsole): Logger {
   const fromEnvironment: unknown = Reflect.get(logLevel, process.env["KAFKAJS_LOG_LEVEL"]?.toUpperCase() ?? "");
   const forced = typeof fromEnvironment === "number" ? fromEnvironment : undefined;
-  let shared: logLevel = forced ?? configured;
+  let shared: logLevel = forced ?? (Number.isNaN(configured) ? logLevel.INFO : configured);
   const write = creator(shared);
   const named = (namespace: string | undefined, own: logLevel | undefined): Logger => {
     const at = (label: Label) => (message: string, fields?: object) => {

@@ -15,15 +15,19 @@ export const SESSION_OPTIONS = ["retry", "metadataMaxAge", "allowAutoTopicCreati
 const NAMESPACES = { producer: "Producer", consumer: "Consumer", admin: "Admin" };
 const HOUR_MS = 3_600_000;
 
-export type CommitListener = (group: string, partitionLabel: string, offset: number) => void;
+/** What transactions know of a consumer, from its join until its last callback has ended. */
+export interface RunningMember {
+  readonly group: string;
+  readonly cluster: Cluster;
+  readonly onCommitted: (partitionLabel: string, offset: number) => void;
+}
 
 /** What the producers, consumers and admins of one `Kafka` object share. */
 export interface Shared {
   readonly config: KafkaConfig;
   readonly logger: Logger;
   readonly ignored: IgnoredOptions;
-  /** The running consumers listen for the offsets that transactions commit. */
-  readonly commitListeners: Set<CommitListener>;
+  readonly members: Set<RunningMember>;
   /** For tracers, from the first connection on. */
   clusterId?: string | undefined;
 }
