@@ -276,11 +276,14 @@ test("in the driver's transaction, sends of several steps keep their order, and 
   });
   await w.pglite.transaction(async (tx) => void outbox.send(tx, validatedLater, { value: "c" }));
   // Past the adapter, which would hold the commit back.
-  await PGlite.prototype.transaction.call(w.pglite, async (tx) => void outbox.send(tx, validatedLater, { value: "d" }).catch(() => {}));
-  await outbox.retryParked();
+  let cutOff: Promise<unknown> = Promise.resolve();
+  await PGlite.prototype.transaction.call(
+    w.pglite,
+    async (tx) => void (cutOff = outbox.send(tx, validatedLater, { value: "d" }).catch(String)),
+  );
   await relayFor();
   expect(await w.values()).toEqual(["a", "b", "c"]);
-  expect(await w.column("select error from ottla_outbox")).toEqual([expect.stringContaining("was not awaited")]);
+  expect(await cutOff).toMatch(/transaction/i);
 });
 
 test("a relay waits for a database and a cluster that are down at its start", async () => {

@@ -1,5 +1,5 @@
 export { fromMysql2, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
-export { fromMikroOrm, fromSequelize, fromTypeOrm } from "./adapters/orms.ts";
+export { fromMikroOrm, fromSequelize, fromTypeOrm, type TypeOrmOptions } from "./adapters/orms.ts";
 export { fromPg } from "./adapters/pg.ts";
 export { fromDrizzle, fromKnex, fromKysely, fromPrisma, fromPrisma8 } from "./adapters/query-builders.ts";
 export { fromSqlite } from "./adapters/sqlite.ts";

@@ -3,7 +3,7 @@ import { fromDrizzle, fromKysely, fromMysql2, fromPg, fromPostgresJs, fromPrisma
 import type { Dialect } from "kysely";
 import type { Connected, DRIVER_NAMES } from "../servers/drivers.ts";
 import { connected } from "./connected.ts";
-import { handWritten, knex, mikroOrm, prisma8, sequelize, typeOrm } from "./orms.ts";
+import { handWritten, knex, mikroOrm, prisma8, sequelize, typeOrm, typeOrmTransactional } from "./orms.ts";
 
 export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Promise<Connected>> = {
   async "postgres/pg"(url) {
@@ -67,6 +67,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
   "postgres/prisma8": prisma8,
   "postgres/knex": knex,
   "postgres/typeorm": typeOrm,
+  "postgres/typeorm-transactional": typeOrmTransactional,
   "postgres/sequelize": sequelize,
   "postgres/mikro-orm": mikroOrm,
   "postgres/hand-written": handWritten,

@@ -1,9 +1,12 @@
 // The libraries that take the dialect from the URL.
+import assert from "node:assert/strict";
 import { Database, fromKnex, fromMikroOrm, fromPrisma8, fromSequelize, fromTypeOrm, type Row } from "@ottla/sql";
 import type { Sequelize, Transaction } from "sequelize";
+import type { EntityManager } from "typeorm";
 import type { Connected } from "../servers/drivers.ts";
 import { connected } from "./connected.ts";
 
+let dataSources = 0;
 const isPostgres = (url: string): boolean => url.startsWith("postgres");
 
 export async function knex(url: string): Promise<Connected> {
@@ -36,6 +39,31 @@ export async function typeOrm(url: string): Promise<Connected> {
     },
     () => source.destroy(),
   );
+}
+
+/** Services write with injected repositories, which find the transaction by themselves. */
+export async function typeOrmTransactional(url: string): Promise<Connected> {
+  const { addTransactionalDataSource, initializeTransactionalContext, runInTransaction, StorageDriver, Propagation } =
+    await import("typeorm-transactional");
+  if (++dataSources === 1) initializeTransactionalContext({ storageDriver: StorageDriver.AUTO });
+  const connectionName = `source ${dataSources}`;
+  const plain = await typeOrm(url);
+  const source = addTransactionalDataSource({ name: connectionName, dataSource: (plain.pool as EntityManager).dataSource });
+  await assert.rejects(plain.database.createTables(), /runInTransaction/);
+  await assert.rejects(fromTypeOrm(source, { runInTransaction }).createTables(), /data source/i);
+  const begin = (work: () => Promise<unknown>) => runInTransaction(work, { connectionName, propagation: Propagation.REQUIRES_NEW });
+  const insertAsService = (tx: unknown, id: number) => {
+    assert.ok(source.manager === tx, "the service has joined the transaction");
+    return source.getRepository("accounts").insert({ id });
+  };
+  return {
+    ...plain,
+    database: fromTypeOrm(source, { runInTransaction: begin }) as Connected["database"],
+    transaction: (work) => begin(() => work(source.manager)),
+    // Only the first two go through a service: after a failure, the library would give that a transaction of its own.
+    prepareInsert: (tx) => (id) =>
+      id <= 2 ? runInTransaction(async () => insertAsService(tx, id), { connectionName }) : plain.prepareInsert(tx)(id),
+  };
 }
 
 export async function sequelize(url: string, adapt = (db: Sequelize) => fromSequelize(db)): Promise<Connected> {

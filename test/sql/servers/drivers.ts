@@ -15,6 +15,7 @@ export const DRIVER_NAMES = [
   "postgres/prisma8",
   "postgres/knex",
   "postgres/typeorm",
+  "postgres/typeorm-transactional",
   "postgres/sequelize",
   "postgres/mikro-orm",
   "postgres/hand-written",

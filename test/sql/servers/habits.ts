@@ -28,6 +28,8 @@ const HABITS = [
   [sendsIntoNextTransaction, SERVERS],
   [sendsWithoutAwaiting, ALL],
   [sendsSideBySide, ALL],
+  [sendsInStrictIsolation, SERVERS],
+  [usesCallbacksOfPg, ["postgres"]],
   [sendsAfterDeadlock, ["mysql"]],
   [sendsWithOtherDatabase, ALL],
   [writesOnAfterFailure, ALL],
@@ -137,6 +139,30 @@ async function sendsSideBySide({ driver, transaction, query, send, count }: Appl
     await all;
   });
   assert.equal(await count("ottla_outbox"), 2);
+}
+
+/** A send must not fix the snapshot of MySQL, nor make serializable transactions conflict. */
+async function sendsInStrictIsolation({ dialect, transaction, query, send, driver, url }: Application): Promise<void> {
+  await using other = await connect(driver, url);
+  const begin = async (tx: unknown): Promise<void> => {
+    if (dialect === "postgres") await query(tx, "set transaction isolation level serializable");
+    await send(tx);
+  };
+  await transaction(async (tx) => {
+    await begin(tx);
+    await other.database.transaction((second) => begin(second).then(() => other.query(second, "insert into accounts values (1)")));
+    await send(tx);
+    if (dialect === "mysql") assert.equal((await query(tx, "select id from accounts")).length, 1);
+  });
+}
+
+async function usesCallbacksOfPg({ driver, transaction, query, send, count, outbox, name }: Application): Promise<void> {
+  if (!driver.endsWith("/pg")) return;
+  await transaction((tx) =>
+    Promise.allSettled([query(tx, "select 1"), send(tx), new Promise((done) => Object(tx).query("/* app */ rollback", done)), send(tx)]),
+  );
+  await transaction(async (tx) => void outbox.sendAll(tx, name, Array(150).fill({ value: "" })));
+  assert.equal(await count("ottla_outbox"), 150);
 }
 
 /** To the driver, the server's rollback after a deadlock is like one that it has not sent itself. */

@@ -1,6 +1,6 @@
 import { Database } from "../database.ts";
 import type { Adapter, Row, Value } from "../sql/adapter.ts";
-import { afterSends, endTransaction, intercept, isOpen, watchTransactions } from "../sql/open-transactions.ts";
+import { endTransaction, intercept, isOpen, sendsSettled, watchTransactions } from "../sql/open-transactions.ts";
 import type { TableOptions } from "../sql/tables.ts";
 import { requireShape } from "./shapes.ts";
 
@@ -88,10 +88,10 @@ function watchConnection(connection: object): object {
     if (ending === null) call(args);
     else void ending.then(() => call(args));
   });
-  intercept(connection, "commit", (call, args) => afterSends(connection, () => call(args)));
-  for (const method of ["query", "execute"])
-    intercept(connection, method, (call, args) =>
-      /^\s*commit\b/i.test(String(args[0])) ? afterSends(connection, () => call(args)) : call(args),
-    );
+  for (const method of ["commit", "query", "execute"])
+    intercept(connection, method, (call, args) => {
+      const sends = method === "commit" || /^\s*commit\b/i.test(String(args[0])) ? sendsSettled(connection) : null;
+      return sends === null ? call(args) : sends.then(() => call(args));
+    });
   return connection;
 }

@@ -13,24 +13,37 @@ interface TypeOrmManager {
   transaction<T>(callback: (tx: unknown) => Promise<T>): Promise<T>;
 }
 
+export interface TypeOrmOptions extends TableOptions {
+  /** The export of typeorm-transactional, if you use that. `@Transactional()` methods then join the transaction of a callback. */
+  readonly runInTransaction?: (callback: () => Promise<unknown>, options: never) => Promise<unknown>;
+}
+
 /** For a `DataSource` of TypeORM on Postgres or MySQL. `tx` is an `EntityManager`. */
 export function fromTypeOrm<Tx extends TypeOrmManager>(
   dataSource: { readonly manager: Tx; readonly options: { readonly type: string } },
-  options?: TableOptions,
+  { runInTransaction, ...options }: TypeOrmOptions = {},
 ): Database<Tx> {
   requireShape(dataSource, "createQueryRunner", "fromTypeOrm", "a DataSource");
-  // Taken once, because libraries that propagate transactions make this return the manager of the current one.
+  // Taken once, because typeorm-transactional makes this return the manager of the current transaction.
   const { manager } = dataSource;
   watchTransactions(manager, "transaction");
   const ourValues = new WeakSet<object>();
   const adapter: Adapter<Tx> = {
     dialect: serverDialect("fromTypeOrm", dataSource.options.type),
-    transaction: (callback) => manager.transaction((tx) => callback(tx as Tx)),
+    async transaction<T>(callback: (tx: Tx) => Promise<T>) {
+      const isPropagating = Object.getOwnPropertyDescriptor(dataSource, "manager")?.get !== undefined;
+      if (!isPropagating) return await manager.transaction((tx) => callback(tx as Tx));
+      if (runInTransaction === undefined) throw propagationError();
+      const inContext = (): Promise<T> =>
+        dataSource.manager.queryRunner?.isTransactionActive === true ? callback(dataSource.manager) : Promise.reject(propagationError());
+      return (await runInTransaction(inContext, { propagation: "REQUIRES_NEW" } as never)) as T;
+    },
     async query(tx, sql, values) {
       ourValues.add(values);
       return (await tx.query(sql, values)) as Row[];
     },
-    isTransaction: (tx) => tx.queryRunner?.isTransactionActive === true && isOpen(tx),
+    // After the callback, a subscriber may still send before the commit.
+    isTransaction: (tx) => tx.queryRunner?.isTransactionActive === true && (isOpen(tx) || undefined),
     cutOff({ queryRunner }) {
       // While a savepoint is open, TypeORM would roll back only that, and return the connection with our transaction still open.
       Reflect.defineProperty(Object(queryRunner), "transactionDepth", { get: () => 1, set() {} });
@@ -40,6 +53,14 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
     },
   };
   return new Database(adapter, options);
+}
+
+function propagationError(): OptionError {
+  const fix = "Pass its function for this data source: fromTypeOrm(dataSource, { runInTransaction })";
+  return new OptionError(
+    "runInTransaction",
+    `Cannot begin a transaction that typeorm-transactional does not know, because your services would write outside it. ${fix}`,
+  );
 }
 
 /** For Sequelize 6 on Postgres or MySQL. Pass `tx` to each query, as the option `transaction`. */

@@ -1,11 +1,12 @@
 import { Database } from "../database.ts";
 import type { Adapter, Row, Value } from "../sql/adapter.ts";
-import { intercept } from "../sql/open-transactions.ts";
+import { intercept, sendsSettled } from "../sql/open-transactions.ts";
 import type { TableOptions } from "../sql/tables.ts";
 import { requireShape } from "./shapes.ts";
 
-const BEGINS = /(^|;|\*\/|\n)\s{0,99}(begin|start\s+transaction)\b/i;
-const ENDS = /^\s*(commit|rollback|end|abort)(\s+(work|transaction))?[\s;]*(\/\*.*\*\/;?)?$/i;
+const BEGINS = /^\s*(begin|start transaction)\b/i;
+/** A false match only makes the sends of its transaction ask the server. */
+const MAY_END = /\b(commit|rollback|abort)\b|(^|[;/])\s*end\b/i;
 
 interface PgClient {
   query(sql: string, values?: Value[]): Promise<{ rows: Row[] }>;
@@ -68,24 +69,34 @@ class QueryQueue {
   /** Those of the unsettled queries that are ours, or were called behind one of ours. */
   #queued = 0;
   #isNextOurs = false;
-  /** By the last BEGIN, COMMIT or ROLLBACK that was called. The server's status lags behind while that waits or runs. */
-  #hasBegun: boolean | undefined;
+  /** The server's status lags behind while a COMMIT or ROLLBACK waits or runs. */
+  #mayHaveEnded = false;
+  /** Holds back the application's queries, from a COMMIT on, until the sends before it have settled. */
+  #sends: Promise<unknown> | null = null;
 
   constructor(client: PgClient) {
     this.#client = client;
     intercept(client, "query", (call, args) => {
       const [query] = args;
       const { text = query, submit, callback } = Object(query);
-      if (ENDS.test(String(text))) this.#hasBegun = false;
-      else if (BEGINS.test(String(text))) this.#hasBegun = true;
-      const returnsPromise = ![submit, callback, args.at(-1)].some((each) => typeof each === "function");
-      return returnsPromise ? this.#run(async () => call(args)) : call(args);
+      const isOurs = this.#isNextOurs;
+      this.#isNextOurs = false;
+      this.#note(String(text));
+      const run = (): Promise<unknown> => this.#run(async () => call(args), isOurs);
+      const inTurn = (): Promise<unknown> => (isOurs || this.#sends === null ? run() : this.#sends.then(run));
+      if (![submit, callback, args.at(-1)].some((each) => typeof each === "function")) return inTurn();
+      if (this.#sends === null && this.#queued === 0) return call(args);
+      // A cursor, or a query with a callback, reports its own result.
+      void inTurn();
+      return submit === undefined ? undefined : query;
     });
   }
 
   get isInTransaction(): boolean | undefined {
+    // Its statements would overtake those that are held back.
+    if (this.#sends !== null) return false;
     const status = this.#client.getTransactionStatus?.();
-    return status === undefined || this.#hasBegun === false ? this.#hasBegun : status !== "I";
+    return status !== "I" && (status === undefined || this.#mayHaveEnded ? undefined : true);
   }
 
   query(sql: string, values: Value[]): Promise<{ rows: Row[] }> {
@@ -93,9 +104,17 @@ class QueryQueue {
     return this.#client.query(sql, values);
   }
 
-  #run(start: () => Promise<unknown>): Promise<unknown> {
-    const isQueued = this.#isNextOurs || this.#queued > 0;
-    this.#isNextOurs = false;
+  #note(sql: string): void {
+    if (BEGINS.test(sql)) this.#mayHaveEnded = false;
+    if (!MAY_END.test(sql)) return;
+    this.#mayHaveEnded = true;
+    if (this.#sends !== null || !/^\s*commit\b/i.test(sql)) return;
+    this.#sends = sendsSettled(this.#client);
+    void this.#sends?.then(() => (this.#sends = null));
+  }
+
+  #run(start: () => Promise<unknown>, isOurs: boolean): Promise<unknown> {
+    const isQueued = isOurs || this.#queued > 0;
     const result = isQueued && this.#unsettled > 0 ? this.#all.then(start) : start();
     this.#all = Promise.allSettled([this.#all, result]).then(() => {});
     this.#unsettled++;

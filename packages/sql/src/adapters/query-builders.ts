@@ -46,7 +46,8 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
   watchTransactions(Object(Reflect.get(knex, "context")), "transaction");
   const adapter: Adapter<Tx> = {
     dialect,
-    transaction: async (callback) => await Reflect.apply(Reflect.get(knex, "transaction"), knex, [callback]),
+    transaction: async (callback) =>
+      await Reflect.apply(Reflect.get(knex, "transaction"), knex, [callback, { doNotRejectOnRollback: false }]),
     // Unlike `await`, `then` starts the query at once, and so before a later one of the application.
     query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
     isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),

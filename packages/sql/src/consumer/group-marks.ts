@@ -2,6 +2,7 @@
 import type { Admin } from "@ottla/client";
 import { isSameTopicId, type Partition } from "@ottla/client/internal";
 import { uuidToText } from "@ottla/protocol";
+import { getOrCreate } from "@ottla/runtime";
 
 const MARK = "@ottla/sql";
 /** For a commit that only keeps the start which `offsetReset` has found, before the database has been asked. */
@@ -35,4 +36,14 @@ export async function readGroupOffset(
   // The way back of a mirror keeps the mark, but changes the topic and its offsets.
   if (!isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
   return { by: "database", offset, firstOffset: Number(first), nextOffset: Number(next) };
+}
+
+/** The partitions of a topic, by the offset at which the database began to read them. */
+export async function readFirstOffsets(admin: Admin, group: string, topic: string, signal: AbortSignal): Promise<Map<string, number[]>> {
+  const byOffset = new Map<string, number[]>();
+  for (const committed of await admin.fetchGroupOffsets(group, undefined, { signal })) {
+    const [mark, , first = ""] = committed.metadata.split(" ");
+    if (committed.topic === topic && mark === MARK) getOrCreate(byOffset, first, () => []).push(committed.partition);
+  }
+  return byOffset;
 }

@@ -4,7 +4,7 @@ import { assert, ottlaCommand, ProtocolError, uuidToText } from "@ottla/protocol
 import { deadline, forEachConcurrently, Limiter, messageOf } from "@ottla/runtime";
 import { AFTER_A_WIPE, noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
-import { type GroupOffset, markOf, readGroupOffset, START_MARK } from "./group-marks.ts";
+import { type GroupOffset, markOf, readFirstOffsets, readGroupOffset, START_MARK } from "./group-marks.ts";
 import { isStillInLog } from "./history.ts";
 import { type OffsetRow, OffsetRows } from "./offset-rows.ts";
 import { transact } from "./transaction.ts";
@@ -89,18 +89,17 @@ export class Positions<Tx> {
     const { client, group } = this.#parts;
     const { clock } = client.cluster.host;
     const committed = await readGroupOffset(this.#admin, group, partition, signal);
-    const earlier = this.#aligned.get(partition) ?? (committed?.by === "database" ? committed : undefined);
-    if (earlier === undefined && partition.position < 0) throw partition.failure;
+    const hadRow = this.#aligned.has(partition) || committed?.by === "database";
+    if (!hadRow && partition.position < 0) throw partition.failure;
     const row = await this.#writes.run(async () => {
-      if (earlier === undefined)
-        await this.#sql.locking(clock, this.#timeoutMs, (tx) => this.#rows.insert(tx, partition, partition.position));
+      if (!hadRow) await this.#sql.locking(clock, this.#timeoutMs, (tx) => this.#rows.insert(tx, partition, partition.position));
       // Another consumer may have inserted it meanwhile.
       return await this.#sql.timed(clock, this.#timeoutMs, (tx) => this.#rows.read(tx, partition));
     });
     if (row !== undefined) return row;
     const table = this.#sql.tables.offsets;
-    if (earlier === undefined) throw noEffectError("INSERT", table);
-    throw missingRowError(table, group, partition, earlier);
+    if (!hadRow) throw noEffectError("INSERT", table);
+    throw missingRowError(table, group, partition, await readFirstOffsets(this.#admin, group, partition.topic.name, signal));
   }
 
   /** During a rolling deploy, or after its rollback, consumers without the database have processed records that the row does not count.
@@ -175,13 +174,14 @@ export class Positions<Tx> {
   }
 }
 
-function missingRowError(table: string, group: string, { topic, partition, label }: Partition, had: Omit<Aligned, "generation">): SqlError {
+function missingRowError(table: string, group: string, { topic, label }: Partition, firstOffsets: Map<string, number[]>): SqlError {
   const reset = (of: string, ...to: string[]): string => ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute"]);
+  const rewinds = [...firstOffsets].map(([offset, partitions]) => reset(`${topic.name}:${partitions.join()}`, "--to-offset", offset));
   const lines = [
-    `Cannot continue ${label} for group "${group}": ${table} has no row for it, but had one at offset ${had.nextOffset} or later. Stop the consumers, and choose:`,
+    `Cannot continue ${label} for group "${group}": ${table} has no row for it, but had one. Stop the consumers, and choose:`,
     `- Only that table was dropped or emptied. The group's offsets are exact after a clean stop: ${reset(topic.name, "--to-current")}`,
     `- The database is new or was wiped: ${reset(topic.name, "--to-earliest")}`,
-    `- It was restored to before that row: ${reset(`${topic.name}:${partition}`, "--to-offset", String(had.firstOffset))}`,
+    `- It was restored to before that row: ${rewinds.join("; ")}`,
   ];
   return new SqlError("DATABASE_BEHIND", lines.join("\n"));
 }

@@ -1,51 +1,80 @@
 import type { Cluster } from "@ottla/client/internal";
-import { abortable, deadline } from "@ottla/runtime";
+import { abortable, BoundedMap, deadline } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
+import type { TableNames } from "../sql/dialects.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { isTransient } from "../sql/failures.ts";
+import { readRelayRow } from "./progress.ts";
 
 /** A send holds a connection while it waits for a second one, which a full pool does not have. */
 const MAX_WAIT_MS = 1_000;
+const MAX_ALIASES = 1_000;
 
 /** Notices a `tx` that writes to the outbox of another database or schema, where this outbox's relay would never see the row. */
 export class IdentityCheck<Tx> {
   readonly #cluster: Cluster;
   readonly #sql: Executor<Tx>;
   readonly #passed = new WeakSet<object>();
-  #reading: Promise<void> | null = null;
+  /** Other identities that have our relay's row, as the nodes of a Galera cluster do. */
+  readonly #aliases = new BoundedMap<string, true>(MAX_ALIASES);
+  #lookup: { readonly relayName: Promise<string | undefined>; readonly isInTime: Promise<boolean> } | null = null;
 
   constructor(cluster: Cluster, sql: Executor<Tx>) {
     this.#cluster = cluster;
     this.#sql = sql;
   }
 
-  /** @throws SqlError; a mismatch that is confirmed too late for that is logged */
-  async check(tx: Tx): Promise<void> {
+  /** @param names those with which the send began
+   * @throws SqlError; a mismatch that is confirmed too late for that is logged */
+  async check(tx: Tx, names: TableNames): Promise<void> {
     const sql = this.#sql;
     if (this.#passed.has(tx as object) || (sql.owns(tx) && (sql.outboxIdentity !== null || sql.syntax.isEmbedded))) return;
-    // The row is inserted, and a transaction that has not awaited the send may have ended.
-    const identity = await sql.identityIn(tx).catch((error: unknown) => (isTransient(error) ? Promise.reject(error) : null));
+    const identity = await sql.identityIn(tx, names).catch(ignoreUnlessTransient);
     if (identity === null) return;
-    if (identity === sql.outboxIdentity) return void this.#passed.add(tx as object);
-    const isFirstUse = sql.outboxIdentity === null;
-    const confirmed = this.#confirm(identity);
-    if (isFirstUse) return;
-    const { signal, cancel } = deadline(this.#cluster.host.clock, MAX_WAIT_MS, "The check");
-    const error = await abortable(confirmed, signal).catch(() => null);
-    cancel();
-    if (error !== null) throw error;
+    if (identity === sql.outboxIdentity || this.#aliases.has(identity)) return void this.#passed.add(tx as object);
+    // Our own identity is unknown at first, and a restart or a failover changes it.
+    const { relayName, isInTime } = (this.#lookup ??= this.#lookUp());
+    if (!(await isInTime)) return void relayName.then(() => this.#isForeign(identity) && this.#report(identity)).catch(() => {});
+    if (!this.#isForeign(identity)) return;
+    const ours = await relayName;
+    if (ours === undefined || ours !== (await this.#relayName(tx))) throw this.#report(identity);
+    this.#aliases.set(identity, true);
   }
 
-  /** Reads our own identity again, because a restart, a failover or new tables change it. */
-  async #confirm(identity: string): Promise<SqlError | null> {
-    const sql = this.#sql;
-    const { host, logger } = this.#cluster;
-    this.#reading ??= sql.timed(host.clock, DEFAULT_TIMEOUT_MS, (tx) => sql.locate(tx)).finally(() => (this.#reading = null));
-    const [reading] = await Promise.allSettled([this.#reading]);
-    if (reading.status === "rejected" || sql.outboxIdentity === null || sql.outboxIdentity === identity) return null;
-    const facts = `tx writes to ${sql.tables.outbox} of another database or schema (${identity}) than this outbox relays (${sql.outboxIdentity})`;
-    const error = new SqlError("INVALID_STATE", `Cannot send to the outbox: ${facts}. Create and run an outbox for each database`);
-    logger.error({}, error.message);
+  #lookUp(): { relayName: Promise<string | undefined>; isInTime: Promise<boolean> } {
+    const { clock } = this.#cluster.host;
+    const relayName = this.#sql
+      .timed(clock, DEFAULT_TIMEOUT_MS, (tx) => this.#sql.locate(tx).then(() => this.#relayName(tx)))
+      .finally(() => (this.#lookup = null));
+    const { signal, cancel } = deadline(clock, MAX_WAIT_MS, "The lookup");
+    const isInTime = abortable(relayName, signal).then(
+      () => true,
+      () => false,
+    );
+    return { relayName, isInTime: isInTime.finally(cancel) };
+  }
+
+  /** Not in Postgres, where a missing privilege would abort the transaction. */
+  async #relayName(tx: Tx): Promise<string | undefined> {
+    return this.#sql.syntax.failsAfterError ? undefined : (await readRelayRow(this.#sql, tx).catch(ignoreUnlessTransient))?.name;
+  }
+
+  #isForeign(identity: string): boolean {
+    return this.#sql.outboxIdentity !== null && this.#sql.outboxIdentity !== identity;
+  }
+
+  #report(identity: string): SqlError {
+    const { tables, outboxIdentity } = this.#sql;
+    const facts = `tx writes to ${tables.outbox} of another database or schema (${identity}) than this outbox relays (${outboxIdentity})`;
+    const fix = "Create and run an outbox for each database, or give the adapter the option schema";
+    const error = new SqlError("INVALID_STATE", `Cannot send to the outbox: ${facts}. ${fix}`);
+    this.#cluster.logger.error({}, error.message);
     return error;
   }
+}
+
+/** The row is inserted, and a transaction that has not awaited the send may have ended. */
+function ignoreUnlessTransient(error: unknown): null {
+  if (isTransient(error)) throw error;
+  return null;
 }

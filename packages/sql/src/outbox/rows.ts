@@ -2,17 +2,17 @@ import type { OutgoingRecord } from "@ottla/client";
 import type { SerializedRecord } from "@ottla/client/internal";
 import { DELIVER_AT } from "@ottla/protocol";
 import { asBuffer, hashOf } from "@ottla/runtime";
-import { noEffectError, SqlError } from "../errors.ts";
+import { noEffectError } from "../errors.ts";
 import type { Value } from "../sql/adapter.ts";
 import { textOf } from "../sql/columns.ts";
 import type { Executor } from "../sql/executor.ts";
+import type { Mark } from "./marks.ts";
 
 export const BATCH_ROWS = 4_000;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
 const MAX_ERROR_LENGTH = 1_000;
-const NOT_AWAITED = "A transaction has committed without all records of an outbox.send, which failed or was not awaited. Delete this row";
 
 export interface OutboxStatus {
   /** The rows that are not sent yet, without the parked ones. */
@@ -61,8 +61,7 @@ export class OutboxRows<Tx> {
     return this.#sql.names.outbox;
   }
 
-  /** @param markId nothing is inserted if this mark has been rolled back */
-  async insert(tx: Tx, topic: string, rows: readonly NewRow[], nowMs: number, markId?: bigint): Promise<void> {
+  async insert(tx: Tx, topic: string, rows: readonly NewRow[], nowMs: number, mark?: Mark): Promise<void> {
     const columns = "topic, record_key, record_value, details, key_hash, size_bytes, created_ms";
     await this.#sql.query(tx, (bind) => {
       const tuples = rows.map((row) => {
@@ -70,43 +69,9 @@ export class OutboxRows<Tx> {
         const keyHash = key && asBuffer(hashOf("sha256", Buffer.concat([Buffer.from(`${topic} `), key]))).readBigInt64BE();
         return [topic, key, value, detailsOf(row), keyHash, row.record.bytes, nowMs].map(bind).join(", ");
       });
-      const source = markId === undefined ? `values (${tuples.join("), (")})` : this.#whereMarked(tuples, markId);
+      const source = mark?.guard(tuples) ?? `values (${tuples.join("), (")})`;
       return `insert into ${this.#table} (${columns}) ${source}`;
     });
-  }
-
-  #whereMarked(tuples: readonly string[], markId: bigint): string {
-    const mark = `from ${this.#table} where id = ${markId} and topic = ''`;
-    if (this.#sql.syntax.failsAfterError) {
-      // The first row only gives the placeholders their types.
-      const types = "null::text, null::bytea, null::bytea, null::text, null::bigint, null::bigint, null::bigint";
-      return `select * from (values (${[types, ...tuples].join("), (")})) v where column1 is not null and exists (select 1 ${mark})`;
-    }
-    // MySQL and MariaDB have no common form of that, so here the statement fails instead. Without the mark this has the rows null and 0:
-    // MySQL rejects two rows in every SQL mode, and SQLite takes the null.
-    const zero = `(select zero from (select max(0) as zero ${mark} union select 0) mark order by zero)`;
-    return `values (${tuples.map((tuple, at) => (at === 0 ? `${tuple} + ${zero}` : tuple)).join("), (")})`;
-  }
-
-  /** Inserts a row that stands for a send in progress. It has no topic, and stays parked.
-   * @returns its id
-   * @throws SqlError if the transaction has been rolled back meanwhile */
-  async mark(tx: Tx, token: bigint, nowMs: number): Promise<bigint> {
-    const columns = "topic, details, size_bytes, parked, key_hash, created_ms, error";
-    await this.#sql.query(
-      tx,
-      (bind) => `insert into ${this.#table} (${columns}) values ('', '', 0, 1, ${[token, nowMs, NOT_AWAITED].map(bind).join(", ")})`,
-    );
-    const [mark] = await this.#sql.query(
-      tx,
-      (bind) => `select ${this.#sql.syntax.toText("id")} as number from ${this.#table} where parked = 1 and key_hash = ${bind(token)}`,
-    );
-    if (mark === undefined) throw new SqlError("INVALID_STATE", "Cannot send to the outbox: the transaction has been rolled back");
-    return BigInt(textOf(mark["number"]));
-  }
-
-  async unmark(tx: Tx, id: bigint): Promise<void> {
-    await this.#sql.query(tx, () => `${this.#sql.syntax.deleteByIds(this.#table)} where id = ${id} and topic = ''`);
   }
 
   /** The oldest rows that are not parked. It never starts after an earlier batch, because ids are not in the order of commits. */

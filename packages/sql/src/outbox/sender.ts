@@ -13,6 +13,7 @@ import { asBuffer, deadline, messageOf, splitBySize } from "@ottla/runtime";
 import type { Executor } from "../sql/executor.ts";
 import { originalOf } from "../sql/lending.ts";
 import { IdentityCheck } from "./identity.ts";
+import { createMark, type Mark } from "./marks.ts";
 import { Monitor } from "./monitor.ts";
 import { type NewRow, OutboxRows } from "./rows.ts";
 
@@ -57,43 +58,44 @@ export class Sender<Tx> {
     const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !this.#markedSends.has(tx as object);
     const needsMark = isTransaction === undefined || !(isImmediate || this.#sql.owns(tx));
     return this.#sql.send(tx, async () => {
+      const { names } = this.#sql;
       await (needsMark ? this.#insertMarked(tx, topic, encoding, isTransaction) : this.#insert(tx, topic, encoding));
-      await this.#identity.check(tx);
+      await this.#identity.check(tx, names);
     });
   }
 
   /** Rows that are ready go to the driver within the call, and so before its COMMIT or ROLLBACK. */
-  async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, markId?: bigint): Promise<void> {
+  async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, mark?: Mark): Promise<void> {
     for (const rows of Array.isArray(encoding) ? encoding : await encoding)
-      await this.#rows.insert(tx, topicName(topic), rows, this.#nowMs(), markId);
+      await this.#rows.insert(tx, topicName(topic), rows, this.#nowMs(), mark);
   }
 
   /**
-   * For a send of several steps in a transaction or savepoint that may end between them without our knowledge. A mark is inserted at
-   * once, and the rows only where it exists. If the mark is committed and the rest fails, it stays as a parked row.
+   * For a send of several steps in a transaction or savepoint that may end between them without our knowledge.
    * @param isTransaction undefined if the server must confirm that the mark is part of a transaction
    */
   async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
     const earlier = this.#markedSends.get(tx as object);
-    const token = asBuffer(this.#client.cluster.host.random.uuid()).readBigInt64BE();
-    const sending = this.#rows.mark(tx, token, this.#nowMs()).then(async (markId) => {
+    const token = (asBuffer(this.#client.cluster.host.random.uuid()).readBigUInt64BE() >> 2n) + 1n;
+    const mark = createMark(this.#sql, tx, token);
+    const prepare = async (): Promise<NewRow[][]> => {
       await earlier;
-      const [encoded] = await Promise.allSettled([isTransaction ? encoding : this.#requireTransaction(tx).then(() => encoding)]);
-      if (encoded.status === "fulfilled") await this.#insert(tx, topic, encoded.value, markId);
-      const [unmarked] = await Promise.allSettled([this.#rows.unmark(tx, markId)]);
-      for (const step of [encoded, unmarked]) if (step.status === "rejected") throw step.reason;
+      if (!(isTransaction ?? (await mark.confirm()))) throw noTransactionError();
+      return await encoding;
+    };
+    const sending = mark.place(this.#nowMs()).then(async () => {
+      const rows = await prepare().catch(async (error: unknown) => {
+        await mark.remove().catch(() => {}); // the first error says more
+        throw error;
+      });
+      await this.#insert(tx, topic, rows, mark);
+      if (!(await mark.remove())) throw noTransactionError();
     });
     const settled = sending.catch(() => {});
     this.#markedSends.set(tx as object, settled);
     await settled;
     if (this.#markedSends.get(tx as object) === settled) this.#markedSends.delete(tx as object);
     await sending;
-  }
-
-  async #requireTransaction(tx: Tx): Promise<void> {
-    const sql = this.#sql;
-    const isInside = await sql.syntax.isInTransaction((statement) => sql.query(tx, () => statement), sql.names);
-    if (!isInside) throw noTransactionError();
   }
 
   #nowMs(): number {
@@ -156,7 +158,7 @@ export class Sender<Tx> {
 }
 
 function noTransactionError(): OptionError {
-  const fix = "pass it first and await the call, as in database.transaction((tx) => outbox.send(tx, topic, record))";
+  const fix = "pass the one that makes your writes (in TypeORM, its manager), as in await outbox.send(tx, topic, record)";
   return new OptionError("tx", `Cannot send to the outbox without an open transaction: ${fix}`);
 }
 

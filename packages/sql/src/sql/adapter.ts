@@ -16,7 +16,7 @@ export interface Adapter<Tx> {
   query(tx: Tx, sql: string, values: Value[]): Promise<readonly Row[]>;
   /**
    * True if a statement that is passed to `query` now runs in an open transaction, and false for the pool or a transaction that has ended.
-   * Without an answer, `outbox.send` asks the server, with four more statements.
+   * Without an answer, `outbox.send` asks the server, with a few more statements.
    */
   isTransaction?(tx: Tx): boolean | undefined;
   /** Writes the changes that a unit of work has collected.

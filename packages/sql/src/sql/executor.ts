@@ -3,7 +3,7 @@ import { SqlError } from "../errors.ts";
 import { type Adapter, type Bind, hasRows, type Row, type Value } from "./adapter.ts";
 import { textOrNull } from "./columns.ts";
 import { SYNTAX, type Syntax, type TableNames } from "./dialects.ts";
-import { describe, isDenied, isMissingTable } from "./failures.ts";
+import { describe, isMissingTable } from "./failures.ts";
 import { endedError, lend, runReturned } from "./lending.ts";
 import { trackSend } from "./open-transactions.ts";
 import { type TableOptions, Tables } from "./tables.ts";
@@ -81,15 +81,9 @@ export class Executor<Tx> {
     this.#isLocated = isFound;
   }
 
-  /** Null if there is no outbox, or no privilege to tell. */
-  async identityIn(tx: Tx): Promise<string | null> {
-    try {
-      const [row] = await this.query(tx, (bind) => this.syntax.identity(this.names, bind));
-      return row === undefined ? null : textOrNull(row["place"]);
-    } catch (error) {
-      if (isMissingTable(error) || isDenied(error)) return null;
-      throw error;
-    }
+  async identityIn(tx: Tx, names = this.names): Promise<string | null> {
+    const [row] = await this.query(tx, (bind) => this.syntax.identity(names, bind));
+    return textOrNull(row?.["place"]);
   }
 
   async transaction<T>(work: (tx: Tx) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {

@@ -12,12 +12,16 @@ export function isOpen(tx: object): boolean | undefined {
   return isOpenByTransaction.get(tx);
 }
 
-/** Rejects further sends.
- * @returns resolves when those in progress have settled; null if there are none */
-export function endTransaction(tx: object): Promise<PromiseSettledResult<void>[]> | null {
-  isOpenByTransaction.set(tx, false);
+/** Resolves when the sends in progress have settled; null if there are none. */
+export function sendsSettled(tx: object): Promise<PromiseSettledResult<void>[]> | null {
   const pending = [...(pendingSends.get(tx) ?? [])];
   return pending.length === 0 ? null : Promise.allSettled(pending);
+}
+
+/** {@link sendsSettled}, and rejects further sends. */
+export function endTransaction(tx: object): Promise<PromiseSettledResult<void>[]> | null {
+  isOpenByTransaction.set(tx, false);
+  return sendsSettled(tx);
 }
 
 /** @returns the send's outcome, once it no longer counts as pending */
@@ -25,12 +29,6 @@ export function trackSend(tx: object, send: Promise<void>): Promise<void> {
   const pending = pendingSends.get(tx) ?? new Set();
   pendingSends.set(tx, pending.add(send));
   return send.finally(() => pending.delete(send));
-}
-
-/** Calls `end` when the sends in progress have succeeded, and immediately if there are none. */
-export function afterSends<T>(tx: object, end: () => T): T | Promise<T> {
-  const pending = [...(pendingSends.get(tx) ?? [])];
-  return pending.length === 0 ? end() : Promise.all(pending).then(end);
 }
 
 /**

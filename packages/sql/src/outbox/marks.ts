@@ -1,0 +1,76 @@
+// A send of several statements begins with a mark, which a rollback removes, and inserts its rows only while that exists. A mark must not
+// disturb the application's transaction: it starts no snapshot, and reads nothing that other transactions write.
+import type { Dialect } from "../sql/adapter.ts";
+import type { Executor } from "../sql/executor.ts";
+import { describe, hasCode } from "../sql/failures.ts";
+
+const NOT_AWAITED = "A transaction has committed without all records of an outbox.send, which failed or was not awaited. Delete this row";
+const TOKENS = "coalesce(current_setting('ottla.sends', true), '')";
+
+export interface Mark {
+  place(nowMs: number): Promise<unknown>;
+  /** Whether it was placed in a transaction, unless `remove` tells that. */
+  confirm(): Promise<boolean>;
+  /** The rows of an INSERT, which has no effect without the mark. */
+  guard(tuples: readonly string[]): string;
+  /** @returns false if an INSERT may have had no effect, without failing */
+  remove(): Promise<boolean>;
+}
+
+/** @param token random, and from 1 to 2^62 */
+export function createMark<Tx>(sql: Executor<Tx>, tx: Tx, token: bigint): Mark {
+  const { dialect } = sql.adapter;
+  return dialect === "postgres" ? settingMark(sql, tx, `' ${token};'`) : rowMark(sql, tx, -token, dialect);
+}
+
+/** Part of a setting that ends with the transaction, and so at once without one. */
+function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, token: string): Mark {
+  const set = (tokens: string): string => `select set_config('ottla.sends', ${tokens}, true) is null as unset`;
+  const isPlaced = `strpos(${TOKENS}, ${token}) > 0`;
+  // This row only gives the placeholders their types.
+  const types = "null::text, null::bytea, null::bytea, null::text, null::bigint, null::bigint, null::bigint";
+  return {
+    place: () => sql.query(tx, () => set(`${TOKENS} || ${token}`)),
+    confirm: async () => true,
+    guard: (tuples) => `select * from (values (${[types, ...tuples].join("), (")})) v where column1 is not null and ${isPlaced}`,
+    remove: async () => (await sql.query(tx, () => `${set(`replace(${TOKENS}, ${token}, '')`)} where ${isPlaced}`)).length > 0,
+  };
+}
+
+/** A parked row without a topic. If it is committed and the rest of the send fails, it stays, and is reported. */
+function rowMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint, dialect: Exclude<Dialect, "postgres">): Mark {
+  const { outbox } = sql.names;
+  const run = (statement: string): Promise<unknown> => sql.query(tx, () => statement);
+  const columns = "id, topic, details, size_bytes, parked, created_ms, error";
+  // Without the mark this has the rows null and 0: MySQL rejects two rows in every SQL mode, and SQLite rejects the null.
+  const zero = `(select zero from (select max(0) as zero from ${outbox} where id = ${id} union select 0) mark order by zero)`;
+  return {
+    place: (nowMs) => run(`insert into ${outbox} (${columns}) values (${id}, '', '', 0, 1, ${nowMs}, '${NOT_AWAITED}')`),
+    confirm: () => (dialect === "mysql" ? isInMysqlTransaction(run) : isInSqliteTransaction(run)),
+    guard: (tuples) => `values (${tuples.map((tuple, at) => (at === 0 ? `${tuple} + ${zero}` : tuple)).join("), (")})`,
+    remove: () => run(`${sql.syntax.deleteByIds(outbox)} where id = ${id}`).then(() => true),
+  };
+}
+
+async function isInMysqlTransaction(run: (sql: string) => Promise<unknown>): Promise<boolean> {
+  try {
+    await run("savepoint ottla_probe");
+    await run("release savepoint ottla_probe");
+    return true;
+  } catch (error) {
+    if (hasCode(error, /^1305$/)) return false;
+    if (!hasCode(error, /^1295$/)) throw error;
+    // The driver prepares each statement, which MySQL refuses for savepoints. This one fails within a transaction.
+    return await run("set transaction read write").then(
+      () => false,
+      (refusal: unknown) => hasCode(refusal, /^1568$/) || Promise.reject(refusal),
+    );
+  }
+}
+
+function isInSqliteTransaction(run: (sql: string) => Promise<unknown>): Promise<boolean> {
+  return run("begin").then(
+    () => run("rollback").then(() => false),
+    (error: unknown) => describe(error).includes("within a transaction") || Promise.reject(error),
+  );
+}
