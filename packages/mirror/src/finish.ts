@@ -1,6 +1,7 @@
 // Makes mirrors writable.
 import { mirrorSettings } from "@ottla/protocol";
 import { delay } from "@ottla/runtime";
+import { MirrorError } from "./errors.ts";
 import type { TopicCopy } from "./copy/topic-copy.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { Mirror } from "./mirror.ts";
@@ -26,15 +27,15 @@ export interface Finished {
 }
 
 /** Copies the rest, so no other mirror needs to run. It can be repeated after any failure.
- * @throws Error if a topic has stopped, if the time is over, or if the source was written to at the last moment */
+ * @throws MirrorError if a topic has stopped, if the time is over, or if the source was written to at the last moment */
 export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: FinishOptions): Promise<Finished> {
   const { route, topics } = mirror;
   const { clock, limits } = route.source;
   const untilMs = clock.monotonicMs() + waitMs;
   const before = await findPairs(route);
-  if (before.length === 0) throw new Error(NO_TOPICS);
+  if (before.length === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);
   if (before.every(({ state }) => state === "new"))
-    throw new Error("The target has no mirror of this source: check --from and --to, or run `ottla mirror start` first");
+    throw new MirrorError("NO_TOPICS", "The target has no mirror of this source: check --from and --to, or run `ottla mirror start` first");
   if (before.every(({ state }) => state === "finished")) {
     // Groups may have stopped since.
     await runRound(mirror);
@@ -65,7 +66,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     hasFollowedRest = blockers.length === 0;
     if (hasFollowedRest) continue;
     if (clock.monotonicMs() >= untilMs)
-      throw new Error(`Cannot finish within ${waitMs} ms; no topic was made writable:\n  ${blockers.join("\n  ")}`);
+      throw new MirrorError("INCOMPLETE", `Cannot finish within ${waitMs} ms; no topic was made writable:\n  ${blockers.join("\n  ")}`);
     onWaiting(blockers);
     await delay(clock, POLL_MS, limits.signal);
   }
@@ -118,7 +119,8 @@ async function runRound(mirror: Mirror): Promise<{ blockers: string[]; groups: G
 function requireNoneStopped({ topics }: Mirror): void {
   const stopped = topics.pairs.flatMap((pair) => (pair.state === "stopped" ? `\n  "${pair.name}": ${pair.problem}` : []));
   if (stopped.length > 0)
-    throw new Error(
+    throw new MirrorError(
+      "TOPIC_STOPPED",
       `Cannot finish, because these topics are not being copied:${stopped.join("")}\nLeave them out with --exclude NAME. A stopped mirror becomes writable as it is with --accept-loss --topics NAME.`,
     );
 }
@@ -127,7 +129,8 @@ function requireNoneStopped({ topics }: Mirror): void {
 async function requireNoLateRecords(route: Route): Promise<void> {
   const late = (await topicStatuses(route, await findPairs(route))).filter(({ lag }) => lag !== null && lag > 0);
   if (late.length > 0)
-    throw new Error(
+    throw new MirrorError(
+      "LATE_RECORDS",
       `The topics are writable, but the source was written to after the finish: ${late.map(({ topic, lag }) => `"${topic}" (${lag} offsets)`).join(", ")}. Stop its producers, and send those of the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}`,
     );
 }

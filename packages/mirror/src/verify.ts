@@ -2,6 +2,7 @@
 import type { PartitionRequest } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
+import { MirrorError } from "./errors.ts";
 import { compareKeys } from "./records/compare-keys.ts";
 import { compareRange, type OnRecords } from "./records/compare.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
@@ -35,7 +36,7 @@ export async function verify(route: Route, onRead: OnRecords): Promise<Verdict[]
         if (difference !== null) verdict.problems.push(`partition ${each.partition}: ${difference}`);
       });
   }
-  if (verdicts.length === 0) throw new Error(NO_TOPICS);
+  if (verdicts.length === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);
   return verdicts;
 }
 

@@ -1,6 +1,7 @@
 // The way back: copies what the target lacks with an ordinary transactional producer, so the target may be any Kafka.
 import { ProtocolError } from "@ottla/protocol";
 import { messageOf } from "@ottla/runtime";
+import { MirrorError } from "../errors.ts";
 import type { GroupStatus } from "../groups.ts";
 import { NO_TOPICS, type Route } from "../route.ts";
 import { offsetIn, partitionsOf, type Topic } from "../side.ts";
@@ -29,7 +30,7 @@ export async function copyBack(
 ): Promise<{ topics: TopicBack[]; groups: GroupStatus[] }> {
   const { source, target } = route;
   const sources = await source.topics((name) => route.includes(name) && name !== MAP_TOPIC);
-  if (sources.size === 0) throw new Error(NO_TOPICS);
+  if (sources.size === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);
   const problems = new Map<string, string>();
   /** One topic's failure does not stop the others. */
   const forEachTopic = async (step: (topic: Topic) => Promise<void>): Promise<void> => {
@@ -83,14 +84,15 @@ export async function copyBack(
 }
 
 function required(topic: Found): Topic {
-  if (topic === undefined || topic instanceof ProtocolError) throw topic ?? new Error("the target does not list it yet; run this again");
+  if (topic === undefined || topic instanceof ProtocolError)
+    throw topic ?? new MirrorError("INCOMPLETE", "the target does not list it yet; run this again");
   return topic;
 }
 
 function requireDirection(source: Found, target: Topic | ProtocolError): void {
   if (source === undefined || source instanceof ProtocolError || target instanceof ProtocolError) return;
   if (source.id === target.id && (isMirror(target) || syncedMs(target) > syncedMs(source)))
-    throw new Error(`Topic "${target.name}" was mirrored from --from to --to: swap them for the way back`);
+    throw new MirrorError("WRONG_CLUSTER", `Topic "${target.name}" was mirrored from --from to --to: swap them for the way back`);
 }
 
 async function create({ target }: Route, { name, partitions }: Topic, present: Found): Promise<void> {

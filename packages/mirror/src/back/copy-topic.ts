@@ -1,3 +1,4 @@
+import { MirrorError } from "../errors.ts";
 import { recordsOf } from "../records/decode.ts";
 import { readRange } from "../records/read.ts";
 import { isCompacted, offsetIn } from "../side.ts";
@@ -5,7 +6,7 @@ import type { PartitionBack } from "./partition.ts";
 import { type BackOptions, BackWriter } from "./writer.ts";
 
 /** Copies what the source has committed by now in the partitions of one topic.
- * @throws Error, also after the copy if some records were deleted before it */
+ * @throws MirrorError, also after the copy if some records were deleted before it */
 export async function copyTopic(options: BackOptions, partitions: readonly PartitionBack[]): Promise<void> {
   const { source, target } = options.route;
   const syncedMs = source.clock.wallMs();
@@ -50,7 +51,8 @@ export async function copyTopic(options: BackOptions, partitions: readonly Parti
     writer.complete(back, { sourceOffset: range.until, sourceEpoch, syncedMs });
   }
   await writer.flush();
-  if (losses.length > 0) throw new Error(`the source had deleted offsets ${losses.join(", ")}; the rest is copied`);
+  if (losses.length > 0)
+    throw new MirrorError("RECORDS_DELETED", `the source had deleted offsets ${losses.join(", ")}; the rest is copied`);
 }
 
 /** Without topic ids, only its offsets show that the target's topic was created again. */

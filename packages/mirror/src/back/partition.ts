@@ -1,4 +1,5 @@
 import type { PartitionRequest } from "@ottla/client/internal";
+import { MirrorError } from "../errors.ts";
 import { readRange } from "../records/read.ts";
 import { type Side, type Topic, tombstoneRetentionMs } from "../side.ts";
 import { finishOffsets, isMirror, syncedMs } from "../topics/pairs.ts";
@@ -39,8 +40,8 @@ export class PartitionBack implements PartitionRequest {
     if (isRestart(checkpoint)) this.sharedUntil = 0;
   }
 
-  error(why: string): Error {
-    return new Error(`partition ${this.partition}: ${why}`);
+  error(why: string): MirrorError {
+    return new MirrorError("DIVERGED", `partition ${this.partition}: ${why}`);
   }
 
   /** The source may have lost copied records, and have others at their offsets. */

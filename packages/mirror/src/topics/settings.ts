@@ -1,5 +1,6 @@
 // Which topic settings are copied.
 import { isMirrorSetting, ProtocolError } from "@ottla/protocol";
+import { MirrorError } from "../errors.ts";
 import type { Side, Topic } from "../side.ts";
 
 /** With another value of one of these, the target would delete records that the source keeps. */
@@ -48,14 +49,15 @@ export function isSameValue(one: string, other: string | undefined): boolean {
 }
 
 /** @returns the settings that were not copied, with the reason
- * @throws Error if the target rejects a vital one */
+ * @throws MirrorError if the target rejects a vital one */
 export async function copySettings(side: Side, topic: string, settings: readonly Setting[]): Promise<Setting[]> {
   const leftOut = settings.filter(({ whyLeftOut }) => whyLeftOut !== null);
   const wanted = settings.filter(({ whyLeftOut }) => whyLeftOut === null);
   if (wanted.length === 0 || (await whyRejected(side, topic, wanted)) === null) return leftOut;
   for (const setting of wanted) {
     const whyLeftOut = await whyRejected(side, topic, [setting]);
-    if (whyLeftOut !== null && isVital(setting)) throw new Error(`the target rejects ${setting.name}=${setting.value}: ${whyLeftOut}`);
+    if (whyLeftOut !== null && isVital(setting))
+      throw new MirrorError("SETTING_REJECTED", `the target rejects ${setting.name}=${setting.value}: ${whyLeftOut}`);
     if (whyLeftOut !== null) leftOut.push({ ...setting, whyLeftOut });
   }
   return leftOut;

@@ -1,0 +1,26 @@
+/** A move cannot continue as it is. The message says what to do. */
+export class MirrorError extends Error {
+  readonly code:
+    /** The flags select no topic, or none that the command could work on. */
+    | "NO_TOPICS"
+    /** The clusters are swapped, or are not the ones that the topics belong to. */
+    | "WRONG_CLUSTER"
+    | "TOPIC_STOPPED"
+    /** A failover would give up a copy that works. */
+    | "TOPIC_NOT_STOPPED"
+    | "SETTING_REJECTED"
+    /** The two sides no longer have the same history. */
+    | "DIVERGED"
+    /** The source has deleted records before they were copied. */
+    | "RECORDS_DELETED"
+    /** The source was written to after the finish. */
+    | "LATE_RECORDS"
+    /** Something is not copied yet, and another attempt may succeed. */
+    | "INCOMPLETE";
+
+  constructor(code: MirrorError["code"], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = "MirrorError";
+    this.code = code;
+  }
+}
