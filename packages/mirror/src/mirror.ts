@@ -176,8 +176,9 @@ export class Mirror {
   #copiedEnds(): Map<string, number> {
     const ends = new Map<string, number>();
     for (const { name, target: topic } of this.topics.pairs.filter(isMirrored)) {
-      const offsets = this.topics.copies.get(name)?.partitions.map(({ endOffset }) => endOffset) ?? finishOffsets(topic);
-      offsets?.forEach((end, partition) => ends.set(keyOf({ topic, partition }), end));
+      const copy = this.topics.copies.get(name);
+      if (copy === undefined) finishOffsets(topic)?.forEach((end, partition) => ends.set(keyOf({ topic, partition }), end));
+      else for (const each of copy.partitions) if (each.state.kind === "located") ends.set(keyOf(each), each.state.endOffset);
     }
     return ends;
   }

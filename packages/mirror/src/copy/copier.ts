@@ -1,5 +1,5 @@
 import { errorOfResponse } from "@ottla/client/internal";
-import type { pb } from "@ottla/protocol";
+import { assert, type pb } from "@ottla/protocol";
 import { backoffMs, delay, groupBy } from "@ottla/runtime";
 import { DivergedError, type Import, planImport } from "../records/plan-import.ts";
 import { batchesOf, endsInGap, fetchFrom } from "../records/read.ts";
@@ -7,7 +7,7 @@ import type { Route } from "../route.ts";
 import { keyOf, keyOfResponse, offsetIn } from "../side.ts";
 import { importBatches, requireImportable } from "./import.ts";
 import { locate } from "./locate.ts";
-import type { PartitionCopy } from "./topic-copy.ts";
+import type { Located, PartitionCopy } from "./partition-copy.ts";
 
 /** While the records of one fetch are imported, another is under way, and a third may wait for idle partitions. */
 const TRANSFERS_PER_BROKER = 3;
@@ -22,6 +22,10 @@ const BACKLOGS_PER_FETCH = 64;
 /** Then a partition is fetched without the busy ones, which shows whether the source has anything for it. */
 const MAX_PASSED_OVER = 100;
 const RETRY = { firstMs: 50, maxMs: 2_000 };
+
+interface PlannedImport extends Import {
+  readonly from: Located;
+}
 
 /** Moves the batches of all partitions. A transfer is one fetch from a broker of the source, and the import of what it has brought. */
 export class Copier {
@@ -60,17 +64,13 @@ export class Copier {
 
   #startWork(): void {
     const { metadata } = this.#route.source.cluster;
-    for (const each of this.#ready) {
-      if (!each.owner.isActive) this.#ready.delete(each);
-      if (each.isInDoubt) each.endOffset = -1;
-      each.isInDoubt = false;
-    }
-    const byLeader = groupBy(this.#ready, ({ endOffset, topic, partition }) =>
-      endOffset < 0 ? null : (metadata.partition(topic.id, partition)?.leader ?? -1),
+    for (const each of this.#ready) if (!each.owner.isActive) this.#ready.delete(each);
+    const byLeader = groupBy(this.#ready, ({ state, topic, partition }) =>
+      state.kind === "unlocated" ? null : (metadata.partition(topic.id, partition)?.leader ?? -1),
     );
     for (const [node, all] of byLeader) {
       if (node === null ? this.#isLocating : (this.#transfers.get(node) ?? 0) >= TRANSFERS_PER_BROKER) continue;
-      const starved = node === null ? [] : all.filter(({ passedOver }) => passedOver >= MAX_PASSED_OVER);
+      const starved = node === null ? [] : all.filter(({ source }) => source.passedOver >= MAX_PASSED_OVER);
       if (starved.length > 0) this.#schedule();
       const due = starved.length > 0 ? starved : all;
       const partitions = due.slice(0, Math.min(PARTITIONS_PER_REQUEST, node === null ? due.length : this.#countToFetch(due)));
@@ -82,13 +82,13 @@ export class Copier {
   /** A fetch with a backlog returns immediately, so the partitions that it leaves out do not wait long. */
   #countToFetch(partitions: readonly PartitionCopy[]): number {
     let backlogs = 0;
-    for (const [at, each] of partitions.entries()) if (each.offset < each.sourceStable && ++backlogs === BACKLOGS_PER_FETCH) return at + 1;
+    for (const [at, each] of partitions.entries()) if (each.hasBacklog && ++backlogs === BACKLOGS_PER_FETCH) return at + 1;
     return partitions.length;
   }
 
   async #locate(partitions: readonly PartitionCopy[]): Promise<void> {
     this.#isLocating = true;
-    await locate(this.#route, partitions, (each) => (each.endOffset < 0 ? this.#addLater(each) : this.add(each))).catch(
+    await locate(this.#route, partitions, (each) => (each.state.kind === "unlocated" ? this.#addLater(each) : this.add(each))).catch(
       (error: unknown) => {
         for (const each of partitions) this.#retry(each, error);
       },
@@ -105,12 +105,17 @@ export class Copier {
   }
 
   /** The partitions without anything to import are ready again afterwards. */
-  async #fetch(node: number, partitions: readonly PartitionCopy[]): Promise<Map<PartitionCopy, Import>> {
+  async #fetch(node: number, partitions: readonly PartitionCopy[]): Promise<Map<PartitionCopy, PlannedImport>> {
     const { source } = this.#route;
-    const imports = new Map<PartitionCopy, Import>();
+    const imports = new Map<PartitionCopy, PlannedImport>();
+    const positions = partitions.map((each) => {
+      const { topic, partition, state } = each;
+      assert(state.kind === "located", "only a located partition is fetched");
+      return { topic, partition, offset: state.offset, lastEpoch: state.lastEpoch, each, from: state };
+    });
     let responses: Map<string, pb.FetchedPartition>;
     try {
-      const fetched = await fetchFrom(source, node, partitions, { ...source.limits, maxBytes: this.#fetchBytes });
+      const fetched = await fetchFrom(source, node, positions, { ...source.limits, maxBytes: this.#fetchBytes });
       responses = new Map(fetched.map((each) => [keyOfResponse(each), each]));
       await this.#throttle(fetched.reduce((sum, { records }) => sum + records.length, 0));
     } catch (error) {
@@ -118,77 +123,69 @@ export class Copier {
       return imports;
     }
     const isEmpty = [...responses.values()].every(({ records }) => records.length === 0);
-    for (const each of partitions)
+    for (const { each, from } of positions)
       try {
         // Kafka leaves out all partitions while it throttles the client.
         const fetched = responses.get(keyOf(each));
-        if (fetched !== undefined) each.countEmptyFetch(fetched, isEmpty);
-        const planned = fetched === undefined ? null : this.#plan(each, fetched);
+        const planned = fetched === undefined ? null : this.#plan(each, from, fetched, isEmpty);
         if (planned === null) this.add(each);
-        else imports.set(each, planned);
+        else imports.set(each, { ...planned, from });
       } catch (error) {
         this.#retry(each, error);
       }
     return imports;
   }
 
-  #plan(each: PartitionCopy, fetched: pb.FetchedPartition): Import | null {
+  #plan(each: PartitionCopy, from: Located, fetched: pb.FetchedPartition, hadRoom: boolean): Import | null {
     const { source, target } = this.#route;
     if (fetched.errorCode !== 0) {
       const error = errorOfResponse(fetched);
-      if (error.error === "OFFSET_OUT_OF_RANGE") each.endOffset = -1;
+      if (error.error === "OFFSET_OUT_OF_RANGE") each.locateAgain();
       throw error;
     }
-    if (fetched.divergesAt !== undefined) {
-      if (fetched.divergesAt < each.offset)
-        throw new DivergedError(`the source has lost records that were copied, from offset ${fetched.divergesAt} on`);
-      each.lastEpoch = undefined;
-      return null;
-    }
-    each.sourceStable = fetched.lastStableOffset;
-    each.sourceEnd = fetched.highWatermark;
-    each.moveTo(each.endOffset, each.lastEpoch);
+    // The offset is only an upper bound: after two unclean elections it may even be beyond the copy's end.
+    if (fetched.divergesAt !== undefined)
+      throw new DivergedError(
+        `the source has lost records that were copied, from offset ${Math.min(fetched.divergesAt, from.offset - 1)} or an earlier one on`,
+      );
+    each.onFetched(from, fetched, hadRoom);
+    const { emptyFetches } = each.source;
     // The source's first batch may begin before its log does, so the offsets below are covered alone only if there is none.
-    const isGap = endsInGap(source, each.topic, each.emptyFetches);
-    const emptyUntil = isGap || fetched.highWatermark === each.offset ? fetched.lastStableOffset : each.endOffset;
-    if (fetched.records.length === 0 && emptyUntil <= each.endOffset) {
-      if (each.emptyFetches > EMPTY_FETCHES_OF_STALL)
-        throw new Error(`the source sends no records from offset ${each.offset} on; if it has compacted them all, write one more`);
-      if (fetched.lastStableOffset <= each.offset) each.failure = null;
+    const isGap = endsInGap(source, each.topic, emptyFetches);
+    const emptyUntil = isGap || fetched.highWatermark === from.offset ? fetched.lastStableOffset : from.endOffset;
+    if (fetched.records.length === 0 && emptyUntil <= from.endOffset) {
+      if (emptyFetches > EMPTY_FETCHES_OF_STALL)
+        throw new Error(`the source sends no records from offset ${from.offset} on; if it has compacted them all, write one more`);
+      if (fetched.lastStableOffset <= from.offset) each.onIdle();
       return null;
     }
-    const planned = planImport(batchesOf(fetched, each.offset), each.endOffset, emptyUntil);
-    if (!each.isEmpty && (planned.missesRecords || isGap)) each.owner.requireTombstones(source.clock.wallMs());
+    const planned = planImport(batchesOf(fetched, from.offset), from.endOffset, emptyUntil);
+    if (!from.isEmpty && (planned.missesRecords || isGap)) each.owner.requireTombstones(source.clock.wallMs());
     requireImportable(target, planned.bytes);
     return planned;
   }
 
-  async #import(imports: ReadonlyMap<PartitionCopy, Import>): Promise<void> {
+  async #import(imports: ReadonlyMap<PartitionCopy, PlannedImport>): Promise<void> {
     if (imports.size === 0) return;
-    const requests = Array.from(imports, ([{ topic, partition, endOffset }, { bytes }]) => ({
+    const requests = Array.from(imports, ([{ topic, partition }, { from, bytes }]) => ({
       topic,
       partition,
-      expectedEndOffset: endOffset,
+      expectedEndOffset: from.endOffset,
       batches: bytes,
     }));
     const imported = importBatches(this.#route.target, requests);
     for (const [each, planned] of imports)
       try {
         // Another end means that a second mirror was faster, or that the target has lost records.
-        if (offsetIn(await imported, each) === planned.endOffset) this.#onImported(each, planned);
-        else each.endOffset = -1;
+        if (offsetIn(await imported, each) === planned.endOffset) {
+          this.copiedBytes += planned.bytes.length;
+          each.onImported(planned.from, planned);
+        } else each.locateAgain();
         this.add(each);
       } catch (error) {
-        each.endOffset = -1;
+        each.locateAgain();
         this.#retry(each, error);
       }
-  }
-
-  #onImported(each: PartitionCopy, { bytes, endOffset, lastEpoch }: Import): void {
-    this.copiedBytes += bytes.length;
-    each.isEmpty &&= endOffset <= each.offset;
-    each.failure = null;
-    each.moveTo(endOffset, lastEpoch);
   }
 
   get #fetchBytes(): number {
@@ -219,7 +216,7 @@ export class Copier {
 
   #addLater(each: PartitionCopy): void {
     const { clock, cluster, limits } = this.#route.source;
-    delay(clock, backoffMs(cluster.host.random, each.failure?.count ?? 1, RETRY), limits.signal).then(
+    delay(clock, backoffMs(cluster.host.random, Math.max(1, each.failureCount), RETRY), limits.signal).then(
       () => this.add(each),
       () => {},
     );

@@ -6,7 +6,7 @@ import { readRange } from "../records/read.ts";
 import type { Route } from "../route.ts";
 import { offsetIn } from "../side.ts";
 import { importBatches } from "./import.ts";
-import type { PartitionCopy } from "./topic-copy.ts";
+import type { PartitionCopy } from "./partition-copy.ts";
 import { isRepartitionTopic } from "../topics/repartition.ts";
 
 const TAIL_FETCH_BYTES = 64 * 1024;
@@ -45,18 +45,16 @@ async function continueAt(route: Route, each: PartitionCopy, original: Bounds, c
   // Not for good, because a leader that was replaced without knowing it reports this too.
   if (original.end < copy.end) throw new Error(truncatedText(original.end, copy.end));
   const range = { topic, partition, from: copy.start, until: copy.end, maxBytes: TAIL_FETCH_BYTES };
-  each.isEmpty = copy.end === 0;
+  let isEmpty = copy.end === 0;
   if (original.start > copy.end && !(await isRepartitionTopic(route.source, topic))) {
     const lost = new DivergedError(`the source has deleted offsets ${copy.end} to ${original.start - 1} before they were copied`);
     // A copy that has not reached its first record begins wherever the source does.
     if (copy.start > 0) throw lost;
     for await (const { hasRecords, header } of readRange(route.target, range)) if (hasRecords && header.baseOffset < copy.end) throw lost;
-    each.isEmpty = true;
+    isEmpty = true;
   }
   const lastEpoch = await requireSameTail(route, topic, { ...range, from: Math.max(original.start, copy.start) });
-  each.offset = original.start;
-  each.sourceEnd = original.end;
-  each.moveTo(copy.end, lastEpoch);
+  each.onLocated({ endOffset: copy.end, offset: original.start, lastEpoch, isEmpty }, original.end);
 }
 
 export function truncatedText(sourceEnd: number, copyEnd: number): string {

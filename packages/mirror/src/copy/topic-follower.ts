@@ -5,12 +5,11 @@ import { isCompacted, keyOf, offsetIn, type Offsets, tombstoneRetentionMs } from
 import { findPairs, type MirroredPair, type Pair, syncedMs } from "../topics/pairs.ts";
 import { copySettings, differingSettings, leftOutText } from "../topics/settings.ts";
 import type { Copier } from "./copier.ts";
-import { PartitionCopy, TopicCopy } from "./topic-copy.ts";
+import { PartitionCopy } from "./partition-copy.ts";
+import { TopicCopy } from "./topic-copy.ts";
 
 const CONCURRENCY = 16;
 const MAX_UNSAVED_MS = 3_600_000;
-/** A partition fails this often during an ordinary change of leader. */
-const QUIET_FAILURES = 8;
 
 /** Follows everything of the source's topics but their records: new topics, partitions, settings and log starts. */
 export class TopicFollower {
@@ -32,8 +31,8 @@ export class TopicFollower {
   problemOf(pair: Pair): string | null {
     if ("problem" in pair) return pair.problem;
     const copy = this.copies.get(pair.name);
-    const failing = copy?.partitions.find(({ failure }) => failure !== null && (!failure.mayPass || failure.count > QUIET_FAILURES));
-    return copy?.divergence ?? this.#failures.get(pair.name) ?? failing?.failure?.message ?? null;
+    const failing = copy?.partitions.find(({ problem }) => problem !== null);
+    return copy?.divergence ?? this.#failures.get(pair.name) ?? failing?.problem ?? null;
   }
 
   /** @throws ProtocolError if a cluster cannot be reached */
@@ -62,7 +61,7 @@ export class TopicFollower {
 
     const timeMs = source.clock.wallMs();
     const partitions = [...this.copies.values()].flatMap((copy) => copy.partitions);
-    const knownEnds = new Map(partitions.map((each) => [each, each.endOffset]));
+    const states = new Map(partitions.map((each) => [each, each.state]));
     const [stable, starts, copiedStarts, copiedEnds] = await Promise.all([
       source.offsets(partitions, "stable"),
       source.offsets(partitions, "start"),
@@ -70,7 +69,8 @@ export class TopicFollower {
       target.offsets(partitions, "end"),
     ]);
     // In a quiet partition no import would notice that the target has lost records.
-    for (const [each, known] of knownEnds) if (Number(copiedEnds.get(keyOf(each))) < known) each.isInDoubt = true;
+    for (const [each, state] of states)
+      if (state.kind === "located" && Number(copiedEnds.get(keyOf(each))) < state.endOffset) each.locateAgain();
     await forEach(copying, async ({ name }) => {
       const copy = this.copies.get(name);
       if (copy === undefined) return;
@@ -129,7 +129,7 @@ export class TopicFollower {
     const { admin, limits } = this.#route.target;
     const deletions = partitions.flatMap((each) => {
       const before = offsetIn(starts, each);
-      return before <= each.endOffset && before > offsetIn(copiedStarts, each)
+      return each.hasReached(before) && before > offsetIn(copiedStarts, each)
         ? { topic: pair.name, partition: each.partition, before }
         : [];
     });

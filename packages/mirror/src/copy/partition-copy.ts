@@ -1,0 +1,146 @@
+import type { PartitionRequest } from "@ottla/client/internal";
+import { type pb, ProtocolError } from "@ottla/protocol";
+import { messageOf } from "@ottla/runtime";
+import { DivergedError, type Import } from "../records/plan-import.ts";
+import type { Topic } from "../side.ts";
+import { COPY_AGAIN, type MirroredPair } from "../topics/pairs.ts";
+
+/** A partition fails this often during an ordinary change of leader. */
+const QUIET_FAILURES = 8;
+
+export interface Located {
+  readonly kind: "located";
+  /** The target's committed end, up to which the two sides are known to agree. */
+  readonly endOffset: number;
+  /** Where to fetch. Above `endOffset` if the source starts later. */
+  readonly offset: number;
+  /** The source's leader epoch just before `offset`. */
+  readonly lastEpoch: number | undefined;
+  /** Whether the target is known to have no record. */
+  readonly isEmpty: boolean;
+}
+
+/** A copy is unlocated at first and after any doubt, until the two sides have been compared. */
+type State = { readonly kind: "unlocated" } | Located;
+
+/** What the latest fetches have shown. */
+interface SourceView {
+  readonly endOffset: number;
+  readonly stableOffset: number;
+  /** How many in a row have brought nothing, although the stable offset was ahead. */
+  readonly emptyFetches: number;
+  /** The same for fetches in which other partitions may have taken the room. */
+  readonly passedOver: number;
+}
+
+/** The copy of the partition's topic. */
+interface Owner {
+  readonly pair: MirroredPair;
+  readonly isActive: boolean;
+  divergence: string | null;
+  requireTombstones(nowMs: number): void;
+}
+
+export class PartitionCopy implements PartitionRequest {
+  readonly owner: Owner;
+  readonly partition: number;
+  #state: State = { kind: "unlocated" };
+  #source: SourceView = { endOffset: 0, stableOffset: 0, emptyFetches: 0, passedOver: 0 };
+  #lag = 0;
+  /** Lasts until the copy works again. */
+  #failure: { readonly message: string; readonly count: number; readonly mayPass: boolean } | null = null;
+
+  constructor(owner: Owner, partition: number) {
+    this.owner = owner;
+    this.partition = partition;
+  }
+
+  get topic(): Topic {
+    return this.owner.pair.source;
+  }
+
+  get state(): State {
+    return this.#state;
+  }
+
+  get source(): SourceView {
+    return this.#source;
+  }
+
+  get endOffset(): number {
+    return this.#state.kind === "located" ? this.#state.endOffset : -1;
+  }
+
+  get offset(): number {
+    return this.#state.kind === "located" ? this.#state.offset : 0;
+  }
+
+  /** The offsets that were left to copy when that was last known. */
+  get lag(): number {
+    return this.#lag;
+  }
+
+  get hasBacklog(): boolean {
+    return this.#state.kind === "located" && this.#state.offset < this.#source.stableOffset;
+  }
+
+  get failureCount(): number {
+    return this.#failure?.count ?? 0;
+  }
+
+  /** A failure that an operator should know of. */
+  get problem(): string | null {
+    const failure = this.#failure;
+    return failure !== null && (!failure.mayPass || failure.count > QUIET_FAILURES) ? failure.message : null;
+  }
+
+  hasReached(offset: number): boolean {
+    return this.#state.kind === "located" && offset <= this.#state.endOffset;
+  }
+
+  onLocated(found: Omit<Located, "kind">, sourceEnd: number): void {
+    this.#source = { ...this.#source, endOffset: sourceEnd };
+    this.#moveTo({ kind: "located", ...found });
+  }
+
+  locateAgain(): void {
+    this.#state = { kind: "unlocated" };
+  }
+
+  /** @param hadRoom whether no other partition of the response had records */
+  onFetched(from: Located, { records, highWatermark, lastStableOffset }: pb.FetchedPartition, hadRoom: boolean): void {
+    const before = this.#source;
+    const isWithheld = records.length === 0 && highWatermark === before.endOffset && lastStableOffset > from.offset;
+    this.#source = {
+      endOffset: highWatermark,
+      stableOffset: lastStableOffset,
+      emptyFetches: isWithheld ? before.emptyFetches + Number(hadRoom) : 0,
+      passedOver: isWithheld ? before.passedOver + Number(!hadRoom) : 0,
+    };
+    this.#lag = Math.max(0, highWatermark - from.offset);
+  }
+
+  /** Called when the source has nothing to copy. */
+  onIdle(): void {
+    this.#failure = null;
+  }
+
+  onImported(from: Located, { endOffset, lastEpoch }: Import): void {
+    this.#failure = null;
+    // A doubt that came up during the transfer remains.
+    if (this.#state === from) this.#moveTo({ ...from, endOffset, lastEpoch, isEmpty: from.isEmpty && endOffset <= from.offset });
+  }
+
+  fail(error: unknown): void {
+    const message = `partition ${this.partition}: ${messageOf(error)}`;
+    if (error instanceof DivergedError) this.owner.divergence ??= `${message}; ${COPY_AGAIN}`;
+    this.#failure = { message, count: this.failureCount + 1, mayPass: error instanceof ProtocolError && error.retriable };
+  }
+
+  #moveTo(next: Located): void {
+    const offset = Math.max(next.offset, next.endOffset);
+    const hasEpoch = next.lastEpoch !== undefined && next.lastEpoch >= 0 && offset === next.endOffset;
+    this.#state = { ...next, offset, lastEpoch: hasEpoch ? next.lastEpoch : undefined };
+    this.#lag = Math.max(0, this.#source.endOffset - offset);
+  }
+}
