@@ -18,6 +18,7 @@ const SECURED = {
   settings: { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS" },
 };
 const SMALL = { "segment.bytes": "1024" };
+const LARGE = `k=${"x".repeat(1_000)}`;
 
 test("committed records keep their offsets, and the topic its id", () =>
   withOrders({}, async (both, source, target) => {
@@ -146,6 +147,7 @@ test("a rehearsal is deleted and copied again, once a broker that was down has r
     await send(source, ["b"]);
     await target.cluster.machine(3).stop();
     await target.admin.deleteTopics(["orders"]);
+    both.start();
     await untilNotice(both, "brokers [3] have yet to remove");
     await both.heal();
     await caughtUp(both);
@@ -263,4 +265,40 @@ test("a setting that the source removes no longer applies", () =>
     await both.finish();
     await send(target, ["a"]);
     expect(await placed(target)).toEqual(["0 a"]);
+  }));
+
+test.each(["runs", "is restarted"])("a first copy that retention overtakes continues at the new start, in a mirror that %s", (mirror) =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, numbered(30, LARGE));
+    both.start(0, { bytesPerSecond: 1_000 });
+    await both.until(async () => expect(await placed(target)).not.toEqual([]));
+    if (mirror === "is restarted") both.kill();
+    await source.admin.deleteRecords([{ ...ORDERS, before: 28 }]);
+    if (mirror === "is restarted") both.start();
+    await caughtUp(both);
+    expect(await placed(target)).toEqual(await placed(source));
+    await untilNotice(both, "continues at the source's new start");
+    expect(both.notices).not.toContainEqual(expect.stringContaining("not being copied"));
+  }),
+);
+
+test("a first copy that retention overtakes stops if a group has moved", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, numbered(30, LARGE));
+    both.start(0, { bytesPerSecond: 1_000 });
+    await both.until(async () => expect(await placed(target)).not.toEqual([]));
+    await target.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 1 }]);
+    await source.admin.deleteRecords([{ ...ORDERS, before: 28 }]);
+    await untilNotice(both, "to 27 before they were copied");
+    expect((await target.read("orders"))[0]?.offset).toBe(0);
+  }));
+
+test("a finished topic that is deleted does not come back", () =>
+  withOrders({}, async (both, _source, target) => {
+    await startAndCatchUp(both);
+    await both.finish();
+    await untilNotice(both, "All topics are finished");
+    await target.admin.deleteTopics(["orders"]);
+    await untilNotice(both, "was deleted in the target after its finish");
+    expect(await target.admin.describeTopics()).toEqual([]);
   }));

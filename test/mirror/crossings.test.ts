@@ -85,6 +85,7 @@ test("a tiered rehearsal leaves nothing in the next copy", () =>
     await target.read("orders");
     await sendWithGaps(source);
     await target.admin.deleteTopics(["orders"]);
+    both.start();
     await untilTiered(both, target);
     await caughtUp(both);
     expect(await placed(target)).toEqual(await placed(source));

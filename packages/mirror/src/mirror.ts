@@ -73,7 +73,7 @@ export class Mirror {
       return {
         topic: pair.name,
         lag,
-        lagMs: copy === undefined ? null : Math.max(0, nowMs - copy.syncedMs),
+        lagMs: copy === undefined ? null : Math.max(0, nowMs - copy.completeMs),
         problem: this.topics.problemOf(pair),
       };
     });
@@ -117,7 +117,7 @@ export class Mirror {
       return this.#troubled.has(each.topic) ? `Topic "${each.topic}" is being copied again` : [];
     });
     this.#troubled = new Set(progress.flatMap((each) => (each.problem === null ? [] : each.topic)));
-    const idle = pairs.length === 0 ? NO_TOPICS : "All topics are finished: stop the mirror once every group has moved";
+    const idle = pairs.length + notes.length === 0 ? NO_TOPICS : "All topics are finished: stop the mirror once every group has moved";
     this.#report("topics", [...(progress.length === 0 ? [idle] : []), ...changes, ...notes]);
   }
 

@@ -148,6 +148,14 @@ export class Copier {
       throw new DivergedError(
         `the source has lost records that were copied, from offset ${Math.min(fetched.divergesAt, from.offset - 1)} or an earlier one on`,
       );
+    // Without the last batch's epoch, a new leader cannot tell whether it has what was copied.
+    if (
+      from.lastEpoch === undefined &&
+      from.leaderEpoch !== source.cluster.metadata.partition(each.topic.id, each.partition)?.leaderEpoch
+    ) {
+      each.locateAgain();
+      return null;
+    }
     each.onFetched(from, fetched, hadRoom);
     const { emptyFetches } = each.source;
     // The source's first batch may begin before its log does, so the offsets below are covered alone only if there is none.

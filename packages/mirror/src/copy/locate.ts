@@ -2,20 +2,14 @@
 import { forEachConcurrently } from "@ottla/runtime";
 import { requireSameTail } from "../records/compare-tail.ts";
 import { DivergedError } from "../records/plan-import.ts";
-import { readRange } from "../records/read.ts";
 import type { Route } from "../route.ts";
 import { offsetIn } from "../side.ts";
 import { importBatches } from "./import.ts";
 import type { PartitionCopy } from "./partition-copy.ts";
-import { isRepartitionTopic } from "../topics/repartition.ts";
+import { type Bounds, SourceStarts } from "./source-start.ts";
 
 const TAIL_FETCH_BYTES = 64 * 1024;
 const CONCURRENCY = 4;
-
-interface Bounds {
-  readonly start: number;
-  readonly end: number;
-}
 
 /** @param onDone called for each partition once it has an end offset or a failure */
 export async function locate(
@@ -29,10 +23,11 @@ export async function locate(
   const probes = partitions.map(({ topic, partition }) => ({ topic, partition, expectedEndOffset: 0, batches: new Uint8Array() }));
   const targetEnds = await importBatches(target, probes);
   const sourceEnds = await source.offsets(partitions, "end");
+  const starts = new SourceStarts(route);
   await forEachConcurrently(partitions, CONCURRENCY, async (each) => {
     try {
       const original = { start: offsetIn(sourceStarts, each), end: offsetIn(sourceEnds, each) };
-      await continueAt(route, each, original, { end: offsetIn(targetEnds, each), start: offsetIn(targetStarts, each) });
+      await continueAt(route, starts, each, original, { end: offsetIn(targetEnds, each), start: offsetIn(targetStarts, each) });
     } catch (error) {
       each.fail(error);
     }
@@ -40,21 +35,26 @@ export async function locate(
   });
 }
 
-async function continueAt(route: Route, each: PartitionCopy, original: Bounds, copy: Bounds): Promise<void> {
+async function continueAt(route: Route, starts: SourceStarts, each: PartitionCopy, original: Bounds, copy: Bounds): Promise<void> {
   const { topic, partition } = each;
+  const leaderEpoch = route.source.cluster.metadata.partition(topic.id, partition)?.leaderEpoch;
   // Not for good, because a leader that was replaced without knowing it reports this too.
   if (original.end < copy.end) throw new Error(truncatedText(original.end, copy.end));
   const range = { topic, partition, from: copy.start, until: copy.end, maxBytes: TAIL_FETCH_BYTES };
   let isEmpty = copy.end === 0;
-  if (original.start > copy.end && !(await isRepartitionTopic(route.source, topic))) {
-    const lost = new DivergedError(`the source has deleted offsets ${copy.end} to ${original.start - 1} before they were copied`);
-    // A copy that has not reached its first record begins wherever the source does.
-    if (copy.start > 0) throw lost;
-    for await (const { hasRecords, header } of readRange(route.target, range)) if (hasRecords && header.baseOffset < copy.end) throw lost;
-    isEmpty = true;
+  if (original.start > copy.end) {
+    const reason = await starts.whyMayContinue(each.owner.pair, partition, copy);
+    if (reason === null)
+      throw new DivergedError(`the source has deleted offsets ${copy.end} to ${original.start - 1} before they were copied`);
+    if (reason === "first copy") {
+      // Before the next import, so that nobody reads across the hole.
+      await route.target.admin.deleteRecords([{ topic: topic.name, partition, before: copy.end }], route.target.limits);
+      each.owner.wasOvertaken = true;
+    }
+    isEmpty ||= reason !== "repartition";
   }
   const lastEpoch = await requireSameTail(route, topic, { ...range, from: Math.max(original.start, copy.start) });
-  each.onLocated({ endOffset: copy.end, offset: original.start, lastEpoch, isEmpty }, original.end);
+  each.onLocated({ endOffset: copy.end, offset: original.start, lastEpoch, leaderEpoch, isEmpty }, original.end);
 }
 
 export function truncatedText(sourceEnd: number, copyEnd: number): string {

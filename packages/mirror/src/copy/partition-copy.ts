@@ -16,6 +16,8 @@ export interface Located {
   readonly offset: number;
   /** The source's leader epoch just before `offset`. */
   readonly lastEpoch: number | undefined;
+  /** The epoch of the source's leader when the two sides were compared. */
+  readonly leaderEpoch: number | undefined;
   /** Whether the target is known to have no record. */
   readonly isEmpty: boolean;
 }
@@ -38,6 +40,7 @@ interface Owner {
   readonly pair: MirroredPair;
   readonly isActive: boolean;
   divergence: string | null;
+  wasOvertaken: boolean;
   requireTombstones(nowMs: number): void;
 }
 
@@ -134,7 +137,9 @@ export class PartitionCopy implements PartitionRequest {
   fail(error: unknown): void {
     const message = `partition ${this.partition}: ${messageOf(error)}`;
     if (error instanceof DivergedError) this.owner.divergence ??= `${message}; ${COPY_AGAIN}`;
-    this.#failure = { message, count: this.failureCount + 1, mayPass: error instanceof ProtocolError && error.retriable };
+    // Locating finds out whether an offset that is out of range is a problem.
+    const mayPass = error instanceof ProtocolError && (error.retriable || error.error === "OFFSET_OUT_OF_RANGE");
+    this.#failure = { message, count: this.failureCount + 1, mayPass };
   }
 
   #moveTo(next: Located): void {

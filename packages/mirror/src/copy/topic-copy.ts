@@ -1,7 +1,8 @@
 // What a running mirror knows of a topic. A restart finds all of it in the two clusters again.
 import { DivergedError } from "../records/plan-import.ts";
-import { tombstoneRetentionMs } from "../side.ts";
+import { offsetIn, type Offsets, tombstoneRetentionMs } from "../side.ts";
 import { type MirroredPair, syncedMs } from "../topics/pairs.ts";
+import { CatchUp } from "./catch-up.ts";
 import type { PartitionCopy } from "./partition-copy.ts";
 
 const MAX_CLOCK_SKEW_MS = 60_000;
@@ -13,20 +14,33 @@ export class TopicCopy {
   divergence: string | null = null;
   /** Set when the topic is finished, deleted or stopped by somebody else. */
   isDropped = false;
-  /** The wall time up to which the copy has all that the source had committed. */
-  syncedMs = 0;
-  /** The source's stable offsets at a later time, until the copy has reached them. */
-  #goal: { readonly timeMs: number; readonly offsets: readonly number[] } | null = null;
+  /** Whether the source has deleted records before the first copy reached them. */
+  wasOvertaken = false;
+  readonly #toStable = new CatchUp();
+  readonly #toEnd = new CatchUp();
 
-  constructor(pair: MirroredPair) {
+  constructor(pair: MirroredPair, nowMs: number) {
     this.pair = pair;
+    this.update(pair, nowMs);
+    this.#toEnd.reachedMs = this.syncedMs;
   }
 
   /** Another mirror may have done the work meanwhile. */
   update(pair: MirroredPair, nowMs: number): void {
     this.pair = pair;
     // A time from a clock that was ahead would turn off the check of tombstones.
-    this.syncedMs = Math.max(0, ...[this.syncedMs, syncedMs(pair.target)].filter((ms) => ms <= nowMs + MAX_CLOCK_SKEW_MS));
+    this.#toStable.reachedMs = Math.max(0, ...[this.syncedMs, syncedMs(pair.target)].filter((ms) => ms <= nowMs + MAX_CLOCK_SKEW_MS));
+    this.#toEnd.reachedMs = Math.min(this.completeMs, this.syncedMs);
+  }
+
+  /** The wall time up to which the copy has all that a consumer with read_committed could read. */
+  get syncedMs(): number {
+    return this.#toStable.reachedMs;
+  }
+
+  /** The same, including the records that wait behind an open transaction. */
+  get completeMs(): number {
+    return this.#toEnd.reachedMs;
   }
 
   get isActive(): boolean {
@@ -42,10 +56,11 @@ export class TopicCopy {
   }
 
   /** @param timeMs from before the offsets were requested */
-  onStableOffsets(timeMs: number, offsets: readonly number[]): void {
-    this.#reachGoal();
-    this.#goal ??= { timeMs, offsets };
-    this.#reachGoal();
+  onSourceOffsets(timeMs: number, { stable, ends }: Readonly<Record<"stable" | "ends", Offsets>>): void {
+    const { partitions } = this;
+    const own = (offsets: Offsets): number[] => partitions.map((each) => offsetIn(offsets, each));
+    this.#toStable.onOffsets(timeMs, own(stable), partitions);
+    this.#toEnd.onOffsets(timeMs, own(ends), partitions);
   }
 
   /**
@@ -61,11 +76,5 @@ export class TopicCopy {
       throw new DivergedError(
         `the copy lags by ${lagMs} ms on the mirror's clock, more than the source's delete.retention.ms=${retentionMs}, and may keep keys whose tombstones are gone; raise that setting`,
       );
-  }
-
-  #reachGoal(): void {
-    if (this.#goal?.offsets.every((offset, at) => this.partitions[at]?.hasReached(offset) === true) !== true) return;
-    this.syncedMs = Math.max(this.syncedMs, this.#goal.timeMs);
-    this.#goal = null;
   }
 }

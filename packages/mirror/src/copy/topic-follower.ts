@@ -1,11 +1,12 @@
 import { mirrorSettings, mirrorSource } from "@ottla/protocol";
 import { forEachConcurrently, getOrCreate, messageOf } from "@ottla/runtime";
 import type { Route } from "../route.ts";
-import { isCompacted, keyOf, offsetIn, type Offsets, tombstoneRetentionMs } from "../side.ts";
+import { isCompacted, keyOf, offsetIn, type Offsets, partitionsOf, tombstoneRetentionMs } from "../side.ts";
 import { findPairs, type MirroredPair, type Pair, syncedMs } from "../topics/pairs.ts";
 import { copySettings, differingSettings, leftOutText } from "../topics/settings.ts";
 import type { Copier } from "./copier.ts";
 import { PartitionCopy } from "./partition-copy.ts";
+import { firstCopySettings } from "./source-start.ts";
 import { TopicCopy } from "./topic-copy.ts";
 
 const CONCURRENCY = 16;
@@ -17,8 +18,11 @@ export class TopicFollower {
   readonly copies = new Map<string, TopicCopy>();
   /** By topic: what the last round could not do. */
   #failures = new Map<string, string>();
-  /** The settings that the last round has left out. */
+  /** The settings, records and topics that are left out. */
   notes: string[] = [];
+  /** The ids of the topics that this process has seen finished. Such a topic belongs to the target, which may also delete it. */
+  readonly #finishedIds = new Set<string>();
+  #deletedNames: readonly string[] = [];
   readonly #route: Route;
   readonly #copier: Copier;
 
@@ -46,24 +50,28 @@ export class TopicFollower {
 
     await this.#findPairs();
     const incomplete = this.pairs.filter((pair) => pair.state === "new" || (pair.state === "copying" && lacksPartitions(pair)));
-    await forEach(incomplete, (pair) => this.#create(pair));
+    const unmirrored = incomplete.flatMap((pair) => (pair.state === "new" ? partitionsOf(pair.source) : []));
+    const firstEnds = await source.offsets(unmirrored, "end");
+    await forEach(incomplete, (pair) => this.#create(pair, firstEnds));
     if (incomplete.length > 0) await this.#findPairs();
 
-    const notes: string[] = [];
+    const notes = this.#deletedNames.map(deletedText);
     const copying = this.pairs.filter((pair): pair is MirroredPair => pair.state === "copying");
     await forEach(copying, async (pair) => {
       // Before the first record: the target's default might be to compact.
       const leftOut = await copySettings(target, pair.name, differingSettings(pair.source, pair.target));
       notes.push(...leftOut.map((setting) => leftOutText(pair.name, setting)));
       this.#startCopying(pair);
+      if (this.copies.get(pair.name)?.wasOvertaken === true) notes.push(overtakenText(pair.name));
     });
     this.notes = notes;
 
     const timeMs = source.clock.wallMs();
     const partitions = [...this.copies.values()].flatMap((copy) => copy.partitions);
     const states = new Map(partitions.map((each) => [each, each.state]));
-    const [stable, starts, copiedStarts, copiedEnds] = await Promise.all([
+    const [stable, ends, starts, copiedStarts, copiedEnds] = await Promise.all([
       source.offsets(partitions, "stable"),
+      source.offsets(partitions, "end"),
       source.offsets(partitions, "start"),
       target.offsets(partitions, "start"),
       target.offsets(partitions, "end"),
@@ -75,10 +83,7 @@ export class TopicFollower {
       const copy = this.copies.get(name);
       if (copy === undefined) return;
       if (copy.divergence !== null) return target.setTopic(name, { [mirrorSettings.error]: copy.divergence });
-      copy.onStableOffsets(
-        timeMs,
-        copy.partitions.map((each) => offsetIn(stable, each)),
-      );
+      copy.onSourceOffsets(timeMs, { stable, ends });
       await this.#saveSyncedTime(copy);
       await this.#followStarts(copy, starts, copiedStarts);
     });
@@ -86,7 +91,14 @@ export class TopicFollower {
   }
 
   async #findPairs(): Promise<void> {
-    this.pairs = await findPairs(this.#route);
+    const found = await findPairs(this.#route);
+    for (const pair of found) {
+      if (pair.state === "finished") this.#finishedIds.add(pair.source.id);
+      if (pair.state === "copying") this.#finishedIds.delete(pair.source.id);
+    }
+    const isDeleted = (pair: Pair): boolean => pair.state === "new" && this.#finishedIds.has(pair.source.id);
+    this.#deletedNames = found.filter(isDeleted).map(({ name }) => name);
+    this.pairs = found.filter((pair) => !isDeleted(pair));
     const states = new Map(this.pairs.map(({ name, state }) => [name, state]));
     for (const [name, copy] of this.copies) {
       copy.isDropped = states.get(name) !== "copying" && states.get(name) !== "unknown";
@@ -94,7 +106,7 @@ export class TopicFollower {
     }
   }
 
-  async #create(pair: Pair): Promise<void> {
+  async #create(pair: Pair, sourceEnds: Offsets): Promise<void> {
     const { source, target } = this.#route;
     if ("problem" in pair) return;
     const { name, id, partitions } = pair.source;
@@ -102,6 +114,7 @@ export class TopicFollower {
     const configs = {
       [mirrorSettings.source]: mirrorSource(id, source.clusterId),
       [mirrorSettings.syncedMs]: String(Math.floor(source.clock.wallMs())),
+      ...firstCopySettings(pair.source, sourceEnds),
       // The target may tier new topics by default, which rules out compaction.
       ...(isCompacted(pair.source) && { "remote.storage.enable": "false" }),
     };
@@ -109,8 +122,9 @@ export class TopicFollower {
   }
 
   #startCopying(pair: MirroredPair): void {
-    const copy = getOrCreate(this.copies, pair.name, () => new TopicCopy(pair));
-    copy.update(pair, this.#route.source.clock.wallMs());
+    const nowMs = this.#route.source.clock.wallMs();
+    const copy = getOrCreate(this.copies, pair.name, () => new TopicCopy(pair, nowMs));
+    copy.update(pair, nowMs);
     while (copy.partitions.length < pair.source.partitions.length) {
       const added = new PartitionCopy(copy, copy.partitions.length);
       copy.partitions.push(added);
@@ -135,6 +149,14 @@ export class TopicFollower {
     });
     if (deletions.length > 0) await admin.deleteRecords(deletions, limits);
   }
+}
+
+function deletedText(topic: string): string {
+  return `Topic "${topic}" was deleted in the target after its finish. A restart of the mirror copies it again, unless --exclude names it`;
+}
+
+function overtakenText(topic: string): string {
+  return `Topic "${topic}": the source has deleted old records before the first copy reached them, so it continues at the source's new start`;
 }
 
 function lacksPartitions({ source, target }: MirroredPair): boolean {

@@ -11,7 +11,7 @@ const TAIL_GROWTH = 16;
 /**
  * Notices a source that was truncated and has grown again. A truncation replaces all that follows it, so the logs are compared back to the
  * last record that both have.
- * @returns the leader epoch of the source's last batch in the range
+ * @returns the source's leader epoch at the range's last offset, if it is known
  * @throws DivergedError
  */
 export async function requireSameTail(route: Route, topic: Topic, range: Range): Promise<number | undefined> {

@@ -14,7 +14,7 @@ export interface Comparison {
   endsUnmatched: boolean;
   /** The first one, as a sentence. */
   difference: string | null;
-  /** The leader epoch of the source's last batch in the range. */
+  /** The source's leader epoch at the range's last offset, unless compaction has removed that batch. */
   lastEpoch: number | undefined;
 }
 
@@ -27,7 +27,7 @@ export async function compareRange({ source, target }: Route, range: Range, isCo
     for (;;) {
       const { done, value } = await batches.next();
       if (done === true || value.header.baseOffset >= range.until) return null;
-      if (batches === sources) result.lastEpoch = value.header.leaderEpoch;
+      if (batches === sources && value.header.lastOffset >= range.until - 1) result.lastEpoch = value.header.leaderEpoch;
       if (batches === sources && value.hasRecords) onRead?.(value.header.recordCount, value.bytes.length);
       if (value.hasRecords) return value;
     }

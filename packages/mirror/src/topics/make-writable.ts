@@ -3,7 +3,7 @@ import { splitBySize } from "@ottla/runtime";
 import type { Side } from "../side.ts";
 
 /** Older versions of DescribeConfigs cannot carry a longer value. */
-const MAX_SETTING_LENGTH = 32_767;
+export const MAX_SETTING_LENGTH = 32_767;
 const TOPICS_PER_REQUEST = 100;
 
 export interface End {

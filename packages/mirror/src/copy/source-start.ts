@@ -1,0 +1,68 @@
+// What happens when the source has deleted offsets before they were copied.
+import { mirrorSettings, uuidFromBytes } from "@ottla/protocol";
+import { forEachConcurrently } from "@ottla/runtime";
+import { hasMembers } from "../groups.ts";
+import { readRange } from "../records/read.ts";
+import type { Route } from "../route.ts";
+import { keyOf, type Offsets, partitionsOf, type Side, type Topic } from "../side.ts";
+import { MAX_SETTING_LENGTH } from "../topics/make-writable.ts";
+import type { MirroredPair } from "../topics/pairs.ts";
+import { isRepartitionTopic } from "../topics/repartition.ts";
+
+const FIRST_COPY = "first-copy:";
+const CONCURRENCY = 8;
+
+export interface Bounds {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Records, for a new mirror, up to which offsets it makes its first copy. A partition whose end is unknown has no first copy. */
+export function firstCopySettings(topic: Topic, sourceEnds: Offsets): Record<string, string> {
+  const ends = partitionsOf(topic).map((each) => sourceEnds.get(keyOf(each)));
+  const value = FIRST_COPY + ends.map((end) => (typeof end === "number" ? end : 0)).join();
+  return value.length > MAX_SETTING_LENGTH ? {} : { [mirrorSettings.endOffsets]: value };
+}
+
+/** Serves one pass over partitions, because it reads the target's groups only once. */
+export class SourceStarts {
+  readonly #route: Route;
+  #topicsInUse: Promise<ReadonlySet<string>> | null = null;
+
+  constructor(route: Route) {
+    this.#route = route;
+  }
+
+  /** Why a copy that ends below its source's start may continue there; null if it must stop. */
+  async whyMayContinue(pair: MirroredPair, partition: number, copy: Bounds): Promise<"repartition" | "empty" | "first copy" | null> {
+    const { source, target } = this.#route;
+    if (await isRepartitionTopic(source, pair.source)) return "repartition";
+    if (await neverHadRecords(target, pair.target, partition, copy)) return "empty";
+    if (copy.end >= firstCopyEnd(pair.target, partition)) return null;
+    this.#topicsInUse ??= topicsOfMovedGroups(target);
+    return (await this.#topicsInUse).has(pair.target.id) ? null : "first copy";
+  }
+}
+
+function firstCopyEnd({ settings }: Topic, partition: number): number {
+  const text = settings.get(mirrorSettings.endOffsets) ?? "";
+  return text.startsWith(FIRST_COPY) ? Number(text.slice(FIRST_COPY.length).split(",")[partition]) || 0 : 0;
+}
+
+async function neverHadRecords(target: Side, topic: Topic, partition: number, { start, end }: Bounds): Promise<boolean> {
+  if (start > 0) return false;
+  for await (const { hasRecords, header } of readRange(target, { topic, partition, from: 0, until: end, maxBytes: 1 }))
+    if (hasRecords && header.baseOffset < end) return false;
+  return true;
+}
+
+/** @returns their ids */
+async function topicsOfMovedGroups(target: Side): Promise<Set<string>> {
+  const ids = new Set<string>();
+  await forEachConcurrently(await target.admin.listGroups(target.limits), CONCURRENCY, async (listing) => {
+    if (listing.type === "share") return;
+    for (const { topicId, copied } of (await target.groupOffsets(listing.group)).values())
+      if (!copied || hasMembers(listing)) ids.add(uuidFromBytes(topicId));
+  });
+  return ids;
+}
