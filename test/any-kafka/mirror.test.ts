@@ -32,7 +32,11 @@ test("ottla mirror moves committed records and a group with their offsets, and c
   programs.spawn(process.execPath, { name: "mirror", args: [command, "mirror", "start", "--no-acls", ...forth], onExit: "fail" });
   await programs.until("the copy of the group", async () => (await ottla.admin().fetchGroupOffsets(group)).length > 0);
   expect(await ottla.admin().fetchGroupOffsets(group)).toMatchObject([{ topic, offset }]);
-  expect(await runCommand(["mirror", "finish", "--no-acls", "--quiet-for", "100ms", ...forth])).toMatchObject({
+
+  const tooLong = group.padEnd(300, "x");
+  await kafka.admin().commitGroupOffsets(tooLong, [{ topic, partition: 0, offset }]);
+  expect((await runCommand(["mirror", "status", "--no-acls", ...forth])).output).toContain(`--exclude-groups ${tooLong}`);
+  expect(await runCommand(["mirror", "finish", "--no-acls", "--exclude-groups", tooLong, "--quiet-for", "100ms", ...forth])).toMatchObject({
     code: 0,
     output: expect.stringContaining("Made 1 topic writable."),
   });
@@ -42,4 +46,5 @@ test("ottla mirror moves committed records and a group with their offsets, and c
   await ottla.producer().send(topic, { value: "new" });
   expect(await runCommand(["mirror", "back", ...back])).toMatchObject({ code: 0, errors: "" });
   await expect.poll(async () => valuesOf(await readAll(kafka, topic))).toEqual(["old", "new"]);
+  await expect.poll(async () => (await runCommand(["mirror", "status", "--no-acls", ...forth])).output).toMatch(/copied back +0/);
 });

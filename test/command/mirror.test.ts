@@ -63,6 +63,7 @@ test("the steps of the guide move records, a group and a schema, and move them b
   await using after = new Ottla({ bootstrap: target.bootstrap });
   expect(await after.producer().send("orders", { value: "b" })).toMatchObject({ offset: 1 });
   expect((await mirror("back", "--from", to, "--to", from)).output).toMatch(/orders +1 +0.*billing +ready.*has all records/s);
+  expect(await mirror("status", "--no-acls", ...route)).toMatchObject({ code: 0, output: expect.stringContaining("were copied back") });
 });
 
 test("a move reserves schema ids above the highest that the source has ever used", async () => {

@@ -1,4 +1,4 @@
-import { copyBack } from "@ottla/mirror";
+import { copyBack, status, verify } from "@ottla/mirror";
 import { expect, test } from "vitest";
 import { committed, COMPACTED, numbered, ORDERS, placed, send, startAndCatchUp, transact, withOrders } from "./mirror.test.kit.ts";
 import type { TwoClusters } from "./simulated/two-clusters.ts";
@@ -104,4 +104,37 @@ test("a run that finds nothing new counts as proof that no tombstone is missed",
     await send(target, numbered(60, "k="));
     await both.until(async () => expect((await placed(target)).length).toBeLessThan(30));
     expect((await back(both)).topics).toMatchObject([{ lag: 0, problem: null }]);
+  }));
+
+test("records that were copied back, or written since, are not taken for those of a forgotten producer", () =>
+  withOrders({}, async (both, source, target) => {
+    const copiedBack = (lag: number | null) => ({ state: "copied back", lag, problem: null });
+    await source.admin.createTopic({ name: "quiet", partitions: 1 });
+    await moveAndWrite(both);
+    await back(both);
+    expect(await status(both.route())).toMatchObject({ topics: [copiedBack(0), copiedBack(0)], blockers: [] });
+    expect((await both.finish()).topics).toEqual([]);
+    await target.admin.createTopic({ name: "recent", partitions: 1 });
+    await back(both);
+    for (const topic of ["orders", "quiet"]) await send(source, ["c"], topic);
+    expect((await status(both.route())).topics).toMatchObject([copiedBack(1), copiedBack(1), copiedBack(null)]);
+    expect((await verify(both.route(), () => {})).flatMap(({ problems }) => problems)).toEqual([]);
+    await expect(both.finish()).rejects.toThrow("to move it again");
+  }));
+
+test("a limit on timestamps is named instead of copied, and the target's own is explained", () =>
+  withOrders({}, async (both, source, target) => {
+    const configs = { "message.timestamp.before.max.ms": "2000" };
+    await target.admin.createTopics([
+      { name: "new", partitions: 1, configs },
+      { name: "strict", partitions: 1, configs },
+    ]);
+    await source.admin.createTopic({ name: "strict", partitions: 1, configs });
+    for (const topic of ["new", "strict"]) await send(target, ["a"], topic);
+    await both.pause(3_000);
+    expect((await back(both)).topics).toMatchObject([
+      { copiedRecords: 1, problem: null },
+      { problem: expect.stringContaining("raise the topic's") },
+    ]);
+    expect(both.notices).toContainEqual(expect.stringContaining("before.max.ms=2000 is not copied"));
   }));

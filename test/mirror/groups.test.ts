@@ -1,3 +1,4 @@
+import { failOver, status } from "@ottla/mirror";
 import { pb, uuidFromText, uuidToBytes } from "@ottla/protocol";
 import { expect, test, vi } from "vitest";
 import { caughtUp, committed, numbered, ORDERS, send, startAndCatchUp, untilStatus, withOrders } from "./mirror.test.kit.ts";
@@ -119,3 +120,39 @@ test("a group that the source has deleted is named, and one that runs in the tar
     await source.admin.commitGroupOffsets("split", [{ ...ORDERS, offset: 2 }]);
     await untilStatus(both, { groups: [{ detail: expect.stringContaining("no longer has") }, { state: "waiting" }] });
   }));
+
+test("after a failover, a group that has read further in the source is never told to give up its position", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, numbered(4));
+    await startAndCatchUp(both);
+    both.kill();
+    await send(source, numbered(4));
+    for (const [group, offset] of Object.entries({ beyond: 8, unmoved: 8, within: 3 }))
+      await source.admin.commitGroupOffsets(group, [{ ...ORDERS, offset }]);
+    await failOver(both.route().target, () => true);
+    for (const group of ["beyond", "within"]) await target.admin.commitGroupOffsets(group, [{ ...ORDERS, offset: 1 }]);
+    expect((await status(both.route())).groups.map(({ detail }) => detail)).toEqual([
+      expect.stringContaining("keep its offsets in the target"),
+      expect.stringContaining("reset-offsets unmoved --topic orders:0 --to-offset 4 "),
+      expect.stringContaining("reset-offsets within --topic orders:0 --to-offset 3 "),
+    ]);
+    await target.admin.commitGroupOffsets("unmoved", [{ ...ORDERS, offset: 4 }]);
+    expect((await status(both.route())).blockers).toEqual([]);
+  }));
+
+test.each(["other", "orders", null])("a group waits for its offset in an open transaction, with an earlier one for topic %s", (topic) =>
+  withOrders({}, async (both, source, target) => {
+    await source.admin.createTopic({ name: "other", partitions: 1 });
+    await send(source, numbered(2));
+    if (topic !== null) await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 0 }]);
+    await startAndCatchUp(both);
+    await using consumer = source.ottla.consumer({ group: "billing", assign: ["orders"], autoCommit: false });
+    await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
+      await transaction.commitOffsets(consumer, [{ ...ORDERS, offset: 2 }]);
+      expect((await status(both.route())).groups).toMatchObject([{ state: "waiting" }]);
+      await expect(both.finish([], 2_000)).rejects.toThrow("an open transaction has offsets of it");
+    });
+    await both.finish();
+    expect(await committed(target, "billing")).toContain(2);
+  }),
+);

@@ -1,4 +1,4 @@
-import { verify } from "@ottla/mirror";
+import { failOverStopped, needsOperator, status, verify } from "@ottla/mirror";
 import { expect, test } from "vitest";
 import {
   COMPACTED,
@@ -60,13 +60,16 @@ test("a topic that the source deletes or creates again keeps its records", () =>
     expect(await placed(target)).toEqual(["0 a"]);
   }));
 
-test("the target's own topic of the same name is not touched", () =>
+test("the target's own topic of the same name is not touched, and the copy begins once it is deleted", () =>
   withOrders({}, async (both, source, target) => {
     await target.admin.createTopic({ name: "orders", partitions: 1 });
     await send(source, ["a"]);
     both.start();
     await untilNotice(both, "not its mirror");
     expect(await placed(target)).toEqual([]);
+    await expect(both.finish()).rejects.toThrow("delete it in the target");
+    await target.admin.deleteTopics(["orders"]);
+    await both.until(async () => expect(await placed(target)).toEqual(["0 a"]));
   }));
 
 test.each(["runs", "is restarted"])("a source that loses records and grows again is noticed by a mirror that %s", (mirror) =>
@@ -161,4 +164,54 @@ test("a cleanup policy that the target rejects blocks the finish", () =>
     await source.admin.alterConfigs([{ resource: { topic: "orders" }, set: COMPACTED }]);
     await untilStatus(both, { blockers: ['Topic "orders": the target lacks cleanup.policy=compact'] });
     await expect(both.finish([], 2_000)).rejects.toThrow("the target rejects cleanup.policy=compact");
+  }));
+
+test("all commands agree on records that were deleted while no mirror ran", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["a"]);
+    await startAndCatchUp(both);
+    await both.pause(5_000);
+    both.kill();
+    await send(source, ["b", "c"]);
+    expect((await status(both.route())).topics).toMatchObject([
+      { state: "idle", lag: 2, problem: expect.stringContaining("mirror start") },
+    ]);
+    await expect(failOverStopped(both.route())).rejects.toMatchObject({ code: "TOPIC_NOT_STOPPED" });
+    await source.admin.deleteRecords([{ ...ORDERS, before: 2 }]);
+    const { topics } = await status(both.route());
+    expect(topics).toMatchObject([stopped("deleted offsets 1 to 1")]);
+    expect(await verify(both.route(), () => {})).toMatchObject([{ problems: [topics[0]?.problem] }]);
+    await expect(both.finish()).rejects.toMatchObject({ code: "TOPIC_STOPPED" });
+    await failOverStopped(both.route());
+    await send(target, ["d"]);
+    expect(await placed(target)).toEqual(["0 a", "1 d"]);
+  }));
+
+test("a topic that appears after the finish fails the status until another finish", () =>
+  withOrders({}, async (both, source, target) => {
+    const failing = async () => (await status(both.route())).topics.filter(needsOperator);
+    expect(await failing()).toEqual([]);
+    await startAndCatchUp(both);
+    await both.finish();
+    both.kill();
+    await source.admin.createTopic({ name: "late", partitions: 1 });
+    await send(source, ["a"], "late");
+    expect(await failing()).toMatchObject([{ topic: "late", problem: expect.stringContaining("mirror start") }]);
+    await expect(both.finish()).rejects.toThrow("it has no copy");
+    await startAndCatchUp(both);
+    await both.finish();
+    expect(await failing()).toEqual([]);
+    expect(await placed(target, "late")).toEqual(["0 a"]);
+  }));
+
+test("the lag in seconds rises behind an open transaction", () =>
+  withOrders({}, async (both, source) => {
+    const mirror = both.start();
+    await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
+      await transaction.send("orders", { value: "open" });
+      await send(source, ["acknowledged"]);
+      await both.pause(30_000);
+      expect(mirror.progress[0]?.lagMs).toBeGreaterThan(20_000);
+    });
+    await both.until(() => expect(mirror.progress[0]?.lagMs).toBeLessThan(5_000));
   }));

@@ -1,5 +1,7 @@
 // `finish --accept-loss`.
 import { mirrorSettings, ProtocolError } from "@ottla/protocol";
+import { topicStatuses } from "./assess.ts";
+import { MirrorError } from "./errors.ts";
 import type { Route } from "./route.ts";
 import { keyOf, partitionsOf, type Side, type Topic } from "./side.ts";
 import { type End, makeWritable } from "./topics/make-writable.ts";
@@ -7,11 +9,17 @@ import { findPairs, isMirror, syncedMs } from "./topics/pairs.ts";
 
 /** For a source that still answers. A mirror that works must not be given up along with one that has stopped. */
 export async function failOverStopped(route: Route): Promise<string[]> {
-  const working = (await findPairs(route)).find(({ state }) => state === "copying" || state === "unknown");
+  const pairs = await findPairs(route);
+  const statuses = await topicStatuses(route, pairs);
+  const working = statuses.find(({ state }) => state === "copying" || state === "unknown");
   if (working !== undefined)
-    throw new Error(
-      `The source answers, and topic "${working.name}" has not stopped. Name the stopped topics with --topics, or leave out --from to give up the source`,
+    throw new MirrorError(
+      "TOPIC_NOT_STOPPED",
+      `The source answers, and topic "${working.topic}" has not stopped. Name the stopped topics with --topics, or leave out --from to give up the source`,
     );
+  // No mirror may have run since they have stopped.
+  for (const [at, { topic, problem }] of statuses.entries())
+    if (pairs[at]?.state === "copying") await route.target.setTopic(topic, { [mirrorSettings.error]: problem });
   return failOver(route.target, route.includes, route.source.clusterId);
 }
 
@@ -25,7 +33,10 @@ export async function failOver(target: Side, includes: Route["includes"], source
   }
   const examples = new Map(mirrors.map((topic) => [sourceOf(topic), `"${topic.name}"`]));
   if (examples.size > 1)
-    throw new Error(`The topics ${[...examples.values()].join(" and ")} mirror different clusters: name those of one with --topics`);
+    throw new MirrorError(
+      "WRONG_CLUSTER",
+      `The topics ${[...examples.values()].join(" and ")} mirror different clusters: name those of one with --topics`,
+    );
   const listed = await target.offsets(mirrors.flatMap(partitionsOf), "end");
   const ends = mirrors.map((topic): End => {
     const offsets = partitionsOf(topic).map((each) => listed.get(keyOf(each)));

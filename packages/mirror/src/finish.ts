@@ -1,13 +1,12 @@
 // Makes mirrors writable.
-import { mirrorSettings } from "@ottla/protocol";
 import { delay } from "@ottla/runtime";
+import { blockersOf, hasMovedBack, MOVE_AGAIN, needsOperator, SEND_AGAIN, type TopicStatus, topicStatuses, withoutCopiedBack } from "./assess.ts";
 import { MirrorError } from "./errors.ts";
 import type { TopicCopy } from "./copy/topic-copy.ts";
-import type { GroupStatus } from "./groups.ts";
+import { assessGroups, type GroupStatus } from "./groups.ts";
 import type { Mirror } from "./mirror.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { offsetIn } from "./side.ts";
-import { blockersOf, topicStatuses } from "./status.ts";
 import { findPairs } from "./topics/pairs.ts";
 import { canRecord, makeWritable } from "./topics/make-writable.ts";
 
@@ -36,10 +35,11 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
   if (before.length === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);
   if (before.every(({ state }) => state === "new"))
     throw new MirrorError("NO_TOPICS", "The target has no mirror of this source: check --from and --to, or run `ottla mirror start` first");
+  requireNoneStopped(await topicStatuses(route, before));
   if (before.every(({ state }) => state === "finished")) {
     // Groups may have stopped since.
-    await runRound(mirror);
-    return { ...(await complete(route, [])), groups: (await runRound(mirror)).groups };
+    const { groups } = await runRound(mirror);
+    return { ...(await complete(route, [])), groups };
   }
   /** For each topic, its end offsets and since when they are the same. */
   const quiet = new Map<string, { readonly ends: string; readonly sinceMs: number }>();
@@ -57,7 +57,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
   for (let hasFollowedRest = false; ;) {
     const nowMs = clock.monotonicMs();
     const round = await mirror.attempt("topics and groups", () => runRound(mirror));
-    requireNoneStopped(mirror);
+    requireNoneStopped(round?.statuses ?? []);
     const copies = [...topics.copies.values()];
     const blockers = [...(round?.blockers ?? [failed("topics and groups")]), ...copies.flatMap((copy) => whyNotQuiet(copy, nowMs))];
     if (round !== null && blockers.length === 0 && hasFollowedRest) return { ...(await complete(route, copies)), groups: round.groups };
@@ -99,25 +99,32 @@ async function complete(route: Route, copies: readonly TopicCopy[]): Promise<Omi
   return { topics: ends.map(({ topic }) => topic), warnings };
 }
 
-async function runRound(mirror: Mirror): Promise<{ blockers: string[]; groups: GroupStatus[] }> {
+async function runRound(mirror: Mirror): Promise<{ statuses: TopicStatus[]; blockers: string[]; groups: GroupStatus[] }> {
   const { route, topics } = mirror;
   await mirror.followTopics();
-  const groups = (await mirror.followGroups()).map(({ group, state, detail }) => ({ group, state, detail }));
+  await mirror.followGroups();
   const problems = new Map(topics.pairs.map((pair) => [pair.name, topics.problemOf(pair)]));
   const statuses = (await topicStatuses(route, topics.pairs)).map((each) => ({
     ...each,
     problem: problems.get(each.topic) ?? each.problem,
   }));
+  const groups = await assessGroups(route, withoutCopiedBack(topics.pairs, statuses));
   // The ends that `finish` records are those of this process, which another mirror may have overtaken.
   const partitions = [...topics.copies.values()].flatMap((copy) => copy.partitions);
   const ends = await route.source.offsets(partitions, "end");
   const blockers = blockersOf(statuses, groups);
   const lagging = blockers.length > 0 ? undefined : partitions.find((each) => offsetIn(ends, each) !== each.endOffset);
-  return { groups, blockers: lagging === undefined ? blockers : [`Topic "${lagging.topic.name}": its last records are being copied`] };
+  return {
+    statuses,
+    groups,
+    blockers: lagging === undefined ? blockers : [`Topic "${lagging.topic.name}": its last records are being copied`],
+  };
 }
 
-function requireNoneStopped({ topics }: Mirror): void {
-  const stopped = topics.pairs.flatMap((pair) => (pair.state === "stopped" ? `\n  "${pair.name}": ${pair.problem}` : []));
+function requireNoneStopped(statuses: readonly TopicStatus[]): void {
+  const stopped = statuses
+    .filter((each) => (needsOperator(each) && each.state !== "finished") || hasMovedBack(each))
+    .map(({ topic, problem }) => `\n  "${topic}": ${problem ?? MOVE_AGAIN}`);
   if (stopped.length > 0)
     throw new MirrorError(
       "TOPIC_STOPPED",
@@ -131,6 +138,6 @@ async function requireNoLateRecords(route: Route): Promise<void> {
   if (late.length > 0)
     throw new MirrorError(
       "LATE_RECORDS",
-      `The topics are writable, but the source was written to after the finish: ${late.map(({ topic, lag }) => `"${topic}" (${lag} offsets)`).join(", ")}. Stop its producers, and send those of the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}`,
+      `The topics are writable, but the source was written to after the finish: ${late.map(({ topic, lag }) => `"${topic}" (${lag} offsets)`).join(", ")}. To repair this, ${SEND_AGAIN}`,
     );
 }

@@ -1,13 +1,14 @@
 // Compares the committed offsets of groups.
+import assert from "node:assert";
 import type { GroupListing } from "@ottla/client";
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { ottlaCommand, type pb, ProtocolError, shellQuote, uuidFromBytes } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
 import type { Route } from "./route.ts";
-import { keyOfResponse, type Side } from "./side.ts";
-import { isMirrored, type Pair } from "./topics/pairs.ts";
+import { keyOfResponse, partitionsOf, type Side } from "./side.ts";
+import { finishOffsets, isMirrored, type Pair } from "./topics/pairs.ts";
 
 const CONCURRENCY = 8;
-const LEAVE_OUT = "or leave it out with --exclude-groups";
+const PENDING = "an open transaction has offsets of it";
 const SHARE_GROUP =
   "a share group: let it finish its records in the source, and start it in the target at the latest offset, before the finish";
 
@@ -27,8 +28,27 @@ export interface GroupPair extends GroupStatus {
   readonly present: readonly pb.FetchedOffset[];
 }
 
+/** The states that the status and the finish act on. It asks for more than a mirror needs in each of its rounds. */
+export async function assessGroups(route: Route, pairs: readonly Pair[]): Promise<GroupStatus[]> {
+  const { source, target } = route;
+  const mirrored = pairs.filter(isMirrored);
+  const partitions = mirrored.flatMap((pair) => partitionsOf(pair.source));
+  const compared = await compareGroups(route, pairs, (group) => source.hasPendingOffset(group, partitions));
+  const copies = mirrored.flatMap((pair) => (pair.state === "copying" ? partitionsOf(pair.target) : []));
+  const ends = await target.offsets(copies, "end");
+  return compared.map(({ group, state, detail, present }) =>
+    state === "ready" && present.some((each) => each.copied && each.offset > Number(ends.get(keyOfResponse(each))))
+      ? { group, state: "waiting", detail: "the target has lost records before its offsets" }
+      : { group, state, detail },
+  );
+}
+
 /** The groups of the source that read included topics, by name. */
-export async function compareGroups(route: Route, pairs: readonly Pair[]): Promise<GroupPair[]> {
+export async function compareGroups(
+  route: Route,
+  pairs: readonly Pair[],
+  isPending?: (group: string) => Promise<boolean>,
+): Promise<GroupPair[]> {
   const { source, target } = route;
   // Before the offsets, so that those of a group without members are final.
   const [listed, inTarget] = await Promise.all([source.admin.listGroups(source.limits), target.admin.listGroups(target.limits)]);
@@ -44,22 +64,26 @@ export async function compareGroups(route: Route, pairs: readonly Pair[]): Promi
     const unread = { group, missing: [], present: [] };
     if (listing.type === "share") return void groups.push({ ...unread, state: "not copied", detail: SHARE_GROUP });
     try {
+      // Before the offsets, which then include those of a transaction that has just ended.
+      const hasPending = names.has(group) && !hasMembers(listing) && (await isPending?.(group)) === true;
       const compared = await compareGroup(route, [listing, copies.get(group)], pairOf);
-      if (compared !== null) groups.push(compared);
+      if (hasPending && compared?.state !== "moved") groups.push({ ...unread, state: "waiting", detail: PENDING });
+      else if (compared !== null) groups.push(compared);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       if (names.has(group))
-        groups.push({ ...unread, state: "waiting", detail: error.retriable ? error.message : `${error.message}; ${LEAVE_OUT}` });
+        groups.push({ ...unread, state: "waiting", detail: error.retriable ? error.message : `${error.message}; ${leaveOut(group)}` });
     }
   });
   return groups.sort((one, other) => (one.group < other.group ? -1 : 1));
 }
 
 async function compareGroup(
-  { source, target }: Route,
+  route: Route,
   [listing, copy]: readonly [GroupListing, GroupListing | undefined],
   pairOf: PairOf,
 ): Promise<GroupPair | null> {
+  const { source, target } = route;
   const { group } = listing;
   // The target first: whatever it has then is older than what the source says next.
   const present = copy === undefined ? new Map<string, pb.FetchedOffset>() : await target.groupOffsets(group);
@@ -67,6 +91,8 @@ async function compareGroup(
   const offsets = all.filter((each) => pairOf(each) !== undefined);
   const isLeftOver = offsets.length === 0 && [...present.values()].some((each) => each.copied && pairOf(each) !== undefined);
   if (offsets.length === 0 && (!isLeftOver || (copy !== undefined && hasMembers(copy)))) return null;
+  // This throws if the target cannot have the group, as with an id that is too long for it.
+  if (copy === undefined) await target.groupOffsets(group);
   const copyOf = (each: pb.FetchedOffset): pb.FetchedOffset | undefined => present.get(keyOfResponse(each));
   const notMoved = copy !== undefined && hasMembers(copy) ? [] : offsets.filter((each) => copyOf(each)?.copied !== false);
   const missing = notMoved.filter((each) => copyOf(each)?.offset !== each.offset || copyOf(each)?.metadata !== each.metadata);
@@ -77,27 +103,65 @@ async function compareGroup(
     missing,
     present: [...present.values()],
   });
-  if (isLeftOver) return result("ready", "the source no longer has its offsets; delete it in the target unless it should keep them");
+  if (isLeftOver) return result("ready", "the source no longer has its offsets, and the target keeps its copies");
   if (notMoved.length < offsets.length) {
     if (hasMembers(listing)) return result("moved", "it also has members in the source, so records are processed twice");
     if (notMoved.length === 0 && offsets.some((each) => copyOf(each) === undefined && each.offset > 0))
-      return result("waiting", `its members in the target keep offsets from being copied; stop them for a moment, ${LEAVE_OUT}`);
-    const isBehind = offsets.some((each) => each.offset > (copyOf(each)?.offset ?? 0));
-    return result("moved", isBehind ? "it has read further in the source; delete it in the target to copy those offsets" : "");
+      return result("waiting", `its members in the target keep offsets from being copied; stop them for a moment, or ${leaveOut(group)}`);
+    const ahead = offsets.find((each) => each.offset > (copyOf(each)?.offset ?? 0));
+    return result("moved", ahead === undefined ? "" : await whyBehind(route, group, ahead, pairOf(ahead)));
   }
   if (hasMembers(listing)) return result("active", "stop its members in the source to move it");
   const uncopied = offsets.map(pairOf).find((pair) => pair !== undefined && !isMirrored(pair));
   if (uncopied !== undefined) return result("waiting", `topic "${uncopied.name}" is not being copied`);
-  if (offsets.some(({ pending }) => pending)) return result("waiting", "an open transaction has offsets of it");
-  if (missing[0] !== undefined) return result("waiting", await whyMissing(source, missing[0]));
+  if (missing[0] !== undefined) return result("waiting", await whyMissing(route, group, missing[0], pairOf(missing[0])));
   return result("ready", offsets.length < all.length ? "it also reads topics that are left out" : "");
 }
 
-async function whyMissing(source: Side, { topicId, partition, offset }: pb.FetchedOffset): Promise<string> {
-  const topic = source.cluster.metadata.topicById(uuidFromBytes(topicId));
-  const end = topic === undefined ? Infinity : await source.offset({ topic, partition }, "end");
-  const why = offset > end ? `is beyond the source's end, ${end}; reset the group there, ${LEAVE_OUT}` : "is not copied yet";
-  return `offset ${offset} of ${topic?.name}-${partition} ${why}`;
+/** An offset of the source means something in the target only up to the end of the copy. */
+async function whyBehind(
+  { target }: Route,
+  group: string,
+  { partition, offset }: pb.FetchedOffset,
+  pair: Pair | undefined,
+): Promise<string> {
+  const uncopied = "it has read further in the source, into records that are not copied; keep its offsets in the target";
+  if (pair === undefined || !isMirrored(pair)) return uncopied;
+  const topic = pair.target;
+  const copiedEnd = pair.state === "finished" ? finishOffsets(topic)?.[partition] : await target.offset({ topic, partition }, "end");
+  if (offset > (copiedEnd ?? -1)) return uncopied;
+  return `it has read further in the source; if it must not repeat those records, stop it and ${resetAdvice(group, { topic: pair.name, partition, offset })}`;
+}
+
+async function whyMissing(
+  { source }: Route,
+  group: string,
+  { partition, offset }: pb.FetchedOffset,
+  pair: Pair | undefined,
+): Promise<string> {
+  assert(pair !== undefined && isMirrored(pair));
+  const subject = `offset ${offset} of ${pair.name}-${partition}`;
+  const end = await source.offset({ topic: pair.source, partition }, "end");
+  if (offset > end) return `${subject} is beyond the source's end, ${end}; reset the group there, or ${leaveOut(group)}`;
+  const finishedAt = pair.state === "finished" ? finishOffsets(pair.target)?.[partition] : Infinity;
+  if (finishedAt === undefined)
+    return `${subject} cannot be copied, because the copy's end is unknown; choose its position in the target with \`ottla group reset-offsets\``;
+  if (offset <= finishedAt) return `${subject} is not copied yet`;
+  return `${subject} is beyond the finish; to continue after the last copied record, ${resetAdvice(group, { topic: pair.name, partition, offset: finishedAt })}`;
+}
+
+/** Deleting the group to have it copied again would also drop the positions that only the target has. */
+export function resetAdvice(group: string, { topic, partition, offset }: { topic: string; partition: number; offset: number }): string {
+  const command = ottlaCommand(
+    "group reset-offsets",
+    [group],
+    ["--topic", `${topic}:${partition}`, "--to-offset", String(offset), "--execute"],
+  );
+  return `run \`${command}\` in the target, and check again`;
+}
+
+function leaveOut(group: string): string {
+  return `leave it out with --exclude-groups ${shellQuote(group.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))}`;
 }
 
 /** Brokers list only the groups that the user may describe, unless it may describe the cluster. Reading ACLs needs the same permission. */

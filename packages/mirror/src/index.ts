@@ -1,5 +1,6 @@
 // `ottla mirror`: copies a cluster into Ottla with the same offsets, and back (ADR 0027).
 
+export { needsOperator } from "./assess.ts";
 export { copyBack } from "./back/back.ts";
 export { failOver, failOverStopped } from "./fail-over.ts";
 export { finish } from "./finish.ts";

@@ -13,7 +13,7 @@ export function mirrorMetrics({ progress, copiedBytes, failing }: Pick<Mirror, "
     byTopic("ottla_mirror_lag_offsets", "The offsets of the source that are not copied yet.", ({ lag }) => lag),
     byTopic(
       "ottla_mirror_lag_seconds",
-      "The time since the copy last had all committed records. It also rises while a cluster cannot be reached.",
+      "The time since the copy last had all records. It also rises behind an open transaction, and while a cluster cannot be reached.",
       ({ lagMs }) => (lagMs === null ? null : lagMs / 1000),
     ),
     byTopic("ottla_mirror_topic_stopped", "1 if the topic is not being copied; the mirror's output says why.", ({ problem }) =>

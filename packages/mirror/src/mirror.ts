@@ -1,12 +1,12 @@
 import { delay, messageOf } from "@ottla/runtime";
 import { followAccess } from "./access.ts";
+import { topicStatuses } from "./assess.ts";
 import { Copier } from "./copy/copier.ts";
 import { GroupCopier } from "./copy/group-copier.ts";
 import { TopicFollower } from "./copy/topic-follower.ts";
 import { compareGroups, type GroupPair, warnOfHiddenGroups } from "./groups.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { keyOf } from "./side.ts";
-import { topicStatuses } from "./status.ts";
 import { finishOffsets, isMirrored } from "./topics/pairs.ts";
 
 /** A round that takes long, as with thousands of topics, is followed by a longer pause. */

@@ -5,6 +5,7 @@ import { abortable, type Clock, splitBySize } from "@ottla/runtime";
 
 /** A response has the documentation of each setting, about 15 kB for a topic. */
 const TOPICS_PER_REQUEST = 100;
+const PARTITIONS_PER_REQUEST = 5_000;
 /** Partitions without a leader hold up the others for this long. */
 const OFFSETS_TIMEOUT_MS = 5_000;
 /** The arguments of ListOffsets. `stable` is the end without open transactions. */
@@ -12,6 +13,12 @@ const BOUNDS = {
   start: { timestamp: -2, isolation: 0 },
   end: { timestamp: -1, isolation: 0 },
   stable: { timestamp: -1, isolation: 1 },
+} as const;
+
+export const TIMESTAMP_LIMITS = {
+  before: "message.timestamp.before.max.ms",
+  after: "message.timestamp.after.max.ms",
+  both: "message.timestamp.difference.max.ms",
 } as const;
 
 export interface Topic extends TopicInfo {
@@ -81,6 +88,16 @@ export class Side {
     return new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [keyOfResponse(each), each]));
   }
 
+  /** Whether an open transaction has an offset of the group. Brokers report a partition's first one only if they are asked by name. */
+  async hasPendingOffset(group: string, among: readonly PartitionRequest[]): Promise<boolean> {
+    for (const some of splitBySize(among, PARTITIONS_PER_REQUEST, () => 1)) {
+      const value = { group, partitions: some.map(({ topic, partition }) => ({ topicId: topic.idBytes, partition })) };
+      const { offsets } = await this.cluster.call("fetchOffsets", { case: "fetchOffsets", value }, this.limits);
+      if (offsets.some(({ pending }) => pending)) return true;
+    }
+    return false;
+  }
+
   async createTopicIfMissing(name: string, partitions: number, configs: Readonly<Record<string, string>>): Promise<void> {
     await this.admin.createTopic({ name, partitions, configs }, this.limits).catch((error: unknown) => {
       if (!(error instanceof ProtocolError) || error.error !== "TOPIC_ALREADY_EXISTS") throw error;
@@ -109,6 +126,7 @@ export class Side {
     if (info === undefined) return new ProtocolError("LEADER_NOT_AVAILABLE", `Not all brokers know topic "${name}"`);
     const settings = new Map(configs.flatMap((each) => (each.value === undefined ? [] : [[each.name, each.value] as const])));
     translateForever(settings);
+    if (!this.cluster.isOttla) translateTimestampLimit(settings);
     return {
       ...info,
       settings,
@@ -122,6 +140,14 @@ function translateForever(settings: Map<string, string>): void {
   if (Number(settings.get("delete.retention.ms")) < 0) settings.set("delete.retention.ms", String(Number.MAX_SAFE_INTEGER));
   if (/^(?:none)?$/.test(settings.get("cleanup.policy") ?? "delete"))
     settings.set("cleanup.policy", "delete").set("retention.ms", "-1").set("retention.bytes", "-1");
+}
+
+/** Before Kafka 4, one limit applies to each direction that has none of its own. It has no effect in Ottla. */
+function translateTimestampLimit(settings: Map<string, string>): void {
+  const both = settings.get(TIMESTAMP_LIMITS.both);
+  if (both === undefined) return;
+  for (const name of [TIMESTAMP_LIMITS.before, TIMESTAMP_LIMITS.after])
+    if (Number(settings.get(name) ?? Infinity) >= Number.MAX_SAFE_INTEGER) settings.set(name, both);
 }
 
 export function partitionsOf(topic: TopicInfo): PartitionRequest[] {

@@ -2,12 +2,13 @@
 import type { PartitionRequest } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
+import { needsOperator, NO_MIRROR, topicStatuses } from "./assess.ts";
 import { MirrorError } from "./errors.ts";
 import { compareKeys } from "./records/compare-keys.ts";
 import { compareRange, type OnRecords } from "./records/compare.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { isCompacted, partitionsOf } from "./side.ts";
-import { findPairs, finishOffsets, isMirrored, type MirroredPair } from "./topics/pairs.ts";
+import { COPY_AGAIN, findPairs, finishOffsets, isMirrored, type MirroredPair } from "./topics/pairs.ts";
 
 const CONCURRENCY = 3;
 /** Retention may delete what is being read. */
@@ -16,23 +17,26 @@ const ATTEMPTS = 3;
 export interface Verdict {
   readonly topic: string;
   equalRecords: number;
-  /** The offsets after the copy's end, which were not compared. */
-  lag: number;
+  /** The offsets that only the source had when the comparison began. */
+  readonly lag: number;
   /** The first difference of each partition, or why it could not be compared. */
   readonly problems: string[];
 }
 
 export async function verify(route: Route, onRead: OnRecords): Promise<Verdict[]> {
   const verdicts: Verdict[] = [];
-  for (const pair of await findPairs(route)) {
-    const verdict: Verdict = { topic: pair.name, equalRecords: 0, lag: 0, problems: [] };
+  const pairs = await findPairs(route);
+  const mirrored = new Map(pairs.filter(isMirrored).map((pair) => [pair.name, pair]));
+  for (const status of await topicStatuses(route, pairs)) {
+    const { topic, state, lag, problem } = status;
+    const pair = mirrored.get(topic);
+    const verdict: Verdict = { topic, equalRecords: 0, lag: lag ?? 0, problems: [] };
     verdicts.push(verdict);
-    if (!isMirrored(pair)) verdict.problems.push("problem" in pair ? pair.problem : "it has no mirror yet");
-    else
+    if (needsOperator(status) || (pair === undefined && state !== "copied back")) verdict.problems.push(problem ?? NO_MIRROR);
+    if (pair !== undefined && state !== "stopped")
       await forEachConcurrently(partitionsOf(pair.source), isCompacted(pair.source) ? 1 : CONCURRENCY, async (each) => {
-        const { equalRecords, lag, difference } = await verifyPartition(route, pair, each, onRead);
+        const { equalRecords, difference } = await verifyPartition(route, pair, each, onRead);
         verdict.equalRecords += equalRecords;
-        verdict.lag += lag;
         if (difference !== null) verdict.problems.push(`partition ${each.partition}: ${difference}`);
       });
   }
@@ -42,7 +46,6 @@ export async function verify(route: Route, onRead: OnRecords): Promise<Verdict[]
 
 interface PartitionVerdict {
   readonly equalRecords: number;
-  readonly lag: number;
   readonly difference: string | null;
 }
 
@@ -72,11 +75,10 @@ async function comparePartition(route: Route, pair: MirroredPair, each: Partitio
   const range = { ...each, from: Math.max(start, copyStart), until };
   const mayLackRecords = isCompacted(pair.source) || isCompacted(pair.target);
   const { equalRecords, difference } = await compareRange(route, range, mayLackRecords, onRead);
-  const lag = end - Math.max(start, until);
-  const late = isFinished && lag > 0 ? `the source has ${lag} offsets beyond the finish` : null;
-  return { equalRecords, lag, difference: difference ?? late ?? (mayLackRecords ? await compareKeys(route, range, equalRecords) : null) };
+  const found = difference ?? (mayLackRecords ? await compareKeys(route, range, equalRecords) : null);
+  return { equalRecords, difference: found === null || isFinished ? found : `${found}; ${COPY_AGAIN}` };
 }
 
 function failed(difference: string): PartitionVerdict {
-  return { equalRecords: 0, lag: 0, difference };
+  return { equalRecords: 0, difference };
 }

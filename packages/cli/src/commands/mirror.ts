@@ -2,6 +2,7 @@ import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
 import type { RouteFlags } from "../mirror/connect.ts";
 import type { FinishFlags, StartFlags } from "../mirror/copy.ts";
+import type { StatusFlags } from "../mirror/reports.ts";
 import { collectRepeated } from "../option-values.ts";
 
 export function mirrorCommand(context: CommandContext): Command {
@@ -21,8 +22,9 @@ export function mirrorCommand(context: CommandContext): Command {
     )
     .action(async (flags: StartFlags) => (await import("../mirror/copy.ts")).startMirror(flags, context));
   withJson(add("status", "show the lag of each topic, which groups can move, and what blocks the finish"))
-    .addHelpText("after", "\nIt exits with 1 if a topic has stopped, or the source was written to after the finish.")
-    .action(async (flags: RouteFlags) => (await import("../mirror/reports.ts")).showStatus(flags, context));
+    .option("--no-acls", "do not compare ACLs and quotas")
+    .addHelpText("after", "\nIt exits with 1 if a topic has stopped, or the source has new records or topics after the finish.")
+    .action(async (flags: StatusFlags) => (await import("../mirror/reports.ts")).showStatus(flags, context));
   withJson(add("verify", "compare every copied record on both sides"))
     .addHelpText("after", "\nIt exits with 1 if records differ or cannot be compared.")
     .action(async (flags: RouteFlags) => (await import("../mirror/reports.ts")).showVerification(flags, context));

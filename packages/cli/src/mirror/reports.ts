@@ -1,5 +1,5 @@
 // The commands that end with a table: `ottla mirror status`, `verify` and `back`.
-import { copyBack, type Status, status, verify } from "@ottla/mirror";
+import { copyBack, needsOperator, type Status, status, verify } from "@ottla/mirror";
 import { exitCodes, ExitWithCode } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
@@ -17,12 +17,17 @@ export const groupsView: View<Status["groups"][number]> = {
   row: ({ group, state, detail }) => [group, state, detail || null],
 };
 
-export async function showStatus(flags: RouteFlags, context: CommandContext): Promise<void> {
+export interface StatusFlags extends RouteFlags {
+  readonly acls: boolean;
+}
+
+export async function showStatus(flags: StatusFlags, context: CommandContext): Promise<void> {
   const { terminal } = context;
-  const found = await withRoute(flags, context, (route) => requireMirrorTarget(route.target).then(() => status(route)));
+  const found = await withRoute(flags, context, (route) =>
+    requireMirrorTarget(route.target).then(() => status(route, { copiesAccess: flags.acls })),
+  );
   await (flags.json ? showJson(terminal, found) : printStatus(terminal, found));
-  if (found.topics.some(({ state, problem }) => state === "stopped" || (state === "finished" && problem !== null)))
-    throw new ExitWithCode(exitCodes.failed);
+  if (found.topics.some(needsOperator)) throw new ExitWithCode(exitCodes.failed);
 }
 
 async function printStatus(terminal: Terminal, { topics, groups, notes, blockers }: Status): Promise<void> {
@@ -33,6 +38,8 @@ async function printStatus(terminal: Terminal, { topics, groups, notes, blockers
   await printGroups(terminal, groups);
   if (notes.length > 0) await terminal.write(`\n${notes.join("\n")}\n`);
   if (topics.length > 0 && topics.every(({ state }) => state === "finished")) return terminal.write("\nThe topics are writable.\n");
+  if (topics.length > 0 && topics.every(({ state }) => state === "copied back"))
+    return terminal.write("\nThe topics were copied back. What was written to the source since then is only there.\n");
   await terminal.write(
     blockers.length === 0
       ? "\nNothing blocks the finish, once the source is quiet.\n"
@@ -73,6 +80,8 @@ export async function goBack(flags: RouteFlags, context: CommandContext): Promis
     await terminal.write(
       isComplete ? "\nThe target has all records so far.\n" : "\nNot complete yet: stop the applications, and run this again.\n",
     );
+    if (groups.some(({ state }) => state === "not copied"))
+      await terminal.write("Some groups are not copied: see their details before you start them.\n");
   }
   if (topics.some(({ problem }) => problem !== null)) throw new ExitWithCode(exitCodes.failed);
 }

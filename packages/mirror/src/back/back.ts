@@ -4,12 +4,12 @@ import { messageOf } from "@ottla/runtime";
 import { MirrorError } from "../errors.ts";
 import type { GroupStatus } from "../groups.ts";
 import { NO_TOPICS, type Route } from "../route.ts";
-import { offsetIn, partitionsOf, type Topic } from "../side.ts";
+import { offsetIn, partitionsOf, TIMESTAMP_LIMITS, type Topic } from "../side.ts";
 import { isMirror, syncedMs } from "../topics/pairs.ts";
-import { copySettings, differingSettings, isSameValue, leftOutText } from "../topics/settings.ts";
+import { copySettings, differingSettings, isSameValue, leftOutText, type Setting } from "../topics/settings.ts";
 import { copyTopic } from "./copy-topic.ts";
 import { translateGroups } from "./groups.ts";
-import { MAP_TOPIC, OffsetMap } from "./offset-map.ts";
+import { MAP_TOPIC, OffsetMap, topicKey } from "./offset-map.ts";
 import { PartitionBack } from "./partition.ts";
 import type { BackOptions } from "./writer.ts";
 
@@ -39,7 +39,7 @@ export async function copyBack(
         if (!problems.has(name)) await step(required(topic));
       } catch (error) {
         source.limits.signal.throwIfAborted();
-        problems.set(name, messageOf(error));
+        problems.set(name, problemOf(error));
       }
   };
 
@@ -62,6 +62,11 @@ export async function copyBack(
   const partitions = new Map([...byTopic.values()].flat().map((back) => [back.key, back]));
   for await (const [key, { runs: _, ...checkpoint }] of options.map.entries()) partitions.get(key)?.moveTo(checkpoint);
   await forEachTopic(({ name }) => copyTopic(options, byTopic.get(name) ?? []));
+  await producer.transaction(async (transaction) => {
+    const copied = [...sources.keys()].filter((name) => !problems.has(name));
+    const keys = copied.map((name) => topicKey(source.clusterId, required(sources.get(name)), required(targets.get(name))));
+    await Promise.all(keys.map((key) => options.map.addTopic(transaction, key)));
+  });
   const groups = await translateGroups(route, [...partitions.values()], options.map, new Set(problems.keys()));
 
   const sum = (topic: string, count: (back: PartitionBack) => number): number =>
@@ -81,6 +86,13 @@ export async function copyBack(
     problem: problems.get(topic) ?? null,
   }));
   return { topics, groups };
+}
+
+function problemOf(error: unknown): string {
+  for (let cause = error; cause instanceof Error; cause = cause.cause)
+    if (cause instanceof ProtocolError && cause.error === "INVALID_TIMESTAMP")
+      return `${messageOf(error)}; records keep their timestamps, so raise the topic's message.timestamp.*.max.ms in the target until the last run`;
+  return messageOf(error);
 }
 
 function required(topic: Found): Topic {
@@ -107,8 +119,16 @@ async function prepareSettings({ route: { target }, onNotice }: BackOptions, top
   const isNew = partitionsOf(copy).every((each) => offsetIn(ends, each) === 0);
   const settings = differingSettings(topic, copy)
     .filter(({ name, value }) => isNew || !isSameValue(value, copy.settings.get(name)))
-    .map((each) => (isNew ? each : { ...each, whyLeftOut: "the target's topic keeps its settings" }));
+    .map((each) => (isNew ? withoutStricterLimit(each, copy) : { ...each, whyLeftOut: "the target's topic keeps its settings" }));
   for (const setting of await copySettings(target, topic.name, settings)) onNotice(leftOutText(topic.name, setting));
   if ((isNew ? topic : copy).settings.get("message.timestamp.type") === "LogAppendTime")
     onNotice(`Topic "${topic.name}" has message.timestamp.type=LogAppendTime, so the target gives its records new timestamps`);
+}
+
+/** A limit is measured from the time of the write, so it could reject records in this run or a later one that it once accepted. */
+function withoutStricterLimit(setting: Setting, copy: Topic): Setting {
+  const { name, value } = setting;
+  return Object.values<string>(TIMESTAMP_LIMITS).includes(name) && Number(value) < Number(copy.settings.get(name))
+    ? { ...setting, whyLeftOut: "it could reject copied records; set it in the target after the last run" }
+    : setting;
 }

@@ -1,11 +1,14 @@
 // Translates the offsets of groups for the way back.
 import { ownerOfStreamTopic, uuidFromBytes } from "@ottla/protocol";
 import { groupBy, messageOf } from "@ottla/runtime";
-import { type GroupStatus, hasMembers } from "../groups.ts";
+import { type GroupStatus, hasMembers, resetAdvice } from "../groups.ts";
 import type { Route } from "../route.ts";
 import { keyOf } from "../side.ts";
 import { isRestart, type OffsetMap, translate } from "./offset-map.ts";
 import type { PartitionBack } from "./partition.ts";
+
+const SHARE_GROUP =
+  "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there";
 
 interface Translation {
   readonly back: PartitionBack;
@@ -29,7 +32,7 @@ export async function translateGroups(
     const { group } = listing;
     if (!route.includesGroup(group)) continue;
     if (listing.type === "share") {
-      statuses.push({ group, state: "not copied", detail: "a share group" });
+      statuses.push({ group, state: "not copied", detail: SHARE_GROUP });
       continue;
     }
     const fetched = await source.groupOffsets(group);
@@ -94,11 +97,12 @@ async function commit({ target }: Route, group: string, translations: readonly T
   }));
   const forward = offsets.filter(({ topic, partition, offset }) => offset >= (present.get(`${topic}-${partition}`) ?? -1));
   if (forward.length > 0) await admin.commitGroupOffsets(group, forward, limits);
-  return forward.length === offsets.length
+  const lower = offsets.find((each) => !forward.includes(each));
+  return lower === undefined
     ? { group, state: "ready", detail: "" }
     : {
         group,
         state: "moved",
-        detail: "it keeps its higher offsets in the target; if it was rewound, delete it there and run this again, or it skips records",
+        detail: `it keeps its higher offsets in the target; if it was rewound, it skips records unless you ${resetAdvice(group, lower)}`,
       };
 }

@@ -3,7 +3,9 @@
 import type { Producer, Transaction } from "@ottla/client";
 import { asBuffer } from "@ottla/runtime";
 import { recordsOfTopic } from "../records/decode.ts";
-import type { Side } from "../side.ts";
+import type { Range } from "../records/read.ts";
+import type { Side, Topic } from "../side.ts";
+import { isMirror, syncedMs } from "../topics/pairs.ts";
 
 /** Also the transactional id, with which a new run fences an earlier one. */
 export const MAP_TOPIC = "__ottla_mirror_back";
@@ -30,6 +32,25 @@ export function isRestart({ sourceOffset }: Checkpoint): boolean {
   return sourceOffset === 0;
 }
 
+/** The key of an entry, up to its partition. A second move has the same ids, but another time of its finish. */
+export function topicKey(sourceClusterId: string, source: Topic, target: Topic): string {
+  return `${sourceClusterId} ${source.id} ${isMirror(source) ? -1 : syncedMs(source)} ${target.id}`;
+}
+
+export function splitKey(key: string): { topic: string; partition: number } {
+  const at = key.lastIndexOf(" ");
+  return { topic: key.slice(0, at), partition: Number(key.slice(at + 1)) };
+}
+
+/** Oldest first. */
+export async function* readEntries(
+  side: Side,
+  bounds?: Pick<Range, "from" | "until">,
+): AsyncGenerator<readonly [key: string, entry: Entry]> {
+  for await (const { key, value } of recordsOfTopic(side, MAP_TOPIC, bounds))
+    if (key !== null && value !== null) yield [asBuffer(key).toString(), JSON.parse(asBuffer(value).toString())];
+}
+
 export class OffsetMap {
   readonly #target: Side;
   /** After the last entry that this run has written. */
@@ -52,10 +73,13 @@ export class OffsetMap {
     return this.#send(transaction, key, JSON.stringify(entry));
   }
 
-  /** Oldest first. */
-  async *entries(): AsyncGenerator<readonly [key: string, entry: Entry]> {
-    for await (const { key, value } of recordsOfTopic(this.#target, MAP_TOPIC, { from: 0, until: this.#endOffset }))
-      if (key !== null && value !== null) yield [asBuffer(key).toString(), JSON.parse(asBuffer(value).toString())];
+  /** Records that a topic was copied back, even if it had nothing to copy. */
+  addTopic(transaction: Transaction, key: string): Promise<void> {
+    return this.add(transaction, `${key} -1`, { runs: [], sourceOffset: 0, sourceEpoch: -1, targetOffset: 0, syncedMs: 0 });
+  }
+
+  entries(): ReturnType<typeof readEntries> {
+    return readEntries(this.#target, { from: 0, until: this.#endOffset });
   }
 
   async #send(transaction: Transaction, key: string | null, value: string | null): Promise<void> {

@@ -3,7 +3,7 @@ import { MirrorError } from "../errors.ts";
 import { readRange } from "../records/read.ts";
 import { type Side, type Topic, tombstoneRetentionMs } from "../side.ts";
 import { finishOffsets, isMirror, syncedMs } from "../topics/pairs.ts";
-import { type Checkpoint, isRestart } from "./offset-map.ts";
+import { type Checkpoint, isRestart, topicKey } from "./offset-map.ts";
 
 export const COPY_WHOLE = "save what only the target has, and delete the topic there to copy it whole";
 
@@ -23,8 +23,7 @@ export class PartitionBack implements PartitionRequest {
     this.topic = source;
     this.partition = partition;
     this.inTarget = { topic: target, partition };
-    // A second move has the same ids, but another time of its finish.
-    this.key = `${clusterId} ${source.id} ${isMirror(source) ? -1 : syncedMs(source)} ${target.id} ${partition}`;
+    this.key = `${topicKey(clusterId, source, target)} ${partition}`;
     const shared = isMirror(source) ? Infinity : (finishOffsets(source)?.[partition] ?? 0);
     this.sharedUntil = source.id === target.id ? shared : 0;
     this.checkpoint = {

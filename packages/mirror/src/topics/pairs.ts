@@ -14,11 +14,19 @@ export type Pair =
   | MirroredPair
   | { readonly name: string; readonly state: "new"; readonly source: Topic }
   /** `stopped` needs an operator, and `unknown` may pass. */
-  | { readonly name: string; readonly state: "stopped" | "unknown"; readonly problem: string };
+  | {
+      readonly name: string;
+      readonly state: "stopped" | "unknown";
+      readonly problem: string;
+      /** Set if the target has an ordinary topic of the same name. */
+      readonly namesakes?: Pick<MirroredPair, "source" | "target">;
+    };
 
 type Found = Topic | ProtocolError | undefined;
 
 export const COPY_AGAIN = "to copy it again, save its records and the offsets of moved groups, and delete it in the target";
+const NOT_A_MIRROR =
+  "the target has a topic of this name that is not its mirror, and the mirror must create its topics itself; check the order of --from and --to, then delete it in the target if it is empty or nobody needs its records, or leave it out with --exclude";
 
 export async function findPairs({ source, target, includes }: Route): Promise<Pair[]> {
   const [sources, targets] = await Promise.all([source.topics(includes), target.topics(includes)]);
@@ -42,9 +50,7 @@ function pairOf(name: string, source: Found, target: Found, clusterId: string): 
   if (!isMirror(target))
     return source.id === target.id && syncedMs(target) >= 0
       ? { name, state: "finished", source, target }
-      : stopped(
-          "the target has a topic of this name that is not its mirror; check the order of --from and --to, or leave it out with --exclude",
-        );
+      : { name, state: "stopped", problem: NOT_A_MIRROR, namesakes: { source, target } };
   if (!isOurs)
     return stopped(
       "the target mirrors it from another cluster, or the source was restored and the mirror may be newer; check --from, or leave it out with --exclude",

@@ -1,7 +1,7 @@
 import { UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { Topic } from "../side.ts";
-import { differingSettings } from "./settings.ts";
+import { differingSettings, leftOutDefaults } from "./settings.ts";
 
 type Settings = Record<string, string>;
 
@@ -19,10 +19,19 @@ function topic({ explicit = {}, defaults = {} }: { explicit?: Settings; defaults
   return { ...info, settings: new Map(Object.entries({ ...defaults, ...explicit })), explicit: Object.keys(explicit) };
 }
 
-test("of the source's defaults, only those that applications notice are copied", () => {
-  const source = topic({ defaults: { "retention.ms": "-1", "segment.bytes": "1024" } });
-  const target = topic({ defaults: { "retention.ms": "1000", "segment.bytes": "2048" } });
-  expect(differingSettings(source, target)).toEqual([{ name: "retention.ms", value: "-1", whyLeftOut: null }]);
+test.each(["retention.ms", "max.compaction.lag.ms", "segment.ms", "compression.type", "message.timestamp.before.max.ms"])(
+  "the source's default for %s is copied if it differs",
+  (name) => {
+    const source = topic({ defaults: { [name]: "1", "segment.bytes": "1024", "vendor.setting": "1" } });
+    const target = topic({ defaults: { [name]: "2", "segment.bytes": "1024" } });
+    expect(differingSettings(source, target)).toEqual([{ name, value: "1", whyLeftOut: null }]);
+  },
+);
+
+test.each(["min.insync.replicas", "local.retention.ms"])("the source's default for %s is only named", (name) => {
+  const [source, target] = [topic({ defaults: { [name]: "1" } }), topic({ defaults: { [name]: "2" } })];
+  expect(differingSettings(source, target)).toEqual([]);
+  expect(leftOutDefaults(source, target)).toEqual([`${name}=1`]);
 });
 
 test("a topic's own setting is copied even if it is the target's default, which may change", () => {

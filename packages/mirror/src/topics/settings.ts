@@ -5,15 +5,8 @@ import type { Side, Topic } from "../side.ts";
 
 /** With another value of one of these, the target would delete records that the source keeps. */
 const VITAL = ["cleanup.policy", "retention.ms", "retention.bytes"];
-/** These are copied even if they are the source's defaults, because applications notice them. */
-const ALWAYS = [
-  ...VITAL,
-  "delete.retention.ms",
-  "min.compaction.lag.ms",
-  "max.message.bytes",
-  "message.timestamp.type",
-  "message.timestamp.after.max.ms",
-];
+/** Tiering is the target's own choice, unless a topic asks for it. */
+const TIERING = /^(?:remote|local)\./;
 
 const LEFT_OUT: readonly (readonly [names: RegExp, why: string])[] = [
   [/^min\.insync\.replicas$/, "it depends on the target's replication factor"],
@@ -30,16 +23,27 @@ export interface Setting {
 
 /** The settings of the source that the target should have, or whose absence a user should know of. */
 export function differingSettings(source: Topic, target: Topic): Setting[] {
-  // What the source has removed returns to its default there. Tiering is the target's own choice.
-  const removable = target.explicit.filter((name) => !/^(?:remote|local)\./.test(name));
-  return [...new Set([...ALWAYS, ...source.explicit, ...removable])].flatMap((name) => {
-    const value = source.settings.get(name);
-    if (value === undefined || isMirrorSetting(name)) return [];
-    const whyLeftOut = LEFT_OUT.find(([names]) => names.test(name))?.[1] ?? null;
+  return [...source.settings].flatMap(([name, value]) => {
+    const whyLeftOut = whyNeverCopied(name);
+    const isCopiedDefault = whyLeftOut === null && target.settings.has(name) && !TIERING.test(name);
+    if (isMirrorSetting(name) || !(isCopiedDefault || source.explicit.includes(name))) return [];
     const mustBeExplicit = whyLeftOut === null && source.explicit.includes(name);
     const isThere = isSameValue(value, target.settings.get(name)) && (!mustBeExplicit || target.explicit.includes(name));
     return isThere ? [] : { name, value, whyLeftOut };
   });
+}
+
+/** The source's defaults that differ and are never copied, as `name=value`. All its topics have them, so they are named only once. */
+export function leftOutDefaults(source: Topic, target: Topic): string[] {
+  return [...source.settings].flatMap(([name, value]) => {
+    const isLeftOut = whyNeverCopied(name) !== null || TIERING.test(name);
+    const differs = target.settings.has(name) && !isSameValue(value, target.settings.get(name));
+    return isLeftOut && differs && !source.explicit.includes(name) ? `${name}=${value}` : [];
+  });
+}
+
+function whyNeverCopied(name: string): string | null {
+  return LEFT_OUT.find(([names]) => names.test(name))?.[1] ?? null;
 }
 
 /** Ottla shows numbers beyond 2^53 as the largest that it has. */

@@ -1,0 +1,137 @@
+// The state of each topic, read from both clusters. The status, `verify`, the finish and a failover all act on this one assessment.
+import type { PartitionRequest } from "@ottla/client/internal";
+import { mirrorSettings, ProtocolError } from "@ottla/protocol";
+import { type CopiedBack, findCopiedBack } from "./back/copied-back.ts";
+import { truncatedText } from "./copy/locate.ts";
+import type { GroupStatus } from "./groups.ts";
+import type { Route } from "./route.ts";
+import { keyOf, offsetIn, type Offsets, partitionsOf, type Topic } from "./side.ts";
+import { COPY_AGAIN, finishOffsets, type MirroredPair, type Pair } from "./topics/pairs.ts";
+import { isRepartitionTopic } from "./topics/repartition.ts";
+import { differingSettings, isVital } from "./topics/settings.ts";
+
+export interface TopicStatus {
+  readonly topic: string;
+  /** Only the status tells `idle` from `copying`, because that takes time. */
+  readonly state: Pair["state"] | "idle" | "copied back";
+  /** The offsets that only the source has; null if that is unknown. */
+  readonly lag: number | null;
+  readonly problem: string | null;
+}
+
+type Finding = Omit<TopicStatus, "topic">;
+type Bounds = Readonly<Record<"copied" | "starts" | "stable" | "ends", Offsets>>;
+
+export const NO_MIRROR = "its mirror is not created yet; run `ottla mirror start`";
+const AFTER_FINISH = "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude if it was deleted on purpose";
+export const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}`;
+export const MOVE_AGAIN =
+  "it was copied back, and the source has been written to since; to move it again, delete it in the target once `ottla mirror back` has nothing more to copy";
+
+/** In the order of the pairs. */
+export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
+  const bounds = await boundsOf(route, pairs);
+  const copiedBack = await findCopiedBack(route, pairs);
+  const states = new Set(pairs.map(({ state }) => state));
+  const isOver = states.has("finished") && !states.has("copying");
+  const assess = async (pair: Pair): Promise<Finding> => {
+    const back = copiedBack.get(pair.name);
+    if ("problem" in pair)
+      return back === undefined
+        ? { state: pair.state, lag: null, problem: pair.problem }
+        : { state: "copied back", lag: null, problem: null };
+    if (pair.state === "new") return { state: "new", lag: lagOf(pair.source, bounds), problem: isOver ? AFTER_FINISH : null };
+    return pair.state === "finished" ? assessFinished(pair, bounds.ends, back) : assessCopy(route, pair, bounds);
+  };
+  const statuses: TopicStatus[] = [];
+  for (const pair of pairs)
+    try {
+      statuses.push({ topic: pair.name, ...(await assess(pair)) });
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      statuses.push({ topic: pair.name, state: pair.state, lag: null, problem: error.message });
+    }
+  return statuses;
+}
+
+/** Whether records may stay behind in the source unless somebody acts. */
+export function needsOperator({ state, problem }: TopicStatus): boolean {
+  return state === "stopped" || ((state === "finished" || state === "new") && problem !== null);
+}
+
+/** Whether the source has become the newer side again. */
+export function hasMovedBack({ state, lag }: TopicStatus): boolean {
+  return state === "copied back" && lag !== 0;
+}
+
+/** The way back gives records new offsets, so those of groups can no longer be compared. */
+export function withoutCopiedBack(pairs: readonly Pair[], statuses: readonly TopicStatus[]): Pair[] {
+  return pairs.filter((_, at) => statuses[at]?.state !== "copied back");
+}
+
+/** What keeps the finish from succeeding, besides a source that is written to. */
+export function blockersOf(topics: readonly TopicStatus[], groups: readonly GroupStatus[]): string[] {
+  return [
+    ...topics.flatMap((each) => {
+      const why = whyBlocking(each);
+      return why === null ? [] : `Topic "${each.topic}": ${why}`;
+    }),
+    ...groups.flatMap(({ group, state, detail }) => (state === "waiting" ? `Group ${JSON.stringify(group)}: ${detail}` : [])),
+  ];
+}
+
+function whyBlocking(status: TopicStatus): string | null {
+  const { state, lag, problem } = status;
+  if (hasMovedBack(status)) return MOVE_AGAIN;
+  if (state === "finished") return null;
+  if (state === "new") return problem ?? NO_MIRROR;
+  return problem ?? (lag === 0 ? null : `${lag} offsets are not copied yet`);
+}
+
+async function boundsOf({ source, target }: Route, pairs: readonly Pair[]): Promise<Bounds> {
+  const partitions = pairs.flatMap((pair) => ("source" in pair ? partitionsOf(pair.source) : []));
+  const copies = pairs.flatMap((pair) => (pair.state === "copying" ? partitionsOf(pair.target) : []));
+  // In this order, so that a running mirror cannot make the copy seem to be outside the source's log.
+  const starts = await source.offsets(partitions, "start");
+  const copied = await target.offsets(copies, "end");
+  const ends = await source.offsets(partitions, "end");
+  return { starts, copied, ends, stable: await source.offsets(partitions, "stable") };
+}
+
+async function assessCopy(route: Route, pair: MirroredPair, bounds: Bounds): Promise<Finding> {
+  const vital = differingSettings(pair.source, pair.target).find(isVital);
+  let problem = vital === undefined ? null : `the target lacks ${vital.name}=${vital.value}`;
+  for (const each of partitionsOf(pair.source)) {
+    const { start, end, copied, next } = positionOf(each, bounds);
+    const where = `partition ${each.partition}`;
+    const stopped = (why: string): Finding => ({ state: "stopped", lag: null, problem: `${where}: ${why}; ${COPY_AGAIN}` });
+    if (copied > end) return stopped(truncatedText(end, copied));
+    if (copied > 0 && copied < start && !(await isRepartitionTopic(route.source, pair.source)))
+      return stopped(`the source has deleted offsets ${copied} to ${start - 1} before they were copied`);
+    if (next < end && next >= offsetIn(bounds.stable, each))
+      problem ??= `${where} waits for an open transaction at offset ${next}; if that lasts, find it in the source with \`ottla transaction list --open\``;
+  }
+  return { state: "copying", lag: lagOf(pair.source, bounds), problem };
+}
+
+function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: CopiedBack | undefined): Finding {
+  const state = back === undefined ? "finished" : "copied back";
+  const finished = finishOffsets(target);
+  if (finished === null) return { state, lag: null, problem: null };
+  const explained = (partition: number): number => back?.get(partition) ?? finished[partition] ?? 0;
+  const lag = partitionsOf(source).reduce((sum, each) => sum + Math.max(0, offsetIn(ends, each) - explained(each.partition)), 0);
+  const late = `the source has ${lag} offsets beyond the finish, which are not copied; ${SEND_AGAIN}`;
+  return { state, lag, problem: state === "finished" && lag > 0 ? late : null };
+}
+
+function lagOf(source: Topic, bounds: Bounds): number {
+  return partitionsOf(source)
+    .map((each) => positionOf(each, bounds))
+    .reduce((sum, { end, next }) => sum + end - next, 0);
+}
+
+function positionOf(each: PartitionRequest, bounds: Bounds): Record<"start" | "end" | "copied" | "next", number> {
+  const start = offsetIn(bounds.starts, each);
+  const copied = bounds.copied.has(keyOf(each)) ? offsetIn(bounds.copied, each) : 0;
+  return { start, end: offsetIn(bounds.ends, each), copied, next: Math.max(start, copied) };
+}
