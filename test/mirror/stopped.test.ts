@@ -170,7 +170,6 @@ test("all commands agree on records that were deleted while no mirror ran", () =
   withOrders({}, async (both, source, target) => {
     await send(source, ["a"]);
     await startAndCatchUp(both);
-    await both.pause(5_000);
     both.kill();
     await send(source, ["b", "c"]);
     expect((await status(both.route())).topics).toMatchObject([

@@ -3,11 +3,11 @@ import type { PartitionRequest } from "@ottla/client/internal";
 import { mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { type CopiedBack, findCopiedBack } from "./back/copied-back.ts";
 import { truncatedText } from "./copy/locate.ts";
+import { SourceStarts } from "./copy/source-start.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { Route } from "./route.ts";
 import { keyOf, offsetIn, type Offsets, partitionsOf, type Topic } from "./side.ts";
 import { COPY_AGAIN, finishOffsets, type MirroredPair, type Pair } from "./topics/pairs.ts";
-import { isRepartitionTopic } from "./topics/repartition.ts";
 import { differingSettings, isVital } from "./topics/settings.ts";
 
 export interface TopicStatus {
@@ -20,10 +20,11 @@ export interface TopicStatus {
 }
 
 type Finding = Omit<TopicStatus, "topic">;
-type Bounds = Readonly<Record<"copied" | "starts" | "stable" | "ends", Offsets>>;
+type Bounds = Readonly<Record<"copyStarts" | "copied" | "starts" | "stable" | "ends", Offsets>>;
 
 export const NO_MIRROR = "its mirror is not created yet; run `ottla mirror start`";
-const AFTER_FINISH = "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude if it was deleted on purpose";
+const AFTER_FINISH =
+  "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude if it was deleted on purpose";
 export const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}`;
 export const MOVE_AGAIN =
   "it was copied back, and the source has been written to since; to move it again, delete it in the target once `ottla mirror back` has nothing more to copy";
@@ -32,6 +33,7 @@ export const MOVE_AGAIN =
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   const bounds = await boundsOf(route, pairs);
   const copiedBack = await findCopiedBack(route, pairs);
+  const starts = new SourceStarts(route);
   const states = new Set(pairs.map(({ state }) => state));
   const isOver = states.has("finished") && !states.has("copying");
   const assess = async (pair: Pair): Promise<Finding> => {
@@ -41,7 +43,7 @@ export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promi
         ? { state: pair.state, lag: null, problem: pair.problem }
         : { state: "copied back", lag: null, problem: null };
     if (pair.state === "new") return { state: "new", lag: lagOf(pair.source, bounds), problem: isOver ? AFTER_FINISH : null };
-    return pair.state === "finished" ? assessFinished(pair, bounds.ends, back) : assessCopy(route, pair, bounds);
+    return pair.state === "finished" ? assessFinished(pair, bounds.ends, back) : assessCopy(pair, bounds, starts);
   };
   const statuses: TopicStatus[] = [];
   for (const pair of pairs)
@@ -92,13 +94,13 @@ async function boundsOf({ source, target }: Route, pairs: readonly Pair[]): Prom
   const partitions = pairs.flatMap((pair) => ("source" in pair ? partitionsOf(pair.source) : []));
   const copies = pairs.flatMap((pair) => (pair.state === "copying" ? partitionsOf(pair.target) : []));
   // In this order, so that a running mirror cannot make the copy seem to be outside the source's log.
-  const starts = await source.offsets(partitions, "start");
+  const [starts, copyStarts] = await Promise.all([source.offsets(partitions, "start"), target.offsets(copies, "start")]);
   const copied = await target.offsets(copies, "end");
   const ends = await source.offsets(partitions, "end");
-  return { starts, copied, ends, stable: await source.offsets(partitions, "stable") };
+  return { starts, copyStarts, copied, ends, stable: await source.offsets(partitions, "stable") };
 }
 
-async function assessCopy(route: Route, pair: MirroredPair, bounds: Bounds): Promise<Finding> {
+async function assessCopy(pair: MirroredPair, bounds: Bounds, starts: SourceStarts): Promise<Finding> {
   const vital = differingSettings(pair.source, pair.target).find(isVital);
   let problem = vital === undefined ? null : `the target lacks ${vital.name}=${vital.value}`;
   for (const each of partitionsOf(pair.source)) {
@@ -106,8 +108,11 @@ async function assessCopy(route: Route, pair: MirroredPair, bounds: Bounds): Pro
     const where = `partition ${each.partition}`;
     const stopped = (why: string): Finding => ({ state: "stopped", lag: null, problem: `${where}: ${why}; ${COPY_AGAIN}` });
     if (copied > end) return stopped(truncatedText(end, copied));
-    if (copied > 0 && copied < start && !(await isRepartitionTopic(route.source, pair.source)))
-      return stopped(`the source has deleted offsets ${copied} to ${start - 1} before they were copied`);
+    if (copied > 0 && copied < start) {
+      const copy = { start: offsetIn(bounds.copyStarts, each), end: copied };
+      if ((await starts.whyMayContinue(pair, each.partition, copy)) === null)
+        return stopped(`the source has deleted offsets ${copied} to ${start - 1} before they were copied`);
+    }
     if (next < end && next >= offsetIn(bounds.stable, each))
       problem ??= `${where} waits for an open transaction at offset ${next}; if that lasts, find it in the source with \`ottla transaction list --open\``;
   }

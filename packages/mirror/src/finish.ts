@@ -1,6 +1,15 @@
 // Makes mirrors writable.
 import { delay } from "@ottla/runtime";
-import { blockersOf, hasMovedBack, MOVE_AGAIN, needsOperator, SEND_AGAIN, type TopicStatus, topicStatuses, withoutCopiedBack } from "./assess.ts";
+import {
+  blockersOf,
+  hasMovedBack,
+  MOVE_AGAIN,
+  needsOperator,
+  SEND_AGAIN,
+  type TopicStatus,
+  topicStatuses,
+  withoutCopiedBack,
+} from "./assess.ts";
 import { MirrorError } from "./errors.ts";
 import type { TopicCopy } from "./copy/topic-copy.ts";
 import { assessGroups, type GroupStatus } from "./groups.ts";
