@@ -132,7 +132,10 @@ function checkCertificates(
   // If the listener has settings of its own, the advice names the per-listener form of the setting.
   const prefix = config.ofListeners.has(name.toLowerCase()) ? `listener.name.${name.toLowerCase()}.` : "";
   if (config.sslKeystoreLocation === "" && config.sslKeystoreCertificateChain === "")
-    problem(setting, `${usesProtocol}, which requires a certificate; set ${prefix}ssl.keystore.location (ottla cert creates certificates)`);
+    problem(
+      setting,
+      `${usesProtocol}, which requires a certificate; set ${prefix}ssl.keystore.location (\`ottla cert\` creates certificates)`,
+    );
   // Nodes always verify each other's certificates, whatever ssl.client.auth says.
   const checksPeerCertificates = name === "node" || clientAuthOf(config, name) !== "none";
   if (checksPeerCertificates && config.sslTruststoreLocation === "" && config.sslTruststoreCertificates === "")

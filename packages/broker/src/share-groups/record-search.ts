@@ -60,7 +60,7 @@ export class RecordSearch {
       `Share group "${this.#group}" has ${size} unfinished records in partition ${partition.index} of topic "${partition.topicName}".`,
       `It gets no records from offset ${firstUnseenOffset} on until fewer than ${UNFINISHED_MAX} are left.`,
       ...causes.flatMap(([count, cause]) => (count === 0 ? [] : `${count} ${cause}`)),
-      "If the workers cannot read them, start one that can, or skip them with ottla group reset",
+      "If the workers cannot read them, start one that can, or skip them with ottla group reset-offsets",
     ].join(" ");
   }
 

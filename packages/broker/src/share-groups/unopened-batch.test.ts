@@ -163,6 +163,8 @@ test("a group whose unreadable records keep out later ones says so in its descri
       acquired.taken.map(({ firstOffset, lastOffset }) => ({ firstOffset, lastOffset, ...release })),
     );
   }
-  expect(share.activity.blockedReason).toMatch(/no records from offset 100000 on.*99900 wait for a retry.*cannot read.*ottla group reset/);
+  expect(share.activity.blockedReason).toMatch(
+    /no records from offset 100000 on.*99900 wait for a retry.*cannot read.*ottla group reset-offsets/,
+  );
   expect(warned).toContainEqual(expect.stringContaining("cannot read them"));
 });

@@ -21,7 +21,7 @@ export function writerWithoutLockout({ entry, config }: Context, force: boolean)
     entry.rollBack(savepoint);
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      "Nobody could change the rules any more: first grant a user that permission with ottla acl allow NAME alter cluster, or add a super user to super.users; to make the change anyway, run ottla acl with --force",
+      "Nobody could change the rules any more: first grant a user that permission with ottla acl allow NAME alter cluster, or add a super user to super.users; to make the change anyway, run `ottla acl` with --force",
     );
   };
 }

@@ -19,7 +19,7 @@ export function certificateProblem(certificate: PeerCertificate | null, nodeId: 
   if (!alternativeNames.includes(name)) {
     const names = alternativeNames.filter((each) => each.startsWith("URI:urn:ottla:node:"));
     const owner = names.length === 0 ? "no node" : names.join(", ").replaceAll("URI:urn:ottla:node:", "node ");
-    return `its certificate (${subject}) belongs to ${owner}; it needs the subject alternative name ${name}, which ottla cert adds`;
+    return `its certificate (${subject}) belongs to ${owner}; it needs the subject alternative name ${name}, which \`ottla cert\` adds`;
   }
   if (!asController || !alternativeNames.includes(BROKER_ONLY)) return null;
   return `its certificate (${subject}) belongs to a broker, but a controller's certificate is required; ottla cert create --node creates one for both roles`;

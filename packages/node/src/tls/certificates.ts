@@ -66,7 +66,7 @@ export class Certificates {
         if (keystore !== null) keystores.set(name, keystore);
         else if (needed)
           throw new Error(
-            `The listener ${name} requires TLS but has no certificate; set ssl.keystore.location (ottla cert creates certificates)`,
+            `The listener ${name} requires TLS but has no certificate; set ssl.keystore.location (\`ottla cert\` creates certificates)`,
           );
       } catch (error) {
         if (needed) throw error;

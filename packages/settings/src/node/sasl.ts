@@ -18,7 +18,7 @@ export const saslSettings = {
     },
   }),
   saslInitialUsers: initialUsersSetting(
-    "The first users with their passwords, such as admin=PASSWORD. The controllers add them as long as the cluster has no user at all; afterwards the setting has no effect and can be removed. Use ottla user to add more users, or to set a password that contains a comma.",
+    "The first users with their passwords, such as admin=PASSWORD. The controllers add them as long as the cluster has no user at all; afterwards the setting has no effect and can be removed. Use `ottla user` to add more users, or to set a password that contains a comma.",
   ),
   saslServerMaxReceiveSize: int({
     default: 524_288,

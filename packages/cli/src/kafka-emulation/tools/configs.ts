@@ -105,7 +105,7 @@ function entityOf(options: ToolOptions): { readonly type: "topics" | "brokers" |
   const type = options.required("entity-type");
   if (type !== "topics" && type !== "brokers" && type !== "users")
     throw new UsageError(
-      `--entity-type ${type} is not supported; expected topics, brokers or users. For the other types use ottla quota or ottla group config`,
+      `--entity-type ${type} is not supported; expected topics, brokers or users. For the other types use \`ottla quota\` or \`ottla group config\``,
     );
   if (type !== "brokers" && options.has("alter") && !options.has("entity-name"))
     throw new UsageError("--entity-name must be specified with --alter");
@@ -131,7 +131,7 @@ function passwordIn({ set, deleted }: Changes): string {
   const password = /(?:^|,)password=(.*)$/s.exec(scram[0]?.[1] ?? "")?.[1];
   if (password === undefined || deleted.length > 0 || scram.length < set.size)
     throw new UsageError(
-      "For users, this command only sets passwords: --add-config 'SCRAM-SHA-512=[password=…]'. Use ottla user delete to remove a user, and ottla quota to set limits",
+      "For users, this command only sets passwords: --add-config 'SCRAM-SHA-512=[password=…]'. Use ottla user delete to remove a user, and `ottla quota` to set limits",
     );
   return password;
 }

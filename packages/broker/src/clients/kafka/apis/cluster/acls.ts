@@ -85,7 +85,7 @@ function requireAuthorizer({ components }: KafkaComponents): void {
   if (components.access.hasAuthorizer) return;
   throw new ProtocolError(
     "SECURITY_DISABLED",
-    "No authorizer is configured, and every client may do everything: set authorizer.class.name. You can create ACLs with ottla acl before you set it",
+    "No authorizer is configured, and every client may do everything: set authorizer.class.name. You can create ACLs with `ottla acl` before you set it",
   );
 }
 
