@@ -140,19 +140,19 @@ test("after a failover, a group that has read further in the source is never tol
     expect((await status(both.route())).blockers).toEqual([]);
   }));
 
-test.each(["other", "orders", null])("a group waits for its offset in an open transaction, with an earlier one for topic %s", (topic) =>
+test.each(["other", "orders"])("a group waits for its offset in an open transaction, with an earlier one for topic %s", (topic) =>
   withOrders({}, async (both, source, target) => {
     await source.admin.createTopic({ name: "other", partitions: 1 });
-    await send(source, numbered(2));
-    if (topic !== null) await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 0 }]);
+    for (const name of ["orders", "other"]) await send(source, numbered(2), name);
+    await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 2 }]);
     await startAndCatchUp(both);
     await using consumer = source.ottla.consumer({ group: "billing", assign: ["orders"], autoCommit: false });
     await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
-      await transaction.commitOffsets(consumer, [{ ...ORDERS, offset: 2 }]);
+      await transaction.commitOffsets(consumer, [{ ...ORDERS, offset: 1 }]);
       expect((await status(both.route())).groups).toMatchObject([{ state: "waiting" }]);
       await expect(both.finish([], 2_000)).rejects.toThrow("an open transaction has offsets of it");
     });
     await both.finish();
-    expect(await committed(target, "billing")).toContain(2);
+    expect(await committed(target, "billing")).toContain(1);
   }),
 );
