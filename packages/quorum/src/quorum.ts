@@ -271,7 +271,7 @@ export class Quorum {
     for (const peer of effects.snapshots) this.#snapshots.send(peer);
     this.#transfers.afterStep(effects);
     this.#discovery.afterStep();
-    if (input.kind === "tick") this.#transfers.transferIfDiskIsSlow();
+    if (input.kind === "tick") this.#transfers.transferIfSlower();
     if (effects.suspended !== null) this.#suspended(effects.suspended);
   }
 

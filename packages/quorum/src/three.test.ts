@@ -272,3 +272,41 @@ test("a voter that was away for long gets entries that the leader has only on di
   nodes[nodes.indexOf(away)] = await begin(away.host.restart(), id);
   await everywhere(nodes, texts);
 });
+
+function slowDown(nodes: Node[], syncMs: number): void {
+  for (const { host } of nodes) host.disk.latencyMs = (operation) => (operation === "sync" ? syncMs + host.random.below(syncMs / 10) : 0);
+}
+
+test.each([1200, 4000])("a leader stays and commits while all disks take %i ms for a sync", async (syncMs) => {
+  const nodes = await cluster();
+  const leader = await leaderOf(nodes);
+  const { term } = leader.state;
+  slowDown(nodes, syncMs);
+  const texts = Array.from({ length: 20 }, (_, at) => String(at));
+  for (const text of texts) {
+    propose(leader, text);
+    await leader.host.clock.advance(700);
+  }
+  await everywhere(nodes, texts);
+  expect(leader.state.term).toBe(term);
+});
+
+test.each([
+  [1200, 1200],
+  [4000, 4000],
+  [10, 3000],
+  [3000, 10],
+])("a dead leader is replaced by voters whose syncs take %i and %i ms", async (...syncMs) => {
+  const nodes = await cluster();
+  (await leaderOf(nodes)).host.crash();
+  for (const [at, node] of alive(nodes).entries()) slowDown([node], syncMs[at]!);
+  propose(await leaderOf(nodes), "a");
+  await everywhere(nodes, ["a"]);
+});
+
+test("a cluster is founded on slow disks", async () => {
+  const nodes = await cluster();
+  slowDown(nodes, 1200);
+  propose(await leaderOf(nodes), "a");
+  await everywhere(nodes, ["a"]);
+});

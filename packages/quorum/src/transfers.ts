@@ -1,13 +1,12 @@
 import type { Clock, Logger } from "@ottla/host";
 import type { Effects } from "./raft/index.ts";
 import type { Engine } from "./engine.ts";
+import { WriteRace } from "./write-race.ts";
 
-/** A leader whose disk takes longer than this for a write hands over leadership. */
-const SLOW_WRITE_MS = 1000;
 /** The minimum time between two transfers that a slow disk causes. */
 const BETWEEN_ATTEMPTS_MS = 10_000;
 
-/** Hands over leadership to another controller when this node shuts down, when an operator asks for it, or when the disk is slow. */
+/** Hands over leadership to another controller when this node shuts down, when an operator asks for it, or when another one writes much faster. */
 export class Transfers {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -17,6 +16,7 @@ export class Transfers {
   readonly #isConnected: (nodeId: number) => boolean;
   /** Callbacks that resolve the pending calls of `handOver`. */
   #waiting: (() => void)[] = [];
+  readonly #race = new WriteRace();
   #nextAttemptMs = 0;
 
   constructor(clock: Clock, logger: Logger, engine: Engine, electionTimeoutMs: number, isConnected: (nodeId: number) => boolean) {
@@ -47,7 +47,11 @@ export class Transfers {
   }
 
   /** Called after each step of Raft, which may have ended a transfer. */
-  afterStep({ transferFailed }: Effects): void {
+  afterStep({ transferFailed, persist }: Effects): void {
+    const { raft } = this.#engine;
+    // A leader without followers has no ticks, in which its writes would be checked.
+    if (raft.role !== "leader" || raft.quietTicks === null) this.#race.clear();
+    else if (persist !== null) this.#race.onWrite(raft.lastIndex, this.#clock.monotonicMs());
     if (this.#waiting.length === 0 || (!transferFailed && !this.#ledByAnother)) return;
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
@@ -57,17 +61,18 @@ export class Transfers {
     if (this.#waiting.length > 0 && this.#hasNoSuccessor) for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Starts a transfer if this node leads and a write has been waiting for its disk for `SLOW_WRITE_MS`. */
-  transferIfDiskIsSlow(): void {
-    const { raft, writer } = this.#engine;
-    if (raft.role !== "leader" || raft.transferring || raft.followers.length === 0) return;
-    const waitedMs = writer.waitingMs;
+  /** Starts a transfer if this node leads, and another voter has stored an entry much faster. */
+  transferIfSlower(): void {
+    if (this.#race.isEmpty) return;
+    const { raft } = this.#engine;
     const nowMs = this.#clock.monotonicMs();
-    if (waitedMs < SLOW_WRITE_MS || nowMs < this.#nextAttemptMs) return;
+    const voters = raft.followers.filter(({ peer }) => raft.voters?.voters.some(({ directoryId }) => directoryId === peer.directoryId));
+    const times = this.#race.check({ own: raft.durableIndex, others: Math.max(0, ...voters.map(({ matchIndex }) => matchIndex)) }, nowMs);
+    if (times === null || raft.transferring || nowMs < this.#nextAttemptMs) return;
     this.#nextAttemptMs = nowMs + BETWEEN_ATTEMPTS_MS;
     this.#logger.warn(
-      { waitedMs: Math.round(waitedMs) },
-      `The controller's disk has not finished a write for ${Math.round(waitedMs)} ms: handing over leadership to another controller`,
+      { waitedMs: times.ownMs },
+      `This controller has not finished a write for ${times.ownMs} ms, which another one stored within ${times.othersMs} ms: handing over leadership. Check this node's disk and CPU`,
     );
     this.#engine.proposals.flush();
     this.#engine.step({ kind: "transferLeadership", to: null });

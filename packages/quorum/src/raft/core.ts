@@ -79,12 +79,19 @@ export interface Core {
   elapsedTicks: number;
   /** A pre-vote begins when `elapsedTicks` reaches this value. A leader ignores it. */
   timeoutTicks: number;
+  /** Ticks that pass before `elapsedTicks` continues, because storing the vote was slow. 0 whenever the leader is heard. */
+  graceTicks: number;
   /** Ticks since the last message from the leader; null without a leader or after its connection was lost. */
   leaderSilentTicks: number | null;
   /** The number of pre-votes since a leader was last known. Each one doubles the backoff before the next. */
   preVoteAttempts: number;
-  /** The answers to this node's own pre-vote or campaign: true if the vote was granted. */
-  readonly votes: Map<NodeId, boolean>;
+  /** The voters that have granted this node's last pre-vote. */
+  readonly preVotes: Set<NodeId>;
+  /**
+   * The voters that have voted for this node in the current term. Null unless it has campaigned in this term, and has neither led nor
+   * followed since. They outlast a new pre-vote, because a voter with a slower disk answers after the timeout.
+   */
+  votes: Set<NodeId> | null;
   /** Null while this node does not lead. */
   leadership: Leadership | null;
 

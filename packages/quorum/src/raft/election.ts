@@ -19,11 +19,16 @@ const REACHED_JITTER_TICKS = 2;
 /** The range of the first backoff after a failed pre-vote. */
 const RETRY_TICKS_MIN = 5;
 const RETRY_TICKS_MAX = 30;
+/** The grace for each tick that a vote took to store: the others may have to finish a write of their own, and then store theirs. */
+const GRACE_PER_TICK = 2;
+/** In election timeouts, so that a disk that hung once does not delay the next election for as long. */
+const MAX_GRACE = 10;
 
 export function electionTick(core: Core): void {
-  core.elapsedTicks++;
   if (core.leaderSilentTicks !== null) core.leaderSilentTicks++;
-  if (core.elapsedTicks >= core.timeoutTicks && mayCampaign(core)) startPreVote(core);
+  if (core.outbox.votePending) core.graceTicks = Math.min(core.graceTicks + GRACE_PER_TICK, MAX_GRACE * core.limits.electionTicks);
+  else if (core.graceTicks > 0) core.graceTicks--;
+  else if (++core.elapsedTicks >= core.timeoutTicks && mayCampaign(core)) startPreVote(core);
 }
 
 /** Becomes a follower in `term`, which is the current term or a later one.
@@ -38,10 +43,11 @@ export function becomeFollower(core: Core, term: number, leader: NodeId | null):
   }
   core.role = "follower";
   core.leader = leader;
-  core.votes.clear();
+  core.votes = null;
   core.leaderSilentTicks = leader === null ? null : 0;
   if (leader !== null) {
     core.preVoteAttempts = 0;
+    core.graceTicks = 0;
     core.elapsedTicks = 0;
   }
   if (changed) core.timeoutTicks = electionTimeout(core);
@@ -107,12 +113,10 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
 }
 
 export function onVoteReply(core: Core, from: Voter, answer: VoteReply): void {
-  if (core.role !== (answer.preVote ? "pre-candidate" : "candidate")) return;
   // A granted pre-vote carries the term in which this node would campaign. A grant for any other term answers an earlier attempt.
-  if (answer.granted && answer.term !== (answer.preVote ? core.term + 1 : core.term)) return;
-  if (!isVoter(core, from)) return;
-  core.votes.set(from.nodeId, answer.granted);
-  countVotes(core);
+  if (!answer.granted || answer.term !== (answer.preVote ? core.term + 1 : core.term)) return;
+  if (answer.preVote) countPreVote(core, from);
+  else countVote(core, from);
 }
 
 /**
@@ -123,8 +127,9 @@ function startPreVote(core: Core): void {
   becomeCandidate(core, "pre-candidate");
   core.timeoutTicks = retryTimeout(core);
   core.preVoteAttempts++;
+  core.preVotes.clear();
   requestVotes(core, true);
-  countVotes(core);
+  countPreVote(core, core.self);
 }
 
 export function campaign(core: Core): void {
@@ -133,8 +138,9 @@ export function campaign(core: Core): void {
   core.votedFor = core.self;
   core.outbox.vote(core.term, core.self);
   becomeCandidate(core, "candidate");
+  core.votes = new Set();
   requestVotes(core, false);
-  countVotes(core);
+  countVote(core, core.self);
 }
 
 function becomeCandidate(core: Core, role: "pre-candidate" | "candidate"): void {
@@ -142,8 +148,6 @@ function becomeCandidate(core: Core, role: "pre-candidate" | "candidate"): void 
   core.leader = null;
   core.leaderSilentTicks = null;
   core.elapsedTicks = 0;
-  core.votes.clear();
-  if (isVoter(core, core.self)) core.votes.set(core.self.nodeId, true);
 }
 
 /**
@@ -160,12 +164,14 @@ function requestVotes(core: Core, preVote: boolean): void {
   }
 }
 
-function countVotes(core: Core): void {
-  let granted = 0;
-  for (const vote of core.votes.values()) if (vote) granted++;
-  if (granted < majority(core)) return;
-  if (core.role === "pre-candidate") campaign(core);
-  else becomeLeader(core);
+function countPreVote(core: Core, from: Voter): void {
+  if (core.role !== "pre-candidate" || !isVoter(core, from)) return;
+  if (core.preVotes.add(from.nodeId).size >= majority(core)) campaign(core);
+}
+
+function countVote(core: Core, from: Voter): void {
+  if (core.votes === null || !isVoter(core, from)) return;
+  if (core.votes.add(from.nodeId).size >= majority(core)) becomeLeader(core);
 }
 
 /** Whether this node leads, or has heard from a leader within the election timeout. It then refuses pre-votes. */

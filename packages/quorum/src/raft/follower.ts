@@ -18,17 +18,20 @@ export function onAppendRequest(core: Core, from: Voter, request: AppendRequest)
     const matchIndex = Math.max(core.commitIndex, entries.lastWithTermAtMost(previous.term, previous.index - 1));
     return sendWithTerm(core, from, { kind: "append-reply", term: core.term, success: false, matchIndex, round });
   }
-  appendEntries(core, from, request);
+  const hasAppended = appendEntries(core, from, request);
   const end = previous.index + request.entries.length;
   core.commitIndex = Math.max(core.commitIndex, Math.min(request.commitIndex, end));
   // Committed entries match the leader's, so those on disk are acknowledged even if the request ends before them.
   const matchIndex = Math.max(end, Math.min(core.commitIndex, entries.durableIndex));
   const message: AppendReply = { kind: "append-reply", term: core.term, success: true, matchIndex, round };
-  if (matchIndex > entries.durableIndex) core.outbox.sendAfterPersist(from, message);
-  else sendWithTerm(core, from, message);
+  if (matchIndex <= entries.durableIndex) return sendWithTerm(core, from, message);
+  // A leader that probes repeats its request in place of a heartbeat. It would take a slow disk for silence, and step down.
+  if (!hasAppended) sendWithTerm(core, from, { ...message, matchIndex: entries.durableIndex });
+  core.outbox.sendAfterPersist(from, message);
 }
 
-function appendEntries(core: Core, from: Voter, request: AppendRequest): void {
+/** @returns whether any entry was new */
+function appendEntries(core: Core, from: Voter, request: AppendRequest): boolean {
   const { entries } = core;
   // The first entry that this log lacks or has with another term. Committed entries are skipped, even if they were trimmed.
   const start = request.entries.findIndex((entry) => {
@@ -36,7 +39,7 @@ function appendEntries(core: Core, from: Voter, request: AppendRequest): void {
     if (entry.index <= core.commitIndex && term !== null && term !== entry.term) throw new Error(contradiction(core, from, entry, term));
     return entry.index > core.commitIndex && term !== entry.term;
   });
-  if (start === -1) return;
+  if (start === -1) return false;
   const newEntries = request.entries.slice(start);
   const first = newEntries[0];
   if (first !== undefined && first.index <= entries.lastIndex) {
@@ -45,6 +48,7 @@ function appendEntries(core: Core, from: Voter, request: AppendRequest): void {
   }
   entries.append(newEntries);
   core.outbox.append(newEntries);
+  return true;
 }
 
 /**

@@ -24,7 +24,8 @@ export function becomeLeader(core: Core): void {
   core.leader = core.self.nodeId;
   core.leaderSilentTicks = null;
   core.preVoteAttempts = 0;
-  core.votes.clear();
+  core.graceTicks = 0;
+  core.votes = null;
   core.leadership = {
     followers: new Map(),
     firstIndex: entries.lastIndex + 1,

@@ -29,7 +29,9 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
     timeoutTicks: 0,
     leaderSilentTicks: null,
     preVoteAttempts: 0,
-    votes: new Map(),
+    graceTicks: 0,
+    preVotes: new Set(),
+    votes: null,
     leadership: null,
     learners: [],
     suspended: false, // Set when the node turns out to lack entries that it had acknowledged.
