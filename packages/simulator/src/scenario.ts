@@ -3,6 +3,7 @@ import type { ImitatedCluster } from "@ottla/testbed";
 import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
+import { drawSlowDisks, type SlowDisks } from "./faults/slow-disks.ts";
 import { drawRemote, type RemoteScenario } from "./remote/remote-scenario.ts";
 
 /** The cluster that the programs meet when they speak Kafka's protocol. */
@@ -61,6 +62,8 @@ export interface Scenario {
   readonly loss: NodeLoss | null;
   /** A partition in which batches are damaged in every replica after all other faults have ended, or null. */
   readonly damage: { readonly partition: number; readonly seed: number } | null;
+  /** Follows the other faults. */
+  readonly slowDisks: SlowDisks | null;
 }
 
 export interface ScenarioOptions {
@@ -173,5 +176,18 @@ export function drawScenario({
   const maxOpenFiles = ofJournal.below(2) === 0 && journalBytes > 0 ? 16 : 1000;
   const journalPlan = { seed: ofJournal.below(2 ** 32), nodes, durationMs: faultsMs - 2_000, everyMs: 10_000, only: journalKinds };
   const faults = [...scenario.faults, ...(journalBytes > 0 && only === undefined ? planFaults(journalPlan) : [])];
-  return { ...scenario, faults, journalBytes, maxOpenFiles, acknowledgesUnsynced, loss, flushChangesMs, damage, racks, sharersKeepOrder };
+  const slowDisks = loss === null && only === undefined ? drawSlowDisks(seed, nodes) : null;
+  return {
+    ...scenario,
+    slowDisks,
+    faults,
+    journalBytes,
+    maxOpenFiles,
+    acknowledgesUnsynced,
+    loss,
+    flushChangesMs,
+    damage,
+    racks,
+    sharersKeepOrder,
+  };
 }

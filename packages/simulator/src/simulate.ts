@@ -3,6 +3,7 @@ import { Cluster } from "./cluster/cluster.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
+import { checkSlowDisks } from "./faults/slow-disks.ts";
 import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
 import type { FinalRead } from "./history/history.ts";
@@ -258,7 +259,7 @@ class Simulation {
    */
   async #runScenario(): Promise<void> {
     const { clock } = this.#driver;
-    const { programs, partitions, loss, damage, kafka } = this.#scenario;
+    const { programs, partitions, loss, damage, kafka, slowDisks } = this.#scenario;
     if (kafka !== null) this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
     await this.#health.until("L10", FIRST_START_WITHIN_MS, "the first start of all nodes", () =>
@@ -286,6 +287,10 @@ class Simulation {
     // recovered.
     if (loss !== null && this.#cluster.survivingMachines.length === this.#cluster.machines.length) {
       await this.#faultSchedule.loseNode(clock.monotonicMs(), clock.monotonicMs() + HEALED_WITHIN_MS);
+      await this.#healing.heal();
+    }
+    if (slowDisks !== null) {
+      await checkSlowDisks(slowDisks, { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health });
       await this.#healing.heal();
     }
     const remoteRecovery = this.#remote?.checkRecovery();
