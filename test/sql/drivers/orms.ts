@@ -58,7 +58,7 @@ export async function typeOrmTransactional(url: string): Promise<Connected> {
   };
   return {
     ...plain,
-    database: fromTypeOrm(source, { runInTransaction: begin }) as Connected["database"],
+    database: fromTypeOrm(source, { runInTransaction: begin }),
     transaction: (work) => begin(() => work(source.manager)),
     // Only the first two go through a service: after a failure, the library would give that a transaction of its own.
     prepareInsert: (tx) => (id) =>

@@ -161,7 +161,14 @@ async function usesCallbacksOfPg({ driver, transaction, query, send, count, outb
   await transaction((tx) =>
     Promise.allSettled([query(tx, "select 1"), send(tx), new Promise((done) => Object(tx).query("/* app */ rollback", done)), send(tx)]),
   );
-  await transaction(async (tx) => void outbox.sendAll(tx, name, Array(150).fill({ value: "" })));
+  await transaction(
+    async (tx) =>
+      void outbox.sendAll(
+        tx,
+        name,
+        Array.from({ length: 150 }, () => ({ value: "" })),
+      ),
+  );
   assert.equal(await count("ottla_outbox"), 150);
 }
 
