@@ -1,3 +1,5 @@
+import { onAbort } from "@ottla/host";
+
 /**
  * A counting semaphore over an amount that requests share: bytes of memory, or slots. When too little is left, requests wait in FIFO order.
  * A request for more than the limit waits until it gets the whole limit.
@@ -54,8 +56,8 @@ export class Budget {
         this.#grantToWaiters();
         reject(signal.reason);
       };
-      const entry = { amount: wanted, resolve: () => (signal.removeEventListener("abort", abort), resolve()) };
-      signal.addEventListener("abort", abort, { once: true });
+      const entry = { amount: wanted, resolve: () => (stopListening(), resolve()) };
+      const stopListening = onAbort(signal, abort);
       this.#waiting.push(entry);
     });
     return wanted;

@@ -1,3 +1,4 @@
+import { onAbort } from "@ottla/host";
 import type { NotLeaderError } from "./errors.ts";
 
 interface PendingRead {
@@ -25,9 +26,7 @@ export class PendingReads {
   wait(signal: AbortSignal): Promise<number> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
-      const onAbort = (): void => reject(signal.reason);
-      signal.addEventListener("abort", onAbort, { once: true });
-      const done = (): void => signal.removeEventListener("abort", onAbort);
+      const done = onAbort(signal, () => reject(signal.reason));
       if (this.#gathering.length === 0) queueMicrotask(() => this.#begin());
       this.#gathering.push({
         resolve: (index) => {

@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { memoryHost, type MemoryHost } from "@ottla/host";
 import { services, type Uuid } from "@ottla/protocol";
 import { expect, test } from "vitest";
@@ -309,4 +310,13 @@ test("a cluster is founded on slow disks", async () => {
   slowDown(nodes, 1200);
   propose(await leaderOf(nodes), "a");
   await everywhere(nodes, ["a"]);
+});
+
+test("many reads of one broker's session share a listener of its signal, so that Node warns of no leak", async () => {
+  const { quorum, host } = await leaderOf(await cluster());
+  const { signal } = new AbortController();
+  const reads = Array.from({ length: 20 }, () => quorum.readIndex(signal));
+  expect(getEventListeners(signal, "abort")).toHaveLength(1);
+  await host.clock.run(Promise.all(reads));
+  expect(getEventListeners(signal, "abort")).toHaveLength(0);
 });

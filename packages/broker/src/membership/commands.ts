@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@ottla/host";
+import { type Clock, onAbort, type Timer } from "@ottla/host";
 import { errorName, type pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../timeouts.ts";
 
@@ -104,9 +104,7 @@ export class CommandQueue {
       );
     }
     return new Promise((resolve, reject) => {
-      const abort = (): void => {
-        if (signal !== undefined) this.#abandon(pending, reasonOf(signal));
-      };
+      const stopListening = signal && onAbort(signal, () => this.#abandon(pending, reasonOf(signal)));
       const pending: PendingCommand = {
         command,
         allowEmptyGroup,
@@ -121,7 +119,7 @@ export class CommandQueue {
         settle(outcome) {
           this.timer?.cancel();
           this.resendTimer?.cancel();
-          signal?.removeEventListener("abort", abort);
+          stopListening?.();
           if (outcome instanceof Error) reject(outcome);
           else if (outcome.errorCode !== 0)
             reject(new ProtocolError(errorName(outcome.errorCode), outcome.errorMessage, { details: outcome.errorDetails }));
@@ -129,7 +127,6 @@ export class CommandQueue {
         },
       };
       pending.timer = this.#timeouts.after(timeoutMs, () => this.#expire(pending, timeoutMs));
-      signal?.addEventListener("abort", abort, { once: true });
       if (atFront) this.#queue.unshift(pending);
       else this.#queue.push(pending);
       this.#onQueued();
