@@ -53,7 +53,7 @@ export const clusterSettings = {
     default: 1000,
     min: 50,
     max: 600_000,
-    doc: "A voter starts an election when it has not heard from a leader for a random time between this value and twice this value, in milliseconds. At least twice controller.heartbeat.interval.ms.",
+    doc: "A voter starts an election when it has not heard from a leader for a random time between this value and twice this value, in milliseconds. On slow disks an election gets more time. At least twice controller.heartbeat.interval.ms.",
   }),
   controllerLogCheckpointRecords: int({
     default: 10_000,
