@@ -302,6 +302,7 @@ export class Broker implements AsyncDisposable {
         groupLag: this.#groupLag,
         partitions: this.#partitions,
         compaction: this.#compactor.counts,
+        isReady: this.#membership.isReady,
         image: this.#image,
         directory: this.#directory,
         ...this.#clients.load,

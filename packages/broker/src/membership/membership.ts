@@ -69,7 +69,6 @@ export class Membership {
   #reportTimer: Timer | null = null;
   #isReady = false;
   #becomeReady: () => void = () => {};
-  #reportedStrays = false;
   #shutdownAnnounced: Promise<void> | null = null;
   readonly #stop = new AbortController();
   #reachabilityCheck: Promise<void> = Promise.resolve();
@@ -222,7 +221,6 @@ export class Membership {
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);
-    if (change.snapshot) this.#reportStrays();
     await partitionsOpen;
   }
 
@@ -256,6 +254,7 @@ export class Membership {
     if (this.#isReady || self.fenced || self.brokerEpoch < brokerEpoch) return;
     this.#isReady = true;
     this.#becomeReady();
+    this.#reportStrays();
     this.#reachabilityCheck = checkReachability(this.#options, this.#stop.signal);
   }
 
@@ -269,9 +268,8 @@ export class Membership {
     this.#metadataFollower.reportApplied();
   }
 
+  /** Not before the metadata has this run's registration: a restarted controller first serves a checkpoint, which lacks newer topics. */
   #reportStrays(): void {
-    if (this.#reportedStrays) return;
-    this.#reportedStrays = true;
     const strays = this.#options.partitions.strayPartitions();
     if (strays.length === 0) return;
     const logs = strays.slice(0, STRAY_LOGS_LISTED_MAX).map(({ log }) => log.directory);

@@ -38,6 +38,8 @@ export interface SampledComponents extends ClientLoad {
   readonly directory: LogDirectory;
   readonly groupLag: GroupLag;
   readonly compaction: CompactionCounts;
+  /** Before that, the image may lack topics. */
+  readonly isReady: boolean;
 }
 
 /** All metrics of a broker's topics, partitions, groups, compaction, connections and disk, for one Prometheus scrape. */
@@ -59,7 +61,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
     gauge("kafka_server_socket_server_metrics_connection_count", "Open connections of Kafka clients", components.kafkaConnections),
     gauge("ottla_broker_request_bytes", "Bytes of requests being worked on", components.requestBytes),
     gauge("ottla_broker_answer_bytes", "Bytes of fetched records and of large responses that are not yet sent", components.answerBytes),
-    gauge("ottla_broker_stray_logs", "Logs on the disk that belong to no topic", partitions.strayPartitions().length),
+    gauge(
+      "ottla_broker_stray_logs",
+      "Logs on the disk that belong to no topic",
+      components.isReady ? partitions.strayPartitions().length : 0,
+    ),
     gauge("ottla_broker_failed_logs", "Logs that reject writes because an earlier write failed", all.filter(({ failed }) => failed).length),
     gauge(
       "ottla_broker_damaged_ranges",
