@@ -46,3 +46,4 @@ export { enumOption, wholeNumberOption } from "./options.ts";
 export { completeRecord, copyOfRecord, type SerializedRecord, serializeRecord, withHeaders } from "./producer/outgoing.ts";
 export { topicName } from "./topic/topic.ts";
 export { needsExtensionsError } from "./transport/unsupported.ts";
+export { survivingHistory } from "./admin/topics/history.ts";

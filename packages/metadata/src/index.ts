@@ -45,7 +45,6 @@ export {
   metadataVersions,
   type MetadataVersions,
 } from "./metadata-version.ts";
-export { OFFSETS_PER_SHARE_BLOCK } from "./share-blocks.ts";
 export { UNKNOWN_TRANSACTION_NUMBER } from "./unknown-number.ts";
 export { majority, minInSync, replicationFactor } from "./min-in-sync.ts";
 export type { SchemaCatalog, SchemaContent, StoredSchema, SubjectSettings, SubjectVersion } from "./schemas/catalog.ts";

@@ -3,6 +3,7 @@ import { mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { topicStatuses } from "./assess.ts";
 import { MirrorError } from "./errors.ts";
 import type { Route } from "./route.ts";
+import { cutCopiedProgress } from "./share-groups/copy.ts";
 import { keyOf, partitionsOf, type Side, type Topic } from "./side.ts";
 import { type End, makeWritable } from "./topics/make-writable.ts";
 import { findPairs, isMirror, syncedMs } from "./topics/pairs.ts";
@@ -44,6 +45,7 @@ export async function failOver(target: Side, includes: Route["includes"], source
     const isKnown = offsets.every((offset) => typeof offset === "number") && !topic.settings.get(mirrorSettings.error);
     return { topic: topic.name, offsets: isKnown ? offsets : null, syncedMs: syncedMs(topic) };
   });
+  await cutCopiedProgress(target, listed);
   await makeWritable(target, ends);
   return mirrors.map(({ name }) => name);
 }

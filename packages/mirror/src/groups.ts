@@ -1,16 +1,16 @@
 // Compares the committed offsets of groups.
 import assert from "node:assert";
 import type { GroupListing } from "@ottla/client";
-import { ottlaCommand, type pb, ProtocolError, shellQuote, uuidFromBytes } from "@ottla/protocol";
+import { ottlaCommand, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
-import type { Route } from "./route.ts";
+import { leaveOut, type Route } from "./route.ts";
+import { compareShareGroup } from "./share-groups/compare.ts";
+import type { ShareChanges } from "./share-groups/copy.ts";
 import { keyOfResponse, partitionsOf, type Side } from "./side.ts";
 import { finishOffsets, isMirrored, type Pair } from "./topics/pairs.ts";
 
 const CONCURRENCY = 8;
 const PENDING = "an open transaction has offsets of it";
-const SHARE_GROUP =
-  "a share group: let it finish its records in the source, and start it in the target at the latest offset, before the finish";
 
 type PairOf = (offset: pb.FetchedOffset) => Pair | undefined;
 
@@ -26,6 +26,8 @@ export interface GroupPair extends GroupStatus {
   readonly missing: readonly pb.FetchedOffset[];
   /** The target's. */
   readonly present: readonly pb.FetchedOffset[];
+  /** Of a share group; an error if it could not be compared. */
+  readonly share?: ShareChanges | ProtocolError;
 }
 
 /** The states that the status and the finish act on. It asks for more than a mirror needs in each of its rounds. */
@@ -62,7 +64,7 @@ export async function compareGroups(
     const { group } = listing;
     if (!route.includesGroup(group)) return;
     const unread = { group, missing: [], present: [] };
-    if (listing.type === "share") return void groups.push({ ...unread, state: "not copied", detail: SHARE_GROUP });
+    if (listing.type === "share") return void groups.push(...(await compareShareGroup(route, [listing, copies.get(group)], pairs)));
     try {
       // Before the offsets, which then include those of a transaction that has just ended.
       const hasPending = names.has(group) && !hasMembers(listing) && (await isPending?.(group)) === true;
@@ -158,10 +160,6 @@ export function resetAdvice(group: string, { topic, partition, offset }: { topic
     ["--topic", `${topic}:${partition}`, "--to-offset", String(offset), "--execute"],
   );
   return `run \`${command}\` in the target, and check again`;
-}
-
-function leaveOut(group: string): string {
-  return `leave it out with --exclude-groups ${shellQuote(group.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))}`;
 }
 
 /** Brokers list only the groups that the user may describe, unless it may describe the cluster. Reading ACLs needs the same permission. */

@@ -1,3 +1,4 @@
+import { shellQuote } from "@ottla/protocol";
 import type { Side } from "./side.ts";
 
 /** What is copied, and between which clusters. */
@@ -28,3 +29,7 @@ export function topicFilter(patterns: readonly string[], excluded: readonly stri
 }
 
 export const NO_TOPICS = "The source has no topic that matches --topics and that this user may describe";
+
+export function leaveOut(group: string): string {
+  return `leave it out with --exclude-groups ${shellQuote(group.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))}`;
+}

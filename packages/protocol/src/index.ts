@@ -87,3 +87,4 @@ export { NO_OFFSET } from "./no-offset.ts";
 export { version } from "./version.ts";
 export { view } from "./bytes.ts";
 export { assert, invariantBroken } from "./assert.ts";
+export { OFFSETS_PER_SHARE_BLOCK, SHARE_BACKLOG_MARK_MS } from "./share-blocks.ts";

@@ -356,8 +356,10 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
         started: [],
       },
     ],
-    describeShareOffsets: [{ group: GROUP, partitions: [partition] }],
-    alterShareOffsets: [{ group: GROUP, partitions: [{ ...partition, startOffset: 0 }] }],
+    describeShareOffsets: [{ group: GROUP, partitions: [partition], withBlocks: false }],
+    alterShareOffsets: [
+      { group: GROUP, partitions: [{ ...partition, startOffset: 0 }], copies: [{ ...partition, endOffset: 0, blocks: [], seenReset: 0 }] },
+    ],
     describeCluster: [{}],
     describeLogDirs: [{ partitions: [partition] }],
     reassignPartitions: [{ partitions: [{ ...partition, replicas: [1], cancel: false }], rate: 0 }],

@@ -106,7 +106,7 @@ export class GroupLag {
   async #sharePositionsOf(group: string): Promise<SharePosition[]> {
     const { partitions } = await this.#components.controllerLink.command(
       "describeShareOffsets",
-      { group, partitions: [] },
+      { group, partitions: [], withBlocks: false },
       COMMAND_TIMEOUT_MS,
     );
     return partitions.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>

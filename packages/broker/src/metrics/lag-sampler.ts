@@ -140,7 +140,7 @@ export class LagSampler {
     const { controllerLink } = this.#components;
     const [call, options] = [{ group, partitions: [] }, { signal: this.#stopped.signal }];
     if (type === pb.GroupType.SHARE) {
-      const { partitions } = await controllerLink.command("describeShareOffsets", call, TIMEOUT_MS, options);
+      const { partitions } = await controllerLink.command("describeShareOffsets", { ...call, withBlocks: false }, TIMEOUT_MS, options);
       const started = partitions.filter(({ startOffset }) => startOffset >= 0);
       return started.map((each) => ({ log: this.#logOf(each), offset: each.endOffset, unfinished: each.unfinished }));
     }

@@ -1,14 +1,10 @@
+import { SHARE_BACKLOG_MARK_MS } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /** How many records of a batch that the broker cannot open are offered to members at a time. */
 export const UNOPENED_WINDOW = 1000;
 /** The most offsets in a backlog. The controllers store a block for every thousand, and the header of a batch may claim billions. */
 const OFFSETS_MAX = 10_000_000;
-/**
- * The delivery time that marks a stored run as part of the backlog. It has long passed, so earlier releases restore such a run as ordinary
- * records.
- */
-const BACKLOG_MARK_MS = 1;
 
 interface Range {
   from: number;
@@ -16,7 +12,7 @@ interface Range {
 }
 
 export function isBacklogRun({ notBeforeMs }: UnfinishedRun): boolean {
-  return notBeforeMs === BACKLOG_MARK_MS;
+  return notBeforeMs === SHARE_BACKLOG_MARK_MS;
 }
 
 /**
@@ -71,7 +67,7 @@ export class Backlog {
     return this.#ranges.flatMap((range) => {
       const offset = Math.max(from, range.from);
       const length = Math.min(until, range.until) - offset;
-      return length > 0 ? { offset, length, deliveries: 0, notBeforeMs: BACKLOG_MARK_MS, pausedUntilMs: 0, pauseMs: 0 } : [];
+      return length > 0 ? { offset, length, deliveries: 0, notBeforeMs: SHARE_BACKLOG_MARK_MS, pausedUntilMs: 0, pauseMs: 0 } : [];
     });
   }
 

@@ -1,5 +1,5 @@
-import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS, OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
-import type { pb } from "@ottla/protocol";
+import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
+import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /**

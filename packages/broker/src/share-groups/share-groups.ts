@@ -1,6 +1,7 @@
 import { BoundedMap, coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
 import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { ProtocolError, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { isMirror } from "../partition/mirror.ts";
 import type { Partition } from "../partition/partition.ts";
 import { DeadLetters, type DeadLetterComponents } from "./dead-letters.ts";
 import type { LockObserver } from "./lock-observer.ts";
@@ -163,10 +164,12 @@ export class ShareGroups {
     const logFailure = (err: unknown): void =>
       logger.debug({ err }, "Cannot check whether retention has deleted unfinished records of share groups");
     const check = async (group: string): Promise<void> => {
-      const progress = await controllerLink.command("describeShareOffsets", { group, partitions: [] }, OPEN_TIMEOUT_MS);
+      const progress = await controllerLink.command("describeShareOffsets", { group, partitions: [], withBlocks: false }, OPEN_TIMEOUT_MS);
       for (const { topicId, partition: index, startOffset } of progress.partitions) {
         const partition = byKey.get(keyOf("", uuidFromBytes(topicId), index));
         if (!partition?.leader || startOffset < 0 || startOffset >= partition.startOffset || this.#closed) continue;
+        // Opening it would make copied progress the group's own, which the mirror no longer updates.
+        if (isMirror(partition.settings)) continue;
         const share = await this.open(group, partition);
         share.finishRemoved();
         this.writeSoon(share);

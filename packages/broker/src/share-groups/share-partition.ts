@@ -1,5 +1,4 @@
-import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
-import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";

@@ -51,7 +51,7 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
   acl: "essential",
   credential: "essential",
   quota: "essential",
-  shareProgress: (progress) => ({ ...progress, leaderEpoch: 0, write: 0 }),
+  shareProgress: (progress) => (progress.write === 0 ? progress : { ...progress, leaderEpoch: 0, write: 0 }),
   shareBlock: "essential",
   shareSubscription: "essential",
   schema: "essential",

@@ -2,6 +2,7 @@ import { errorOfResponse } from "@ottla/client/internal";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
 import type { GroupPair } from "../groups.ts";
+import { copyShareGroup } from "../share-groups/copy.ts";
 import { keyOfResponse, type Side } from "../side.ts";
 
 const CONCURRENCY = 8;
@@ -25,7 +26,7 @@ export class GroupCopier {
     const isCopied = (each: pb.FetchedOffset): boolean => each.offset <= (copiedEnds.get(keyOfResponse(each)) ?? -1);
     const waiting = new Map<string, pb.FetchedOffset>();
     const failures: string[] = [];
-    await forEachConcurrently(groups, CONCURRENCY, async ({ group, missing, present }) => {
+    await forEachConcurrently(groups, CONCURRENCY, async ({ group, missing, present, share }) => {
       const seenCommitTimeMs = present.reduce((latest, { commitTimeMs }) => Math.max(latest, commitTimeMs), 0);
       const presentOffsets = new Map(present.map((each) => [keyOfResponse(each), each.offset]));
       const due = missing.flatMap((latest) => {
@@ -37,6 +38,7 @@ export class GroupCopier {
         return isCopied(earlier) && earlier.offset > (presentOffsets.get(keyOfResponse(latest)) ?? -1) ? earlier : [];
       });
       try {
+        if (share !== undefined) await copyShareGroup(this.#target, group, share, copiedEnds);
         if (due.length > 0) await this.#commit(group, due, { seenCommitTimeMs });
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;

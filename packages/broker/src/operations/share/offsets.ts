@@ -32,12 +32,12 @@ export async function describeShareOffsets(
     // The live delivery counters, which this broker has only for share partitions that it has open.
     activity: components.shareGroups.find(call.group, uuidFromBytes(offset.topicId), offset.partition)?.activity,
   }));
-  if (!components.access.hasAuthorizer || call.partitions.length > 0) return { partitions };
+  if (!components.access.hasAuthorizer || call.partitions.length > 0) return { ...answer, partitions };
   const maySee = ({ topicId }: pb.ShareOffset): boolean => {
     const name = components.image.topic(uuidFromBytes(topicId))?.name;
     return name !== undefined && mayList(components, context, requiredRights.describeShareOffsets, "topic", name);
   };
-  return { partitions: partitions.filter(maySee) };
+  return { ...answer, partitions: partitions.filter(maySee) };
 }
 
 /** Sets the start offsets of a share group that has no members.
@@ -45,17 +45,24 @@ export async function describeShareOffsets(
 export async function alterShareOffsets(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
-  { group, partitions }: pb.AlterShareOffsetsCall,
+  { group, partitions, copies }: pb.AlterShareOffsetsCall,
 ): Promise<pb.AlterShareOffsetsAnswer> {
   requireShareGroups(components);
   requireRight(components, context, requiredRights.alterShareOffsets, "group", group);
   const authorizer = topicAuthorizer(components, context, requiredRights.alterShareOffsets); // null if ACLs are not enforced
   // The first callback checks a partition, the second builds the outcome of a refused one, and the third alters those that are allowed.
   const outcomes = await runForAuthorized(
-    partitions,
+    [...partitions, ...copies],
     authorizer && (({ topicId }) => authorizer(uuidFromBytes(topicId))),
     ({ topicId, partition }, error): pb.OffsetOutcome => ({ topicId, partition, ...errorFields(error) }),
-    async (allowed) => (await relay(components, context, "alterShareOffsets", { group, partitions: [...allowed] })).partitions,
+    async (allowed) => {
+      const call = {
+        group,
+        partitions: allowed.filter((each) => "startOffset" in each),
+        copies: allowed.filter((each) => "blocks" in each),
+      };
+      return (await relay(components, context, "alterShareOffsets", call)).partitions;
+    },
   );
   return { partitions: outcomes };
 }
@@ -75,13 +82,14 @@ export async function deleteShareOffsets(
     topics.map((name) => [name, authorizationError(components, context, requiredRights.deleteShareOffsets, "topic", name)]),
   );
   if (topics.length > 0 && [...outcomes.values()].every((refusal) => refusal !== null)) return outcomes;
-  const { partitions: known } = await relay(components, context, "describeShareOffsets", { group, partitions: [] });
+  const { partitions: known } = await relay(components, context, "describeShareOffsets", { group, partitions: [], withBlocks: false });
   const nameOf = ({ topicId }: Pick<pb.ShareOffset, "topicId">): string => components.image.topic(uuidFromBytes(topicId))?.name ?? "";
   // A start offset of -1 means that the group has no progress in the partition, so setting it to -1 deletes the progress.
   const offsetsToDelete = known.filter((each) => each.startOffset >= 0 && outcomes.get(nameOf(each)) === null);
   const answer = await relay(components, context, "alterShareOffsets", {
     group,
     partitions: offsetsToDelete.map(({ topicId, partition }) => ({ topicId, partition, startOffset: -1 })),
+    copies: [],
   });
   const deletedTopics = new Set(offsetsToDelete.map(nameOf));
   for (const [name, refusal] of outcomes)

@@ -20,7 +20,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
   const ask = (partitions: pb.TopicPartition[], node?: number): Promise<pb.DescribeShareOffsetsAnswer> =>
     cluster.call(
       "describeShareOffsets",
-      { case: "describeShareOffsets", value: { group, partitions } },
+      { case: "describeShareOffsets", value: { group, partitions, withBlocks: false } },
       node === undefined ? limits : { ...limits, node, once: true },
     );
   // An empty list asks for all partitions of the group.
@@ -128,7 +128,7 @@ export async function resetShareGroup(
       startOffset: offset,
     }));
     const names = new Map(offsets.map(({ topic }) => [resolvedTopic(topics, topic).id, topic]));
-    const answer = await cluster.call("alterShareOffsets", { case: "alterShareOffsets", value: { group, partitions } }, limits);
+    const answer = await cluster.call("alterShareOffsets", { case: "alterShareOffsets", value: { group, partitions, copies: [] } }, limits);
     requireSuccess(
       `reset share group "${group}" on`,
       answer.partitions,

@@ -13,7 +13,12 @@ export interface PartitionHistory extends TopicPartition {
 
 /** Implements `Admin.hasHistory` with a fetch, to which the leader responds with the offset at which its log diverges (KIP-320).
  * @throws ProtocolError */
-export function hasHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<boolean> {
+export async function hasHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<boolean> {
+  return (await survivingHistory(cluster, history, limits)) === history.endOffset;
+}
+
+/** The offset up to which the log still has that history; null if its end is out of the log's range. */
+export function survivingHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<number | null> {
   const { partition, leaderEpoch: lastEpoch, endOffset: fetchOffset } = history;
   return withTopics(cluster, "check the history of", [history], limits, async (topics) => {
     const topic = resolvedTopic(topics, history.topic);
@@ -35,6 +40,6 @@ export function hasHistory(cluster: Cluster, history: PartitionHistory, limits: 
     const [answer] = (await requestFromLeaders(cluster, [{ topic, partition }], send, limits)).values();
     if (answer instanceof ProtocolError && answer.error !== "OFFSET_OUT_OF_RANGE") throw answer;
     // A log without records in that epoch also diverges, but not before the offset.
-    return answer !== undefined && !(answer instanceof ProtocolError) && (answer.divergesAt ?? fetchOffset) >= fetchOffset;
+    return answer === undefined || answer instanceof ProtocolError ? null : Math.min(answer.divergesAt ?? fetchOffset, fetchOffset);
   });
 }

@@ -1,35 +1,51 @@
-import { OFFSETS_PER_SHARE_BLOCK } from "@ottla/metadata";
-import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 import { checkGroupId } from "../group-id.ts";
+import { copyProgress, isOwnProgress } from "./copied-progress.ts";
 import { createShareGroup, requireShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
 import { requireNoShareMembers } from "./stored-members.ts";
 import { allProgress, progressIn, updateSubscriptionAfterReset } from "./subscriptions.ts";
 
+/** Limit on the runs of unfinished records in one response. A partition has little more than 100,000. */
+const MAX_LISTED_RUNS = 300_000;
+const NOT_BEGUN = { startOffset: -1, endOffset: -1, unfinished: 0, activity: undefined, stored: undefined };
+
 /** Returns the progress of a share group in each partition.
- * @throws ProtocolError GROUP_ID_NOT_FOUND */
+ * @throws ProtocolError GROUP_ID_NOT_FOUND, MESSAGE_TOO_LARGE */
 export function describeShareOffsets(
   { entry }: Context,
-  { group, partitions }: pb.DescribeShareOffsetsCall,
+  { group, partitions, withBlocks }: pb.DescribeShareOffsetsCall,
 ): pb.DescribeShareOffsetsAnswer {
   requireShareGroup(entry, group);
-  if (partitions.length === 0) return { partitions: allProgress(entry.state, group).flatMap((each) => describe(each) ?? []) };
-  return {
-    partitions: partitions.map(({ topicId, partition }) => {
-      const progress = progressIn(entry.state, { group, topicId, partition });
-      return (progress && describe(progress)) ?? { topicId, partition, startOffset: -1, endOffset: -1, unfinished: 0, activity: undefined };
-    }),
+  let listedRuns = 0;
+  const list = ({ blocks }: PartitionProgress): pb.ShareBlock[] => {
+    if (!withBlocks) return [];
+    for (const { starts } of blocks.values()) listedRuns += starts.length;
+    if (listedRuns > MAX_LISTED_RUNS)
+      throw new ProtocolError(
+        "MESSAGE_TOO_LARGE",
+        `Cannot list more than ${MAX_LISTED_RUNS} runs of unfinished records: name fewer partitions`,
+      );
+    return [...blocks.values()].sort((one, other) => one.block - other.block);
   };
+  const described =
+    partitions.length === 0
+      ? allProgress(entry.state, group).flatMap((each) => describe(each, list(each)) ?? [])
+      : partitions.map(({ topicId, partition }) => {
+          const progress = progressIn(entry.state, { group, topicId, partition });
+          return (progress && describe(progress, list(progress))) ?? { topicId, partition, ...NOT_BEGUN };
+        });
+  return { partitions: described, supportsCopies: true };
 }
 
 /**
  * The group's offsets in one partition. Null if there is no `record`, the metadata record that holds the end offset of the group's
  * progress.
  */
-function describe({ record, blocks }: PartitionProgress): pb.ShareOffset | null {
+function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]): pb.ShareOffset | null {
   if (!record) return null;
   // Each block covers a fixed range of offsets and lists the runs of unfinished records in it, all below `record.end`. The group's start
   // offset is that of the first unfinished record.
@@ -38,12 +54,26 @@ function describe({ record, blocks }: PartitionProgress): pb.ShareOffset | null 
     startOffset = Math.min(startOffset, block * OFFSETS_PER_SHARE_BLOCK + (starts[0] ?? 0));
     for (const length of lengths) unfinished += length;
   }
-  return { topicId: record.topicId, partition: record.partition, startOffset, endOffset: record.end, unfinished, activity: undefined };
+  const stored = {
+    reset: record.reset,
+    own: isOwnProgress(record),
+    leaderEpoch: record.write > 0 ? record.leaderEpoch : -1,
+    blocks: listed,
+  };
+  return {
+    topicId: record.topicId,
+    partition: record.partition,
+    startOffset,
+    endOffset: record.end,
+    unfinished,
+    activity: undefined,
+    stored,
+  };
 }
 
 /** Sets the start offsets of a share group. A missing group is created, so that offsets can be set before the first member joins.
  * @throws ProtocolError GROUP_ID_NOT_FOUND for a group of another type, INVALID_GROUP_ID, NON_EMPTY_GROUP */
-export function alterShareOffsets(context: Context, { group, partitions }: pb.AlterShareOffsetsCall): pb.AlterShareOffsetsAnswer {
+export function alterShareOffsets(context: Context, { group, partitions, copies }: pb.AlterShareOffsetsCall): pb.AlterShareOffsetsAnswer {
   const { entry, shareMembers } = context;
   requireShareGroupSupport(context);
   checkGroupId(group);
@@ -63,6 +93,8 @@ export function alterShareOffsets(context: Context, { group, partitions }: pb.Al
       entry.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, leaderEpoch: 0, write: 0 } });
     }),
   }));
+  for (const copy of copies)
+    outcomes.push({ topicId: copy.topicId, partition: copy.partition, ...outcomeOf(() => copyProgress(entry, group, copy)) });
   const changedTopics = new Set(outcomes.flatMap(({ topicId, errorCode }) => (errorCode === 0 ? uuidFromBytes(topicId) : [])));
   for (const topicId of changedTopics) updateSubscriptionAfterReset(context, group, topicId);
   return { partitions: outcomes };

@@ -41,7 +41,7 @@ function write(nodeId: number, o: Partial<pb.ShareProgressRecord> = {}, blocks: 
 const epoch = (): number => cluster.partitions("emails")[0]?.leaderEpoch ?? -1;
 
 function offsets(): pb.ShareOffset[] {
-  const { reply } = cluster.command(1, { case: "describeShareOffsets", value: { group: "senders", partitions: [] } });
+  const { reply } = cluster.command(1, { case: "describeShareOffsets", value: { group: "senders", partitions: [], withBlocks: false } });
   return reply.case === "describeShareOffsets" ? reply.value.partitions : [];
 }
 
@@ -105,7 +105,7 @@ test("an administrator sets other offsets only without members, and the leader h
   write(leader);
   const alter = (startOffset: number): pb.CommandReply => {
     const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset }];
-    return cluster.command(1, { case: "alterShareOffsets", value: { group: "senders", partitions } });
+    return cluster.command(1, { case: "alterShareOffsets", value: { group: "senders", partitions, copies: [] } });
   };
   expect(errorName(alter(3).errorCode)).toBe("NON_EMPTY_GROUP");
   heartbeat("one", { memberEpoch: -1 });
@@ -117,7 +117,7 @@ test("an administrator sets other offsets only without members, and the leader h
 test("an administrator says where a group begins before anybody has joined it", () => {
   const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset: 7 }];
   const alter = (group: string): string =>
-    errorName(cluster.command(1, { case: "alterShareOffsets", value: { group, partitions } }).errorCode);
+    errorName(cluster.command(1, { case: "alterShareOffsets", value: { group, partitions, copies: [] } }).errorCode);
   expect(alter("senders")).toBe("NONE");
   expect(offsets()).toMatchObject([{ startOffset: 7 }]);
   expect(errorName(heartbeat("one").errorCode)).toBe("NONE");
@@ -136,7 +136,7 @@ test("other groups do not take the id of a share group, nor the other way round"
   expect(commit("senders").errorMessage).toContain("share group");
   commit("billing");
   expect(errorName(heartbeat("one", { group: "billing" }).errorCode)).toBe("GROUP_ID_NOT_FOUND");
-  const alter = cluster.command(1, { case: "alterShareOffsets", value: { group: "billing", partitions: [] } });
+  const alter = cluster.command(1, { case: "alterShareOffsets", value: { group: "billing", partitions: [], copies: [] } });
   expect(errorName(alter.errorCode)).toBe("GROUP_ID_NOT_FOUND");
 });
 
@@ -169,4 +169,30 @@ test("a deleted topic leaves only the subscriptions to its name, and a deleted g
   cluster.create({ name: "emails", partitions: 1, replicationFactor: 2 });
   heartbeat("two");
   expect(write(cluster.partitions("emails")[0]?.leader ?? -1, { write: 2 })).toBe("FENCED_STATE_EPOCH");
+});
+
+function copy(o: Partial<pb.ShareProgressCopy>): string {
+  const copies = [{ topicId: cluster.topicId("emails"), partition: 0, endOffset: 10, blocks: [], seenReset: 0, ...o }];
+  const { reply } = cluster.command(1, { case: "alterShareOffsets", value: { group: "senders", partitions: [], copies } });
+  if (reply.case !== "alterShareOffsets") throw new Error("the whole command was refused");
+  return errorName(reply.value.partitions[0]?.errorCode ?? -1);
+}
+
+test("copied progress replaces neither a newer copy nor the group's own", () => {
+  expect(copy({})).toBe("NONE");
+  expect(copy({ endOffset: 5 })).toBe("NON_EMPTY_GROUP");
+  expect(copy({ endOffset: 20, seenReset: 1 })).toBe("NONE");
+  expect(write(cluster.partitions("emails")[0]?.leader ?? -1, { end: 21, reset: 2 })).toBe("NONE");
+  expect(copy({ endOffset: 30, seenReset: 2 })).toBe("NON_EMPTY_GROUP");
+  expect(offsets()).toMatchObject([{ startOffset: 21 }]);
+});
+
+test.each([
+  ["overlap", [0, 1], [2, 1]],
+  ["pass the end", [9], [2]],
+  ["lack a length", [0, 5], [1]],
+])("copied runs that %s are rejected", (_, starts, lengths) => {
+  const blocks = [{ block: 0, starts, lengths, deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] }];
+  expect(copy({ blocks })).toBe("INVALID_REQUEST");
+  expect(offsets()).toEqual([]);
 });

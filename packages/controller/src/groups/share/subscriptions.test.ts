@@ -29,13 +29,13 @@ function joinAndLeave(topics = ["emails"]): void {
 
 function setOffsets(...startOffsets: number[]): void {
   const partitions = startOffsets.map((startOffset, partition) => ({ topicId: cluster.topicId("emails"), partition, startOffset }));
-  cluster.command(1, { case: "alterShareOffsets", value: { group, partitions } });
+  cluster.command(1, { case: "alterShareOffsets", value: { group, partitions, copies: [] } });
 }
 
 /** The start offset in each partition; -1 where share.auto.offset.reset decides. */
 function starts(topic = "emails"): number[] {
   const partitions = cluster.partitions(topic).map(({ topicId, partition }) => ({ topicId, partition }));
-  const { reply } = cluster.command(1, { case: "describeShareOffsets", value: { group, partitions } });
+  const { reply } = cluster.command(1, { case: "describeShareOffsets", value: { group, partitions, withBlocks: false } });
   return reply.case === "describeShareOffsets" ? reply.value.partitions.map(({ startOffset }) => startOffset) : [];
 }
 

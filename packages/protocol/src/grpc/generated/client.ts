@@ -7331,9 +7331,11 @@ export interface DescribeShareOffsetsCall {
   group: string;
   /** Empty: all that the group has begun. */
   partitions: TopicPartition[];
+  /** Whether to list the unfinished records. */
+  withBlocks: boolean;
 }
 export const DescribeShareOffsetsCall: MessageType<DescribeShareOffsetsCall> = messageType<DescribeShareOffsetsCall>({
-  empty: () => ({ group: "", partitions: [] }),
+  empty: () => ({ group: "", partitions: [], withBlocks: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeShareOffsetsCall");
@@ -7344,12 +7346,16 @@ export const DescribeShareOffsetsCall: MessageType<DescribeShareOffsetsCall> = m
         case 18:
           r.push(m.partitions, r.message(TopicPartition, "DescribeShareOffsetsCall.partitions"), "DescribeShareOffsetsCall.partitions");
           break;
+        case 24:
+          m.withBlocks = r.bool("DescribeShareOffsetsCall.withBlocks");
+          break;
         default:
           r.skip(tag, "DescribeShareOffsetsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.withBlocks) w.bool(m.withBlocks).tag(24);
     w.messages(m.partitions, TopicPartition, 18, "DescribeShareOffsetsCall.partitions");
     if (m.group !== "") w.string(m.group).tag(10);
   },
@@ -7357,9 +7363,11 @@ export const DescribeShareOffsetsCall: MessageType<DescribeShareOffsetsCall> = m
 
 export interface DescribeShareOffsetsAnswer {
   partitions: ShareOffset[];
+  /** False from nodes that do not know `with_blocks`, `stored` and `copies`. */
+  supportsCopies: boolean;
 }
 export const DescribeShareOffsetsAnswer: MessageType<DescribeShareOffsetsAnswer> = messageType<DescribeShareOffsetsAnswer>({
-  empty: () => ({ partitions: [] }),
+  empty: () => ({ partitions: [], supportsCopies: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeShareOffsetsAnswer");
@@ -7367,12 +7375,16 @@ export const DescribeShareOffsetsAnswer: MessageType<DescribeShareOffsetsAnswer>
         case 10:
           r.push(m.partitions, r.message(ShareOffset, "DescribeShareOffsetsAnswer.partitions"), "DescribeShareOffsetsAnswer.partitions");
           break;
+        case 16:
+          m.supportsCopies = r.bool("DescribeShareOffsetsAnswer.supportsCopies");
+          break;
         default:
           r.skip(tag, "DescribeShareOffsetsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.supportsCopies) w.bool(m.supportsCopies).tag(16);
     w.messages(m.partitions, ShareOffset, 10, "DescribeShareOffsetsAnswer.partitions");
   },
 });
@@ -7387,9 +7399,10 @@ export interface ShareOffset {
   unfinished: number;
   /** What only the partition's leader knows; absent from other brokers, and before a member has come to it. */
   activity: ShareActivity | undefined;
+  stored: StoredShareProgress | undefined;
 }
 export const ShareOffset: MessageType<ShareOffset> = messageType<ShareOffset>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0, endOffset: 0, unfinished: 0, activity: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0, endOffset: 0, unfinished: 0, activity: undefined, stored: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareOffset");
@@ -7412,18 +7425,135 @@ export const ShareOffset: MessageType<ShareOffset> = messageType<ShareOffset>({
         case 50:
           m.activity = r.message(ShareActivity, "ShareOffset.activity");
           break;
+        case 58:
+          m.stored = r.message(StoredShareProgress, "ShareOffset.stored");
+          break;
         default:
           r.skip(tag, "ShareOffset");
       }
     }
   },
   write: (w, m) => {
+    if (m.stored !== undefined) w.message(m.stored, StoredShareProgress, "ShareOffset.stored").tag(58);
     if (m.activity !== undefined) w.message(m.activity, ShareActivity, "ShareOffset.activity").tag(50);
     if (m.unfinished !== 0) w.uint64(m.unfinished, "ShareOffset.unfinished").tag(40);
     if (m.endOffset !== 0) w.sint64(m.endOffset, "ShareOffset.endOffset").tag(32);
     if (m.startOffset !== 0) w.sint64(m.startOffset, "ShareOffset.startOffset").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "ShareOffset.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+/** What a mirror needs to copy the progress. */
+export interface StoredShareProgress {
+  /** Rises with each reset and each copy. */
+  reset: number;
+  /** Whether the group has fetched or was reset in this cluster. A copy never replaces such progress. */
+  own: boolean;
+  /** The progress holds only up to the end of this epoch in the log; -1 if no leader has written it. */
+  leaderEpoch: number;
+  /** Ascending. Only for `with_blocks`. */
+  blocks: ShareBlock[];
+}
+export const StoredShareProgress: MessageType<StoredShareProgress> = messageType<StoredShareProgress>({
+  empty: () => ({ reset: 0, own: false, leaderEpoch: 0, blocks: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("StoredShareProgress");
+      switch (tag) {
+        case 8:
+          m.reset = r.uint32("StoredShareProgress.reset");
+          break;
+        case 16:
+          m.own = r.bool("StoredShareProgress.own");
+          break;
+        case 24:
+          m.leaderEpoch = r.sint32("StoredShareProgress.leaderEpoch");
+          break;
+        case 34:
+          r.push(m.blocks, r.message(ShareBlock, "StoredShareProgress.blocks"), "StoredShareProgress.blocks");
+          break;
+        default:
+          r.skip(tag, "StoredShareProgress");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.blocks, ShareBlock, 34, "StoredShareProgress.blocks");
+    if (m.leaderEpoch !== 0) w.sint32(m.leaderEpoch, "StoredShareProgress.leaderEpoch").tag(24);
+    if (m.own) w.bool(m.own).tag(16);
+    if (m.reset !== 0) w.uint32(m.reset, "StoredShareProgress.reset").tag(8);
+  },
+});
+
+/** The unfinished records among 1024 offsets. The fields are those of ShareBlockRecord. */
+export interface ShareBlock {
+  block: number;
+  starts: number[];
+  lengths: number[];
+  deliveries: number[];
+  notBeforeMs: number[];
+  pausedUntilMs: number[];
+  pauseMs: number[];
+}
+export const ShareBlock: MessageType<ShareBlock> = messageType<ShareBlock>({
+  empty: () => ({ block: 0, starts: [], lengths: [], deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareBlock");
+      switch (tag) {
+        case 8:
+          m.block = r.uint64("ShareBlock.block");
+          break;
+        case 16:
+          r.push(m.starts, r.uint32("ShareBlock.starts"), "ShareBlock.starts");
+          break;
+        case 18:
+          r.packed(m.starts, "ShareBlock.starts", (packed, item) => packed.uint32(item));
+          break;
+        case 24:
+          r.push(m.lengths, r.uint32("ShareBlock.lengths"), "ShareBlock.lengths");
+          break;
+        case 26:
+          r.packed(m.lengths, "ShareBlock.lengths", (packed, item) => packed.uint32(item));
+          break;
+        case 32:
+          r.push(m.deliveries, r.uint32("ShareBlock.deliveries"), "ShareBlock.deliveries");
+          break;
+        case 34:
+          r.packed(m.deliveries, "ShareBlock.deliveries", (packed, item) => packed.uint32(item));
+          break;
+        case 40:
+          r.push(m.notBeforeMs, r.uint64("ShareBlock.notBeforeMs"), "ShareBlock.notBeforeMs");
+          break;
+        case 42:
+          r.packed(m.notBeforeMs, "ShareBlock.notBeforeMs", (packed, item) => packed.uint64(item));
+          break;
+        case 48:
+          r.push(m.pausedUntilMs, r.uint64("ShareBlock.pausedUntilMs"), "ShareBlock.pausedUntilMs");
+          break;
+        case 50:
+          r.packed(m.pausedUntilMs, "ShareBlock.pausedUntilMs", (packed, item) => packed.uint64(item));
+          break;
+        case 56:
+          r.push(m.pauseMs, r.uint32("ShareBlock.pauseMs"), "ShareBlock.pauseMs");
+          break;
+        case 58:
+          r.packed(m.pauseMs, "ShareBlock.pauseMs", (packed, item) => packed.uint32(item));
+          break;
+        default:
+          r.skip(tag, "ShareBlock");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.packed(m.pauseMs, (packed, value, item) => packed.uint32(value, item), 58, "ShareBlock.pauseMs");
+    w.packed(m.pausedUntilMs, (packed, value, item) => packed.uint64(value, item), 50, "ShareBlock.pausedUntilMs");
+    w.packed(m.notBeforeMs, (packed, value, item) => packed.uint64(value, item), 42, "ShareBlock.notBeforeMs");
+    w.packed(m.deliveries, (packed, value, item) => packed.uint32(value, item), 34, "ShareBlock.deliveries");
+    w.packed(m.lengths, (packed, value, item) => packed.uint32(value, item), 26, "ShareBlock.lengths");
+    w.packed(m.starts, (packed, value, item) => packed.uint32(value, item), 18, "ShareBlock.starts");
+    if (m.block !== 0) w.uint64(m.block, "ShareBlock.block").tag(8);
   },
 });
 
@@ -7477,9 +7607,11 @@ export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivi
 export interface AlterShareOffsetsCall {
   group: string;
   partitions: NewShareOffset[];
+  /** Their outcomes follow those of `partitions`. An older node ignores them, and gives no outcomes. */
+  copies: ShareProgressCopy[];
 }
 export const AlterShareOffsetsCall: MessageType<AlterShareOffsetsCall> = messageType<AlterShareOffsetsCall>({
-  empty: () => ({ group: "", partitions: [] }),
+  empty: () => ({ group: "", partitions: [], copies: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlterShareOffsetsCall");
@@ -7490,14 +7622,64 @@ export const AlterShareOffsetsCall: MessageType<AlterShareOffsetsCall> = message
         case 18:
           r.push(m.partitions, r.message(NewShareOffset, "AlterShareOffsetsCall.partitions"), "AlterShareOffsetsCall.partitions");
           break;
+        case 26:
+          r.push(m.copies, r.message(ShareProgressCopy, "AlterShareOffsetsCall.copies"), "AlterShareOffsetsCall.copies");
+          break;
         default:
           r.skip(tag, "AlterShareOffsetsCall");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.copies, ShareProgressCopy, 26, "AlterShareOffsetsCall.copies");
     w.messages(m.partitions, NewShareOffset, 18, "AlterShareOffsetsCall.partitions");
     if (m.group !== "") w.string(m.group).tag(10);
+  },
+});
+
+/** Progress from another cluster. It gets NON_EMPTY_GROUP if the group has its own, or another mirror has copied some since `seen_reset`. */
+export interface ShareProgressCopy {
+  topicId: Uint8Array;
+  partition: number;
+  /** All records below it are finished, except those in `blocks`. */
+  endOffset: number;
+  /** Ascending. */
+  blocks: ShareBlock[];
+  /** The `reset` that the mirror saw here before it read the source. */
+  seenReset: number;
+}
+export const ShareProgressCopy: MessageType<ShareProgressCopy> = messageType<ShareProgressCopy>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, endOffset: 0, blocks: [], seenReset: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareProgressCopy");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ShareProgressCopy.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ShareProgressCopy.partition");
+          break;
+        case 24:
+          m.endOffset = r.uint64("ShareProgressCopy.endOffset");
+          break;
+        case 34:
+          r.push(m.blocks, r.message(ShareBlock, "ShareProgressCopy.blocks"), "ShareProgressCopy.blocks");
+          break;
+        case 40:
+          m.seenReset = r.uint32("ShareProgressCopy.seenReset");
+          break;
+        default:
+          r.skip(tag, "ShareProgressCopy");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.seenReset !== 0) w.uint32(m.seenReset, "ShareProgressCopy.seenReset").tag(40);
+    w.messages(m.blocks, ShareBlock, 34, "ShareProgressCopy.blocks");
+    if (m.endOffset !== 0) w.uint64(m.endOffset, "ShareProgressCopy.endOffset").tag(24);
+    if (m.partition !== 0) w.uint32(m.partition, "ShareProgressCopy.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
   },
 });
 

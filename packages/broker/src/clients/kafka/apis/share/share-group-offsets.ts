@@ -62,7 +62,7 @@ async function describeGroup(
   }
   try {
     const wantsAllTopics = requested === null;
-    const call = { group: groupId, partitions: wanted };
+    const call = { group: groupId, partitions: wanted, withBlocks: false };
     // To the controllers an empty list means all partitions, so they are not asked if no named partition is valid.
     const found =
       wantsAllTopics || wanted.length > 0
@@ -123,7 +123,7 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
     try {
       // If no partition of the request has passed the checks above, the controllers are not asked.
       const isEveryPartitionRefused = wanted.length === 0 && topics.length > 0;
-      const call = { group: groupId, partitions: wanted };
+      const call = { group: groupId, partitions: wanted, copies: [] };
       const answer = isEveryPartitionRefused
         ? { partitions: [] }
         : await operations.call("alterShareOffsets", groupContext(components, context), call);

@@ -1,0 +1,111 @@
+// Compares the progress and the settings of a share group.
+import assert from "node:assert";
+import type { GroupListing } from "@ottla/client";
+import { survivingHistory } from "@ottla/client/internal";
+import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import type { GroupPair, GroupStatus } from "../groups.ts";
+import { leaveOut, type Route } from "../route.ts";
+import type { Side } from "../side.ts";
+import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
+import type { ShareChanges } from "./copy.ts";
+import { cutAt, type GroupProgress, isSameProgress, type Progress, readProgress, startOf } from "./progress.ts";
+
+const BY_HAND = "let it finish its jobs in the source, and reset it to the latest offsets in the target before the finish";
+const NO_PROGRESS: GroupProgress = { partitions: new Map(), supportsCopies: true };
+
+type Listings = readonly [source: GroupListing, target: GroupListing | undefined];
+type Compared = Pick<GroupPair, "state" | "detail" | "share">;
+
+/** @returns nothing if it reads no included topic */
+export async function compareShareGroup(route: Route, listings: Listings, pairs: readonly Pair[]): Promise<GroupPair[]> {
+  const [{ group }] = listings;
+  const compared = await compare(route, listings, pairs).catch((error: unknown): Compared => {
+    if (!(error instanceof ProtocolError)) throw error;
+    if (error.error === "UNSUPPORTED_VERSION") return { state: "not copied", detail: `the source does not tell its progress; ${BY_HAND}` };
+    return { state: "waiting", detail: error.retriable ? error.message : `${error.message}; ${leaveOut(group)}`, share: error };
+  });
+  return compared === null ? [] : [{ group, missing: [], present: [], ...compared }];
+}
+
+async function compare(route: Route, [{ group, members }, copy]: Listings, pairs: readonly Pair[]): Promise<Compared | null> {
+  const { source, target } = route;
+  const byId = new Map(pairs.map((pair) => [source.cluster.metadata.topic(pair.name)?.id, pair]));
+  const pairOf = ({ topicId }: pb.TopicPartition): Pair | undefined => byId.get(uuidFromBytes(topicId));
+  // The target first: whatever it has then is older than what the source says next.
+  const inTarget = copy?.type === "share" ? await readProgress(target, group, (each) => pairOf(each) !== undefined) : NO_PROGRESS;
+  const inSource = await readProgress(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
+  if (inSource.partitions.size === 0) return null;
+  if (!inTarget.supportsCopies)
+    return { state: "not copied", detail: `the target is too old to take its progress; upgrade it, or ${BY_HAND}` };
+  if (copy !== undefined && copy.type !== "share")
+    throw new ProtocolError("GROUP_ID_NOT_FOUND", "the target has a consumer group of this name, which would have to be deleted first");
+
+  const all = [];
+  for (const [key, each] of inSource.partitions)
+    all.push({
+      wanted: cutAt(await surviving(source, each), sharedEnd(pairOf(each), each.partition)),
+      present: inTarget.partitions.get(key),
+    });
+  const notMoved = copy !== undefined && copy.members !== 0 ? [] : all.filter(({ present }) => present?.own !== true);
+  const hasMoved = notMoved.length < all.length;
+  const share: ShareChanges = {
+    partitions: notMoved.filter(({ wanted, present }) => !isSameProgress(wanted, present)),
+    settings: hasMoved ? [] : await differingSettings(route, group),
+  };
+  const result = (state: GroupStatus["state"], detail: string): Compared => ({ state, detail, share });
+  if (hasMoved) {
+    if (members !== 0) return result("moved", "it also has members in the source, so jobs run twice");
+    const isBehind = all.some(({ wanted, present }) => startOf(wanted) > (present === undefined ? 0 : startOf(present)));
+    return result("moved", isBehind ? "it has finished more jobs in the source, which run again in the target" : "");
+  }
+  if (members !== 0) return result("active", "stop its members in the source to move it");
+  const uncopied = all.map(({ wanted }) => pairOf(wanted)).find((pair) => pair !== undefined && !isMirrored(pair));
+  if (uncopied !== undefined) return result("waiting", `topic "${uncopied.name}" is not being copied`);
+  const missing = share.partitions[0]?.wanted;
+  if (missing !== undefined) return result("waiting", await whyMissing(source, group, missing, pairOf(missing)));
+  if (share.settings[0] !== undefined)
+    return result(
+      "waiting",
+      `the target lacks its setting ${share.settings[0].join("=")}; if that lasts, change it in the source, or ${leaveOut(group)}`,
+    );
+  return result(
+    "ready",
+    inSource.supportsCopies ? "" : "the source tells only start offsets, so jobs that it has finished after those run again",
+  );
+}
+
+/** Beyond the finish, the same offsets hold different jobs. */
+function sharedEnd(pair: Pair | undefined, partition: number): number {
+  return (pair?.state === "finished" ? finishOffsets(pair.target)?.[partition] : undefined) ?? Infinity;
+}
+
+/** After an unclean election, stored progress covers the offsets of new jobs until the group's next fetch corrects it. */
+async function surviving({ cluster, limits }: Side, progress: Progress): Promise<Progress> {
+  const { topicId, partition, leaderEpoch, endOffset } = progress;
+  const topic = cluster.metadata.topicById(uuidFromBytes(topicId));
+  if (topic === undefined || leaderEpoch < 0 || leaderEpoch === topic.partitions[partition]?.leaderEpoch) return progress;
+  return cutAt(progress, (await survivingHistory(cluster, { topic: topic.name, partition, leaderEpoch, endOffset }, limits)) ?? endOffset);
+}
+
+/** A worker brings its settings only to a new group, and the copy is not new to it. */
+async function differingSettings({ source, target }: Route, group: string): Promise<ShareChanges["settings"]> {
+  const [wanted, present] = await Promise.all([
+    source.admin.describeGroupConfigs(group, source.limits),
+    target.admin.describeGroupConfigs(group, target.limits),
+  ]);
+  const values = new Map(present.map(({ name, value }) => [name, value]));
+  return wanted.flatMap(({ name, value, source: origin }) =>
+    origin === "group" && value !== null && values.has(name) && values.get(name) !== value ? [[name, value] as const] : [],
+  );
+}
+
+async function whyMissing(source: Side, group: string, { partition, endOffset }: Progress, pair: Pair | undefined): Promise<string> {
+  assert(pair !== undefined && isMirrored(pair));
+  const subject = `its progress up to offset ${endOffset} of ${pair.name}-${partition}`;
+  if (pair.state === "finished" && sharedEnd(pair, partition) === Infinity)
+    return `${subject} cannot be copied, because the copy's end is unknown; check its position in the target, and ${leaveOut(group)}`;
+  const end = await source.offset({ topic: pair.source, partition }, "end");
+  return endOffset > end
+    ? `${subject} is beyond the source's end, ${end}; reset the group there, or ${leaveOut(group)}`
+    : `${subject} is not copied yet`;
+}

@@ -1,0 +1,73 @@
+// The progress of a share group in one partition, and how it is read.
+import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
+import { splitBySize } from "@ottla/runtime";
+import { keyOfResponse, type Side } from "../side.ts";
+
+/** Up to 2 MB, which is half of what the controllers change at once. */
+export const RUNS_PER_REQUEST = 100_000;
+
+/** All jobs below `endOffset` are finished, except those in `blocks`. It is -1 if the group has not begun. */
+export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
+  readonly endOffset: number;
+}
+
+export interface GroupProgress {
+  /** By `keyOf`. */
+  readonly partitions: ReadonlyMap<string, Progress>;
+  /** False for Kafka and older releases, which tell only start offsets. */
+  readonly supportsCopies: boolean;
+}
+
+/** @throws ProtocolError */
+export async function readProgress(
+  { cluster, limits }: Side,
+  group: string,
+  includes: (offset: pb.ShareOffset) => boolean,
+): Promise<GroupProgress> {
+  const describe = (value: pb.DescribeShareOffsetsCall): Promise<pb.DescribeShareOffsetsAnswer> =>
+    cluster.call("describeShareOffsets", { case: "describeShareOffsets", value }, limits);
+  const { partitions: all, supportsCopies } = await describe({ group, partitions: [], withBlocks: false });
+  const included = all.filter(includes);
+  const partitions = new Map(included.map((each) => [keyOfResponse(each), progressOf(each)]));
+  const withUnfinished = included.filter(({ unfinished }) => supportsCopies && unfinished > 0);
+  for (const some of splitBySize(withUnfinished, RUNS_PER_REQUEST, ({ unfinished }) => unfinished))
+    for (const each of (await describe({ group, partitions: some, withBlocks: true })).partitions)
+      partitions.set(keyOfResponse(each), progressOf(each));
+  return { partitions, supportsCopies };
+}
+
+function progressOf({ topicId, partition, startOffset, endOffset, stored }: pb.ShareOffset): Progress {
+  const { reset = 0, own = true, leaderEpoch = -1, blocks = [] } = stored ?? {};
+  // Without the blocks, only the jobs below the start offset are known to be finished.
+  return { topicId, partition, endOffset: blocks.length === 0 ? startOffset : endOffset, reset, own, leaderEpoch, blocks };
+}
+
+/** The offset of the first job that is not finished. */
+export function startOf({ blocks: [first], endOffset }: Progress): number {
+  return first === undefined ? endOffset : first.block * OFFSETS_PER_SHARE_BLOCK + Math.min(...first.starts);
+}
+
+export function isSameProgress(one: Progress, other: Progress | undefined): boolean {
+  return one.endOffset === other?.endOffset && JSON.stringify(one.blocks) === JSON.stringify(other.blocks);
+}
+
+/** Forgets the offsets from `endOffset` on, which other jobs may come to have. */
+export function cutAt(progress: Progress, endOffset: number): Progress {
+  if (progress.endOffset <= endOffset) return progress;
+  const blocks = progress.blocks.flatMap((each): pb.ShareBlock[] => {
+    const room = endOffset - each.block * OFFSETS_PER_SHARE_BLOCK;
+    const starts = each.starts.filter((start) => start < room);
+    const kept = (values: readonly number[]): number[] => values.slice(0, starts.length);
+    const block = {
+      ...each,
+      starts,
+      lengths: starts.map((start, at) => Math.min(each.lengths[at] ?? 0, room - start)),
+      deliveries: kept(each.deliveries),
+      notBeforeMs: kept(each.notBeforeMs),
+      pausedUntilMs: kept(each.pausedUntilMs),
+      pauseMs: kept(each.pauseMs),
+    };
+    return starts.length === 0 ? [] : [block];
+  });
+  return { ...progress, endOffset, blocks };
+}

@@ -1,0 +1,128 @@
+import { failOver } from "@ottla/mirror";
+import { expect, test } from "vitest";
+import { caughtUp, numbered, ORDERS, send, startAndCatchUp, untilNotice, untilStatus, withOrders } from "./mirror.test.kit.ts";
+import { untilJobsLeft, work, WORKERS } from "./simulated/jobs.ts";
+import type { Site, TwoClusters } from "./simulated/two-clusters.ts";
+
+const drain = (both: TwoClusters, site: Site, left = 0): Promise<string[]> => work(site, "orders", () => untilJobsLeft(both, site, left));
+const starts = async ({ admin }: Site): Promise<number[]> => (await admin.shareProgress(WORKERS)).map(({ start }) => start);
+
+async function giveUpSource(both: TwoClusters): Promise<void> {
+  both.kill();
+  await failOver(both.route().target, () => true);
+}
+
+async function sendDelayed({ driver, source }: TwoClusters, value: string): Promise<void> {
+  await using producer = source.ottla.producer();
+  await producer.send("orders", { value, deliverAt: Math.floor(driver.clock.wallMs()) + 30_000 });
+}
+
+test("after a failover, waiting and delayed jobs run and finished ones do not", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["before"]);
+    await sendDelayed(both, "delayed");
+    await send(source, ["after"]);
+    await drain(both, source, 1);
+    await send(source, ["waiting"]);
+    await startAndCatchUp(both);
+    await giveUpSource(both);
+    expect(await drain(both, target, 1)).toEqual(["waiting"]);
+    expect(await drain(both, target)).toEqual(["delayed"]);
+  }));
+
+test("the copy follows a running group, also when it finishes a delayed job", () =>
+  withOrders({}, async (both, source, target) => {
+    await sendDelayed(both, "delayed");
+    await send(source, ["a"]);
+    both.start();
+    await work(source, "orders", async () => {
+      await untilJobsLeft(both, target, 1);
+      await untilStatus(both, { groups: [{ state: "active" }] });
+      await both.until(async () => expect(await starts(target)).toEqual([2]));
+    });
+  }));
+
+test("the finish copies the start offsets of Kafka 4", () =>
+  withOrders({ source: { imitate: "kafka-4" } }, async (both, source, target) => {
+    await send(source, ["done"]);
+    await startAndCatchUp(both);
+    both.kill();
+    await drain(both, source);
+    await send(source, ["waiting"]);
+    expect((await both.finish()).groups).toMatchObject([{ state: "ready", detail: expect.stringContaining("only start offsets") }]);
+    expect(await drain(both, target)).toEqual(["waiting"]);
+  }));
+
+test("progress beyond the copy does not hide the jobs that are sent after a failover", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["a"]);
+    await source.admin.alterGroupConfigs(WORKERS, { "share.order": "key" });
+    await source.admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset: 5 }]);
+    both.start();
+    await untilStatus(both, { groups: [{ state: "waiting", detail: expect.stringContaining("beyond the source's end") }] });
+    await both.until(async () => expect(await starts(target)).toEqual([1]));
+    await giveUpSource(both);
+    await send(target, ["new"]);
+    expect(await drain(both, target)).toEqual(["new"]);
+  }));
+
+test("new jobs run at the offsets of finished ones that the target has lost", () =>
+  withOrders({}, async (both, source, target) => {
+    await startAndCatchUp(both);
+    await target.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os" } }]);
+    await send(source, numbered(3));
+    await drain(both, source);
+    await caughtUp(both);
+    both.kill();
+    target.cluster.machine(1).losePower("none");
+    await both.heal();
+    expect(await target.read("orders")).toEqual([]);
+    await giveUpSource(both);
+    await send(target, ["new"]);
+    expect(await drain(both, target)).toEqual(["new"]);
+  }));
+
+test("new jobs run at the offsets of finished ones that the source has lost", () =>
+  withOrders({ configs: { "flush.policy": "os" } }, async (both, source, target) => {
+    await send(source, numbered(3));
+    await drain(both, source);
+    source.cluster.machine(1).losePower("none");
+    await both.heal();
+    await send(source, numbered(4, "new"));
+    await startAndCatchUp(both);
+    await both.finish();
+    expect(await drain(both, target)).toEqual(numbered(4, "new"));
+  }));
+
+test("jobs that the source runs after the finish do not hide those of the target", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["a"]);
+    await startAndCatchUp(both);
+    await both.finish();
+    await send(target, ["new"]);
+    await send(source, ["late"]);
+    await drain(both, source);
+    await untilStatus(both, { groups: [{ state: "ready" }] });
+    expect(await drain(both, target)).toEqual(["new"]);
+  }));
+
+test("a rewind in the source is copied, and one in the target stays", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, numbered(3));
+    await drain(both, source);
+    await startAndCatchUp(both);
+    await source.admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset: 1 }]);
+    await caughtUp(both);
+    expect(await starts(target)).toEqual([1]);
+    await target.admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset: 0 }]);
+    await untilNotice(both, "finished more jobs in the source");
+    expect(await starts(target)).toEqual([0]);
+  }));
+
+test("a consumer group of the same name in the target is reported", () =>
+  withOrders({}, async (both, source, target) => {
+    await startAndCatchUp(both);
+    await target.admin.commitGroupOffsets(WORKERS, [{ ...ORDERS, offset: 0 }]);
+    await drain(both, source);
+    await untilNotice(both, "the target has a consumer group of this name");
+  }));
