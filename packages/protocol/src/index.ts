@@ -2,9 +2,10 @@
 
 export { type BatchOptions, BatchWriter, type WriterMemory } from "./batch/batch-writer.ts";
 export { batchCrcMatches } from "./batch/checksum.ts";
-export { compactedBatch, emptyBatch, type SurvivingRecords } from "./batch/compacted.ts";
+export { compactedBatch, emptyBatch, hasTime, type SurvivingRecords } from "./batch/compacted.ts";
 export { decompress, decompressSync, compress, MAX_DECOMPRESSED_BYTES } from "./batch/compression.ts";
 export { encodeEndMarker, type EndMarker, readEndMarker } from "./batch/control.ts";
+export { endingInMarker, isGapMarker } from "./batch/gap-marker.ts";
 export { crc32c } from "./batch/crc32c.ts";
 export { decodeBatch, decodeBatchSync, openBatch, type DecodeLimits } from "./batch/decode.ts";
 export { compressBatch, encodeBatch, encodeBatchSync, type CompressedBatchOptions } from "./batch/encode.ts";

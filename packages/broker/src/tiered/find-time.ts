@@ -1,7 +1,7 @@
 // Lookups by timestamp in the tiered part of a partition.
 
 import type { FoundBatch } from "@ottla/log";
-import { batches, type pb } from "@ottla/protocol";
+import { batches, hasTime, type pb } from "@ottla/protocol";
 import { type BlobReader, extentsFrom, readPage } from "@ottla/remote";
 
 export interface TieredRange {
@@ -35,5 +35,5 @@ export async function largestTimestamp(range: TieredRange, atLeast: number): Pro
 
 function* batchesWithin(extent: Uint8Array, { from, until }: TieredRange): Generator<FoundBatch> {
   for (const { header, bytes } of batches(extent))
-    if (header.lastOffset >= from && header.baseOffset < until && header.recordCount > 0) yield { batch: bytes, header };
+    if (header.lastOffset >= from && header.baseOffset < until && hasTime(header)) yield { batch: bytes, header };
 }

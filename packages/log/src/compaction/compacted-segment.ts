@@ -19,7 +19,7 @@ export class CompactedSegment {
   #filled = 0;
   #closed = false;
   /** The current run of removed batches, whose empty batch is not written yet. */
-  #removed: { readonly baseOffset: number; lastOffset: number; readonly leaderEpoch: number } | null = null;
+  #removed: { readonly baseOffset: number; lastOffset: number; readonly leaderEpoch: number; maxTimestamp: number } | null = null;
 
   private constructor(disk: Disk, path: string, file: DiskFile, base: number, indexIntervalBytes: number) {
     this.#disk = disk;
@@ -49,14 +49,17 @@ export class CompactedSegment {
    * Leaves out a batch. The batch extends the current run of removed batches if one empty batch can cover them all: that needs the same
    * leader epoch, and no more offsets than a batch can span. Otherwise it starts a new run.
    */
-  async omitBatch({ baseOffset, lastOffset, leaderEpoch }: Pick<BatchHeader, "baseOffset" | "lastOffset" | "leaderEpoch">): Promise<void> {
+  async omitBatch({ baseOffset, lastOffset, leaderEpoch, ...header }: BatchHeader): Promise<void> {
+    // In a mirror, an empty batch has the time of a marker, which keeps the records before it from expiring.
+    const maxTimestamp = header.recordCount === 0 ? header.maxTimestamp : -1;
     const removed = this.#removed;
     if (removed !== null && removed.leaderEpoch === leaderEpoch && lastOffset - removed.baseOffset < MAX_OFFSETS_OF_BATCH) {
       removed.lastOffset = lastOffset;
+      removed.maxTimestamp = Math.max(removed.maxTimestamp, maxTimestamp);
       return;
     }
     if (removed !== null) await this.#putEmptyBatch();
-    this.#removed = { baseOffset, lastOffset, leaderEpoch };
+    this.#removed = { baseOffset, lastOffset, leaderEpoch, maxTimestamp };
   }
 
   /** Writes the buffered batches and syncs the file. The caller must still sync the directory. */

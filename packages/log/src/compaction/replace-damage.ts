@@ -53,7 +53,7 @@ export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: 
     if (!isWhole && (recordCount > 0 || producerId >= 0)) return null;
     if (first < 0) first = begin;
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
-    chosen.push(isWhole ? batch : emptyBatch({ baseOffset: begin, lastOffset: next - 1, leaderEpoch }));
+    chosen.push(isWhole ? batch : emptyBatch({ baseOffset: begin, lastOffset: next - 1, leaderEpoch, maxTimestamp: header.maxTimestamp }));
   }
   return isSparse && first >= 0 ? { range, batches: chosen, from: first, until: next, maxTimestamp } : null;
 }

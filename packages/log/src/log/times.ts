@@ -1,4 +1,4 @@
-import { batches, type BatchHeader } from "@ottla/protocol";
+import { batches, type BatchHeader, hasTime } from "@ottla/protocol";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 import { loadSegmentIndex } from "./indexing.ts";
@@ -20,7 +20,7 @@ export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: n
     const index = await loadSegmentIndex(core, segment);
     const from = segment.base + (index.floorByTimestamp(timestamp)?.relativeOffset ?? 0);
     for await (const found of readBatches(core, reader, segment, from, until)) {
-      if (found.header.maxTimestamp >= timestamp && found.header.recordCount > 0) return found;
+      if (found.header.maxTimestamp >= timestamp && hasTime(found.header)) return found;
     }
   }
   return null;

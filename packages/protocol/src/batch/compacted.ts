@@ -1,6 +1,7 @@
 import type { CodecName } from "@ottla/runtime";
 import { allocate, view } from "../bytes.ts";
 import { writeBatchCrc } from "./checksum.ts";
+import type { BatchHeader } from "./header.ts";
 import { dataView, writeInt64 } from "./int64.ts";
 import { field, attribute, BATCH_HEADER_BYTES, codecNames, LENGTH_PREFIX_BYTES, MAGIC } from "./layout.ts";
 
@@ -9,7 +10,13 @@ const NONE = -1;
 /**
  * Encodes an empty batch without a producer id that spans the offsets of removed records, so that the batches of the log stay contiguous.
  */
-export function emptyBatch(o: { readonly baseOffset: number; readonly lastOffset: number; readonly leaderEpoch: number }): Uint8Array {
+export function emptyBatch(o: {
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly leaderEpoch: number;
+  /** That of the markers and aborted records that it stands for. It counts for the age of its segment, as theirs did. */
+  readonly maxTimestamp?: number;
+}): Uint8Array {
   const batch = new Uint8Array(BATCH_HEADER_BYTES);
   const header = dataView(batch);
   writeInt64(header, field.baseOffset, o.baseOffset);
@@ -18,12 +25,17 @@ export function emptyBatch(o: { readonly baseOffset: number; readonly lastOffset
   header.setInt8(field.magic, MAGIC);
   header.setInt32(field.lastOffsetDelta, o.lastOffset - o.baseOffset);
   writeInt64(header, field.baseTimestamp, NONE);
-  writeInt64(header, field.maxTimestamp, NONE);
+  writeInt64(header, field.maxTimestamp, o.maxTimestamp ?? NONE);
   writeInt64(header, field.producerId, NONE);
   header.setInt16(field.producerEpoch, NONE);
   header.setInt32(field.baseSequence, NONE);
   writeBatchCrc(batch);
   return batch;
+}
+
+/** Whether a lookup by time may find a batch. An empty one with a timestamp is found, as the marker that it stands for would be. */
+export function hasTime({ recordCount, maxTimestamp }: BatchHeader): boolean {
+  return recordCount > 0 || maxTimestamp !== NONE;
 }
 
 /** The records of a batch that survive compaction. */

@@ -24,7 +24,7 @@ export async function readRecords(partition: Partition, from: number, until: num
     // Compaction has emptied no local batch at or above `sparseTo`, so nothing needs filtering there.
     if (read.aborted === undefined && at >= partition.log.sparseTo && lastEmptyBatch === null) return read;
     const found = withoutEmpty(read);
-    if (found.bytes > 0) return found;
+    if (found.bytes > 0) return read.nextOffset >= until ? withEmptyEnd(found, read) : found;
     lastEmptyBatch = lastBatch(read) ?? lastEmptyBatch;
     if (read.nextOffset === at || read.nextOffset >= until) return lastEmptyBatch ?? read;
     at = read.nextOffset;
@@ -56,6 +56,15 @@ function withoutEmpty(read: PartitionRead): PartitionRead {
     if (at > start) parts.push(part.subarray(start, at));
   }
   return { ...read, parts, bytes: parts.reduce((sum, { length }) => sum + length, 0) };
+}
+
+/** kafkajs commits its position only after a response with records, so that response has to lead to the end. */
+function withEmptyEnd(found: PartitionRead, { parts }: ReadResult): PartitionRead {
+  const last = parts
+    .slice(-1)
+    .flatMap((part) => [...batches(part)])
+    .at(-1);
+  return last?.header.recordCount === 0 ? { ...found, parts: [...found.parts, last.bytes], bytes: found.bytes + last.bytes.length } : found;
 }
 
 function lastBatch({ parts, nextOffset }: ReadResult): ReadResult | null {

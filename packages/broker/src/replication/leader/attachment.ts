@@ -241,7 +241,10 @@ export class Attachment implements FollowerStream {
 function beginningAt(from: number, read: ReadResult): ReadResult {
   const [first, ...others] = read.parts;
   if (first === undefined) return read;
-  const { baseOffset, lastOffset, leaderEpoch, recordCount, producerId } = readBatchHeader(first);
+  const { baseOffset, lastOffset, leaderEpoch, maxTimestamp, recordCount, producerId } = readBatchHeader(first);
   if (baseOffset >= from || lastOffset < from || recordCount > 0 || producerId >= 0) return read;
-  return { ...read, parts: [emptyBatch({ baseOffset: from, lastOffset, leaderEpoch }), first.subarray(BATCH_HEADER_BYTES), ...others] };
+  return {
+    ...read,
+    parts: [emptyBatch({ baseOffset: from, lastOffset, leaderEpoch, maxTimestamp }), first.subarray(BATCH_HEADER_BYTES), ...others],
+  };
 }

@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { assert, batches, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
+import { assert, batches, endingInMarker, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import type { FetchAnswer, FetchedPartition } from "../../../../operations/records/fetch.ts";
@@ -215,7 +215,7 @@ function partitionResponseOf(
         : null,
     preferredReadReplica,
     // Never null, even without records: librdkafka treats null as an error.
-    records,
+    records: endingInMarker(records),
   };
   if (diverging !== null) return { ...row, divergingEpoch: diverging };
   if (error === null) return row;
