@@ -1,3 +1,4 @@
+import { listOffsets } from "@ottla/client/internal";
 import { failOver, mirrorMetrics, verify } from "@ottla/mirror";
 import { expect, test, vi } from "vitest";
 import {
@@ -13,11 +14,13 @@ import {
   untilStatus,
   withOrders,
 } from "./mirror.test.kit.ts";
+import { TwoClusters } from "./simulated/two-clusters.ts";
 
 const SECURED = {
   settings: { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS" },
 };
 const SMALL = { "segment.bytes": "1024" };
+const MAX_TIMESTAMP = -3;
 const LARGE = `k=${"x".repeat(1_000)}`;
 
 test("committed records keep their offsets, and the topic its id", () =>
@@ -301,4 +304,59 @@ test("a finished topic that is deleted does not come back", () =>
     await target.admin.deleteTopics(["orders"]);
     await untilNotice(both, "was deleted in the target after its finish");
     expect(await target.admin.describeTopics()).toEqual([]);
+  }));
+
+test("two unclean elections stop the copy, although the first leader's log is longer than it", () =>
+  new TwoClusters(1, { nodes: 3 }).run(async (both) => {
+    const { source, target } = both;
+    const configs = { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" };
+    await source.admin.createTopic({ name: "orders", assignments: [[1, 2]], configs });
+    const replaceLeader = async (leader: number, next: number): Promise<void> => {
+      source.cluster.machine(leader).kill();
+      await source.cluster.start(next);
+      await both.until(async () => expect((await source.admin.describeTopics())[0]?.partitions[0]?.leader).toBe(next));
+    };
+    await source.cluster.machine(2).stop();
+    await send(source, ["a", "b", "c"]);
+    await replaceLeader(1, 2);
+    await send(source, ["x"]);
+    await startAndCatchUp(both);
+    await replaceLeader(2, 1);
+    await untilStatus(both, { topics: [{ state: "stopped", problem: expect.stringContaining("has lost records that were copied") }] });
+    expect(await placed(target)).toEqual(["0 x"]);
+  }));
+
+test.each(["delete", "compact,delete"])("a marker keeps old records from expiring after the finish, with the policy %s", (policy) =>
+  withOrders(
+    { configs: { "cleanup.policy": policy, "retention.ms": "3600000", "max.compaction.lag.ms": "2000" } },
+    async (both, source, target) => {
+      await source.ottla.producer({ transactionalId: "backfill" }).transaction((transaction) =>
+        transaction.sendAll(
+          "orders",
+          ["old", "new"].map((value) => ({ key: "k", value, timestamp: 1_000 })),
+        ),
+      );
+      await startAndCatchUp(both);
+      await both.pause(3_000);
+      await send(source, ["begins the next segment"]);
+      await both.until(async () => expect((await placed(target))[0]).toBe(policy === "delete" ? "0 old" : "1 new"));
+      await both.finish();
+      await both.pause(10_000);
+      expect(await placed(target)).toContain("1 new");
+    },
+  ),
+);
+
+test("the largest timestamp is found at the same offset on both sides, if it is that of a marker", () =>
+  withOrders({}, async (both, source) => {
+    await source.ottla
+      .producer({ transactionalId: "backfill" })
+      .transaction((transaction) => transaction.send("orders", { value: "a", timestamp: 1_000 }));
+    await startAndCatchUp(both);
+    const route = both.route();
+    for (const side of [route.source, route.target]) {
+      await side.topics(() => true);
+      const wanted = { topic: side.cluster.metadata.topic("orders")!, partition: 0, timestamp: MAX_TIMESTAMP };
+      expect((await listOffsets(side.cluster, [wanted], 0, {})).get(wanted)).toMatchObject({ offset: 1 });
+    }
   }));

@@ -4,6 +4,7 @@ import { topicStatuses } from "./assess.ts";
 import { Copier } from "./copy/copier.ts";
 import { GroupCopier } from "./copy/group-copier.ts";
 import { TopicFollower } from "./copy/topic-follower.ts";
+import { MirrorError } from "./errors.ts";
 import { compareGroups, type GroupPair, warnOfHiddenGroups } from "./groups.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { keyOf } from "./side.ts";
@@ -130,7 +131,7 @@ export class Mirror {
       "groups",
       troubled.map(({ group, state, detail }) => `Group ${JSON.stringify(group)} is ${state}: ${detail}`),
     );
-    if (failures.length > 0) throw new Error(failures.sort().join("; "));
+    if (failures.length > 0) throw new MirrorError("INCOMPLETE", failures.sort().join("; "));
     return groups;
   }
 
@@ -143,7 +144,7 @@ export class Mirror {
     if (!this.#options.copiesAccess) return;
     const { notes, failures } = await followAccess(this.route, "copy");
     this.#report("access", notes);
-    if (failures.length > 0) throw new Error(failures.join("; "));
+    if (failures.length > 0) throw new MirrorError("INCOMPLETE", failures.join("; "));
   }
 
   /** @returns null after reporting an error */

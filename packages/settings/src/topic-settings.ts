@@ -137,7 +137,7 @@ export const topicSettingTable = {
   mirrorEndOffsets: string({
     default: "",
     allowEmpty: true,
-    doc: "Where the partitions of a former mirror ended when it became writable, separated by commas. `ottla mirror back` continues from there.",
+    doc: "Where the partitions of a former mirror ended when it became writable, separated by commas. `ottla mirror back` continues from there. Until then, after `first-copy:`, where the source ended when the mirror was created.",
   }),
   leaderReplicationThrottledReplicas: throttledReplicas(
     "Pairs of a partition and a broker. While the broker leads the partition, its leader.replication.throttled.rate limits what it sends to replicas that are not in sync.",

@@ -1,6 +1,7 @@
 import { errorOfResponse } from "@ottla/client/internal";
 import { assert, type pb } from "@ottla/protocol";
 import { backoffMs, delay, groupBy } from "@ottla/runtime";
+import { MirrorError } from "../errors.ts";
 import { DivergedError, type Import, planImport } from "../records/plan-import.ts";
 import { batchesOf, endsInGap, fetchFrom } from "../records/read.ts";
 import type { Route } from "../route.ts";
@@ -163,7 +164,10 @@ export class Copier {
     const emptyUntil = isGap || fetched.highWatermark === from.offset ? fetched.lastStableOffset : from.endOffset;
     if (fetched.records.length === 0 && emptyUntil <= from.endOffset) {
       if (emptyFetches > EMPTY_FETCHES_OF_STALL)
-        throw new Error(`the source sends no records from offset ${from.offset} on; if it has compacted them all, write one more`);
+        throw new MirrorError(
+          "INCOMPLETE",
+          `the source sends no records from offset ${from.offset} on; if it has compacted them all, write one more`,
+        );
       if (fetched.lastStableOffset <= from.offset) each.onIdle();
       return null;
     }

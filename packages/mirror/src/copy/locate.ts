@@ -1,5 +1,6 @@
 // Finds where the copy of a partition continues, and checks that it may.
 import { forEachConcurrently } from "@ottla/runtime";
+import { MirrorError } from "../errors.ts";
 import { requireSameTail } from "../records/compare-tail.ts";
 import { DivergedError } from "../records/plan-import.ts";
 import type { Route } from "../route.ts";
@@ -39,7 +40,7 @@ async function continueAt(route: Route, starts: SourceStarts, each: PartitionCop
   const { topic, partition } = each;
   const leaderEpoch = route.source.cluster.metadata.partition(topic.id, partition)?.leaderEpoch;
   // Not for good, because a leader that was replaced without knowing it reports this too.
-  if (original.end < copy.end) throw new Error(truncatedText(original.end, copy.end));
+  if (original.end < copy.end) throw new MirrorError("DIVERGED", truncatedText(original.end, copy.end));
   const range = { topic, partition, from: copy.start, until: copy.end, maxBytes: TAIL_FETCH_BYTES };
   let isEmpty = copy.end === 0;
   if (original.start > copy.end) {

@@ -1,5 +1,6 @@
 // Turns what the source has sent into batches without gaps.
 import { emptyBatch, limits } from "@ottla/protocol";
+import { MirrorError } from "../errors.ts";
 import type { ReadBatch } from "./read.ts";
 
 /** Leaves room for the empty batches before and after the last batch. */
@@ -15,8 +16,12 @@ export interface Import {
 }
 
 /** The copy of a topic can never again be the same as its source. */
-export class DivergedError extends Error {
+export class DivergedError extends MirrorError {
   override readonly name = "DivergedError";
+
+  constructor(message: string) {
+    super("DIVERGED", message);
+  }
 }
 
 /**
@@ -29,9 +34,14 @@ export function planImport(batches: Iterable<ReadBatch>, from: number, emptyUnti
   const maxOffset = from + limits.importedOffsets;
   const parts: Uint8Array[] = [];
   let coveredTo = from;
+  /** Of the batches that were left out since `coveredTo`. */
+  let maxTimestamp = -1;
   const coverUntil = (until: number): void => {
     for (let baseOffset = coveredTo; baseOffset < until; baseOffset += limits.batchOffsets)
-      parts.push(emptyBatch({ baseOffset, lastOffset: Math.min(until, baseOffset + limits.batchOffsets) - 1, leaderEpoch: -1 }));
+      parts.push(
+        emptyBatch({ baseOffset, lastOffset: Math.min(until, baseOffset + limits.batchOffsets) - 1, leaderEpoch: -1, maxTimestamp }),
+      );
+    maxTimestamp = -1;
   };
   let endOffset = Math.min(emptyUntil, maxOffset);
   let lastEpoch: number | undefined;
@@ -49,7 +59,7 @@ export function planImport(batches: Iterable<ReadBatch>, from: number, emptyUnti
       coverUntil(header.baseOffset);
       parts.push(bytes);
       coveredTo = header.lastOffset + 1;
-    }
+    } else maxTimestamp = Math.min(Math.max(maxTimestamp, header.maxTimestamp), Number.MAX_SAFE_INTEGER);
     endOffset = header.lastOffset + 1;
     lastEpoch = header.leaderEpoch;
   }

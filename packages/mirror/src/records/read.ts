@@ -1,6 +1,6 @@
 // Reads committed batches without decoding them.
 import { AbortedRecords, errorOfResponse, type PartitionRequest, requestFromLeaders } from "@ottla/client/internal";
-import { assert, batches, detachBatch, type ImportedBatch, type pb, ProtocolError } from "@ottla/protocol";
+import { assert, batches, detachBatch, type ImportedBatch, isGapMarker, type pb, ProtocolError } from "@ottla/protocol";
 import { createChildSignal, delay } from "@ottla/runtime";
 import { isCompacted, type Side, type Topic } from "../side.ts";
 
@@ -11,6 +11,8 @@ const MAX_WAIT_MS = 250;
 const EMPTY_FETCHES_OF_GAP = 12;
 /** Settings that show a broker with another storage than Apache Kafka's. */
 const OF_OTHER_STORAGE = /^(?:redpanda|warpstream|automq|confluent\.tier)\./;
+/** Settings that show Apache Kafka before 3.6, which lists none for tiered storage. */
+const OF_OLD_KAFKA = ["message.format.version", "preallocate"];
 
 export interface Position extends PartitionRequest {
   readonly offset: number;
@@ -80,7 +82,8 @@ export function* batchesOf(fetched: pb.FetchedPartition, from: number): Generato
     if (header.lastOffset < nextOffset) continue;
     // Skipped batches are checked too: a damaged header must not turn records into a gap.
     detachBatch(bytes, header);
-    const followsCompaction = header.baseOffset > nextOffset || (!isSkipped && header.recordCount <= header.lastOffsetDelta);
+    const followsCompaction =
+      header.baseOffset > nextOffset || isGapMarker(header) || (!isSkipped && header.recordCount <= header.lastOffsetDelta);
     yield { header, bytes, hasRecords: !isSkipped && header.recordCount > 0, followsCompaction };
     nextOffset = header.lastOffset + 1;
   }
@@ -92,9 +95,13 @@ export function* batchesOf(fetched: pb.FetchedPartition, from: number): Generato
  */
 export function endsInGap({ cluster }: Side, topic: Topic | PartitionRequest["topic"], emptyFetches: number): boolean {
   if (emptyFetches < EMPTY_FETCHES_OF_GAP || !("settings" in topic)) return false;
-  const { settings } = topic;
-  const isOnDisk = settings.get("remote.storage.enable") === "false" && ![...settings.keys()].some((name) => OF_OTHER_STORAGE.test(name));
-  return !cluster.isOttla && isCompacted(topic) && isOnDisk;
+  return !cluster.isOttla && isCompacted(topic) && isOnKafkasDisk(topic.settings);
+}
+
+export function isOnKafkasDisk(settings: Topic["settings"]): boolean {
+  if ([...settings.keys()].some((name) => OF_OTHER_STORAGE.test(name))) return false;
+  const tiering = settings.get("remote.storage.enable");
+  return tiering === undefined ? OF_OLD_KAFKA.every((name) => settings.has(name)) : tiering === "false";
 }
 
 export interface Range extends PartitionRequest {
