@@ -52,10 +52,10 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
   }
   /** For each topic, its end offsets and since when they are the same. */
   const quiet = new Map<string, { readonly ends: string; readonly sinceMs: number }>();
-  const whyNotQuiet = ({ pair: { name }, partitions }: TopicCopy, nowMs: number): string[] => {
-    const ends = partitions.map(({ endOffset }) => endOffset).join();
+  const whyNotQuiet = ({ pair: { name }, endOffsets }: TopicCopy, nowMs: number): string[] => {
+    if (endOffsets === null) return [`Topic "${name}": its copy is being checked`];
+    const ends = endOffsets.join();
     const last = quiet.get(name);
-    if (partitions.some(({ endOffset, offset }) => endOffset < offset)) return [`Topic "${name}": its copy is being checked`];
     if (last?.ends !== ends) quiet.set(name, { ends, sinceMs: clock.monotonicMs() });
     return last?.ends === ends && nowMs - last.sinceMs >= quietMs
       ? []
@@ -92,11 +92,7 @@ async function whyRestFails(mirror: Mirror): Promise<string[]> {
 
 async function complete(route: Route, copies: readonly TopicCopy[]): Promise<Omit<Finished, "groups">> {
   const syncedMs = route.source.clock.wallMs();
-  const ends = copies.map(({ pair, partitions }) => ({
-    topic: pair.name,
-    offsets: partitions.map(({ endOffset }) => endOffset),
-    syncedMs,
-  }));
+  const ends = copies.map(({ pair, endOffsets }) => ({ topic: pair.name, offsets: endOffsets, syncedMs }));
   for (const copy of copies) copy.isDropped = true;
   await makeWritable(route.target, ends);
   await requireNoLateRecords(route);
@@ -122,7 +118,10 @@ async function runRound(mirror: Mirror): Promise<{ statuses: TopicStatus[]; bloc
   const partitions = [...topics.copies.values()].flatMap((copy) => copy.partitions);
   const ends = await route.source.offsets(partitions, "end");
   const blockers = blockersOf(statuses, groups);
-  const lagging = blockers.length > 0 ? undefined : partitions.find((each) => offsetIn(ends, each) !== each.endOffset);
+  const lagging =
+    blockers.length > 0
+      ? undefined
+      : partitions.find((each) => each.state.kind === "unlocated" || offsetIn(ends, each) !== each.state.endOffset);
   return {
     statuses,
     groups,

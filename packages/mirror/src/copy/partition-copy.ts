@@ -70,14 +70,6 @@ export class PartitionCopy implements PartitionRequest {
     return this.#source;
   }
 
-  get endOffset(): number {
-    return this.#state.kind === "located" ? this.#state.endOffset : -1;
-  }
-
-  get offset(): number {
-    return this.#state.kind === "located" ? this.#state.offset : 0;
-  }
-
   /** The offsets that were left to copy when that was last known. */
   get lag(): number {
     return this.#lag;

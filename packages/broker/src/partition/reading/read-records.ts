@@ -5,7 +5,7 @@ import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 import type { Partition } from "../partition.ts";
 
 /**
- * Reads records for a client, skipping the batches that compaction has emptied. If only empty batches are left, the client gets the last of
+ * Reads records for a client, skipping the batches that compaction has emptied. If the log ends in empty batches, the client gets the last of
  * them: some clients wait until they have reached the end of the partition, and without that batch they never would. For
  * the same reason they get an empty batch for offsets at the end whose records an operator has given up.
  */
