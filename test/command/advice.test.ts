@@ -3,10 +3,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { nodeSettingRows } from "@ottla/settings";
-import type { Command } from "commander";
 import { type Node, parseSync, Visitor } from "oxc-parser";
 import { expect, test } from "vitest";
 import { createProgram } from "../../packages/cli/src/program.ts";
+
+type Command = ReturnType<typeof createProgram>;
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Stands for a part of a message that is computed. */

@@ -26,6 +26,7 @@ test("a topic whose uncopied records are deleted stops and keeps its own, while 
     await send(source, ["d"], "other");
     await source.admin.deleteRecords([{ ...ORDERS, before: 2 }]);
     both.start();
+    await untilNotice(both, "deleted offsets 1 to 1");
     await untilStatus(both, { topics: [stopped("deleted offsets 1 to 1"), { topic: "other", lag: 0 }] });
     expect(await placed(target)).toEqual(["0 a"]);
     await expect(both.finish()).rejects.toThrow("deleted offsets 1 to 1");
