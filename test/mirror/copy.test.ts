@@ -285,16 +285,18 @@ test.each(["runs", "is restarted"])("a first copy that retention overtakes conti
   }),
 );
 
-test("a first copy that retention overtakes stops if a group has moved", () =>
+test.each(["group", "share group"])("a first copy that retention overtakes stops if a %s has moved", (kind) =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(30, LARGE));
     both.start(0, { bytesPerSecond: 1_000 });
     await both.until(async () => expect(await placed(target)).not.toEqual([]));
-    await target.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 1 }]);
+    if (kind === "group") await target.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 1 }]);
+    else await target.admin.resetShareGroup("billing", [{ ...ORDERS, offset: 1 }]);
     await source.admin.deleteRecords([{ ...ORDERS, before: 28 }]);
     await untilNotice(both, "to 27 before they were copied");
     expect((await target.read("orders"))[0]?.offset).toBe(0);
-  }));
+  }),
+);
 
 test("a finished topic that is deleted does not come back", () =>
   withOrders({}, async (both, _source, target) => {

@@ -2,7 +2,7 @@
 
 export { type BatchOptions, BatchWriter, type WriterMemory } from "./batch/batch-writer.ts";
 export { batchCrcMatches } from "./batch/checksum.ts";
-export { compactedBatch, emptyBatch, hasTime, type SurvivingRecords } from "./batch/compacted.ts";
+export { compactedBatch, emptyBatch, isFoundBy, type SurvivingRecords, type TimeLookup } from "./batch/compacted.ts";
 export { decompress, decompressSync, compress, MAX_DECOMPRESSED_BYTES } from "./batch/compression.ts";
 export { encodeEndMarker, type EndMarker, readEndMarker } from "./batch/control.ts";
 export { endingInMarker, isGapMarker } from "./batch/gap-marker.ts";

@@ -1,7 +1,7 @@
 // Lookups by timestamp in the tiered part of a partition.
 
 import type { FoundBatch } from "@ottla/log";
-import { batches, hasTime, type pb } from "@ottla/protocol";
+import { batches, isFoundBy, type pb, type TimeLookup } from "@ottla/protocol";
 import { type BlobReader, extentsFrom, readPage } from "@ottla/remote";
 
 export interface TieredRange {
@@ -13,10 +13,11 @@ export interface TieredRange {
 }
 
 /** The first batch whose largest timestamp is at or after `timestamp`. */
-export async function firstAtOrAfter(range: TieredRange, timestamp: number): Promise<FoundBatch | null> {
+export async function firstAtOrAfter(range: TieredRange, timestamp: number, lookup: TimeLookup): Promise<FoundBatch | null> {
   const mayMatch = ({ baseOffset, maxTimestamp }: pb.Extent): boolean => baseOffset < range.until && maxTimestamp >= timestamp;
   for await (const { blob } of extentsFrom(range.read, range.extents, range.from, mayMatch))
-    for (const found of batchesWithin(await range.read(blob), range)) if (found.header.maxTimestamp >= timestamp) return found;
+    for (const found of batchesWithin(await range.read(blob), range))
+      if (found.header.maxTimestamp >= timestamp && isFoundBy(lookup, found.header)) return found;
   return null;
 }
 
@@ -35,5 +36,5 @@ export async function largestTimestamp(range: TieredRange, atLeast: number): Pro
 
 function* batchesWithin(extent: Uint8Array, { from, until }: TieredRange): Generator<FoundBatch> {
   for (const { header, bytes } of batches(extent))
-    if (header.lastOffset >= from && header.baseOffset < until && hasTime(header)) yield { batch: bytes, header };
+    if (header.lastOffset >= from && header.baseOffset < until) yield { batch: bytes, header };
 }

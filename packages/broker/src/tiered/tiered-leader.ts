@@ -130,7 +130,8 @@ export class TieredLeader {
         return await withConfirmedLoss(async () => {
           const { remoteLog, startOffset } = replica;
           const range = { read, extents: (await readManifest(read, remoteLog?.upload)).log.extents, from: startOffset, until };
-          return await firstAtOrAfter(range, typeof wanted === "number" ? wanted : await largestTimestamp(range, wanted.largestFrom));
+          if (typeof wanted === "number") return await firstAtOrAfter(range, wanted, "first record");
+          return await firstAtOrAfter(range, await largestTimestamp(range, wanted.largestFrom), "largest timestamp");
         });
       } catch (cause) {
         const error = new RemoteReadError(`look up a time in ${name}`, cause);

@@ -129,7 +129,7 @@ export class Log extends LogStatus {
 
   /** The first batch below `until` whose largest timestamp is at or after `timestamp`. */
   offsetForTimestamp(timestamp: number, until: number): Promise<FoundBatch | null> {
-    return firstAtOrAfter(this.#core, this.#reader, timestamp, Math.min(until, this.endOffset));
+    return firstAtOrAfter(this.#core, this.#reader, timestamp, Math.min(until, this.endOffset), "first record");
   }
 
   /** The first batch below `until` that holds the largest timestamp. */

@@ -1,4 +1,4 @@
-import { batches, type BatchHeader, hasTime } from "@ottla/protocol";
+import { batches, type BatchHeader, isFoundBy, type TimeLookup } from "@ottla/protocol";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 import { loadSegmentIndex } from "./indexing.ts";
@@ -13,14 +13,20 @@ export interface FoundBatch {
 const BYTES_PER_READ = 256 << 10;
 
 /** The first batch below the offset `until` whose largest timestamp is at or after `timestamp`. */
-export async function firstAtOrAfter(core: LogCore, reader: Reader, timestamp: number, until: number): Promise<FoundBatch | null> {
+export async function firstAtOrAfter(
+  core: LogCore,
+  reader: Reader,
+  timestamp: number,
+  until: number,
+  lookup: TimeLookup,
+): Promise<FoundBatch | null> {
   for (const segment of [...core.segments]) {
     if (segment.base >= until) return null;
     if (segment.endOffset <= core.startOffset || segment.maxTimestamp < timestamp) continue;
     const index = await loadSegmentIndex(core, segment);
     const from = segment.base + (index.floorByTimestamp(timestamp)?.relativeOffset ?? 0);
     for await (const found of readBatches(core, reader, segment, from, until)) {
-      if (found.header.maxTimestamp >= timestamp && hasTime(found.header)) return found;
+      if (found.header.maxTimestamp >= timestamp && isFoundBy(lookup, found.header)) return found;
     }
   }
   return null;
@@ -35,7 +41,7 @@ export async function withMaxTimestamp(core: LogCore, reader: Reader, until: num
     const isWhollyInRange = segment.endOffset <= until && segment.base >= core.startOffset;
     largest = Math.max(largest, isWhollyInRange ? segment.maxTimestamp : await maxWithin(core, reader, segment, until));
   }
-  return firstAtOrAfter(core, reader, largest, until);
+  return firstAtOrAfter(core, reader, largest, until, "largest timestamp");
 }
 
 /**

@@ -4,6 +4,7 @@ import { forEachConcurrently } from "@ottla/runtime";
 import { hasMembers } from "../groups.ts";
 import { readRange } from "../records/read.ts";
 import type { Route } from "../route.ts";
+import { readProgress } from "../share-groups/progress.ts";
 import { keyOf, type Offsets, partitionsOf, type Side, type Topic } from "../side.ts";
 import { MAX_SETTING_LENGTH } from "../topics/make-writable.ts";
 import type { MirroredPair } from "../topics/pairs.ts";
@@ -60,9 +61,11 @@ async function neverHadRecords(target: Side, topic: Topic, partition: number, { 
 async function topicsOfMovedGroups(target: Side): Promise<Set<string>> {
   const ids = new Set<string>();
   await forEachConcurrently(await target.admin.listGroups(target.limits), CONCURRENCY, async (listing) => {
-    if (listing.type === "share") return;
-    for (const { topicId, copied } of (await target.groupOffsets(listing.group)).values())
-      if (!copied || hasMembers(listing)) ids.add(uuidFromBytes(topicId));
+    const own =
+      listing.type === "share"
+        ? (await readProgress(target, listing.group, ({ stored }) => stored?.own === true)).partitions.values()
+        : [...(await target.groupOffsets(listing.group)).values()].filter(({ copied }) => !copied || hasMembers(listing));
+    for (const { topicId } of own) ids.add(uuidFromBytes(topicId));
   });
   return ids;
 }

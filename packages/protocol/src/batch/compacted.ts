@@ -33,9 +33,11 @@ export function emptyBatch(o: {
   return batch;
 }
 
-/** Whether a lookup by time may find a batch. An empty one with a timestamp is found, as the marker that it stands for would be. */
-export function hasTime({ recordCount, maxTimestamp }: BatchHeader): boolean {
-  return recordCount > 0 || maxTimestamp !== NONE;
+export type TimeLookup = "first record" | "largest timestamp";
+
+/** A log's largest timestamp may be that of an empty batch, which is then found in place of its marker. */
+export function isFoundBy(lookup: TimeLookup, { recordCount, maxTimestamp }: BatchHeader): boolean {
+  return recordCount > 0 || (lookup === "largest timestamp" && maxTimestamp !== NONE);
 }
 
 /** The records of a batch that survive compaction. */
