@@ -45,6 +45,7 @@ export async function status(route: Route, { copiesAccess } = { copiesAccess: tr
       : [`Topics that are left out: ${leftOut.slice(0, 20).join(", ")}${leftOut.length > 20 ? `, and ${leftOut.length - 20} more` : ""}`]),
     ...copying.flatMap(({ name, source, target }) => differingSettings(source, target).map((setting) => leftOutText(name, setting))),
     ...(defaults.size === 0 ? [] : [`The target keeps its own defaults in place of ${[...defaults].sort().join(", ")}`]),
+    ...(groups.some(({ state }) => state === "waiting") ? ["Groups are copied only while `ottla mirror start` or the finish runs"] : []),
     ...access.notes,
     ...(await warnOfHiddenGroups(route.source)),
   ];
