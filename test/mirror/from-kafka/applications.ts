@@ -48,7 +48,9 @@ export class Applications {
     this.#programs = programs;
     this.#seed = seed;
     this.#classPath = [programs.directory, fetchPrograms(NEWEST_KAFKA)["streams.tests"]].join(delimiter);
-    const sources = ["Clients.java", "../../compat/exactly-once/WordCount.java"].map((file) => join(import.meta.dirname, file));
+    const sources = ["Clients.java", "../../compat/exactly-once/WordCount.java", "../../compat/share-groups/Worker.java"].map((file) =>
+      join(import.meta.dirname, file),
+    );
     execFileSync("javac", [...SMALL_JVM.map((option) => `-J${option}`), "-cp", this.#classPath, "-d", programs.directory, ...sources]);
   }
 
@@ -80,6 +82,17 @@ export class Applications {
   async advance(names: readonly Name[]): Promise<void> {
     for (const [name, before] of names.map((each) => [each, this.recordsOf(each).length] as const))
       await this.#programs.until(`progress of ${name}`, () => this.recordsOf(name).length > before);
+  }
+
+  /** Runs a Java worker of the share group "workers" on "jobs", until it has finished the job at an offset.
+   * @returns the jobs that it got */
+  async work({ kafkaBootstrap }: Cluster, lastOffset: number): Promise<string[]> {
+    const lines: string[] = [];
+    const args = ["Worker", kafkaBootstrap, "workers", "jobs", "explicit"];
+    const stop = this.#startJava({ name: "worker", args, onExit: "fail", onLine: (line) => lines.push(line) });
+    await this.#programs.until(`job ${lastOffset} to be finished`, () => lines.includes(`done 0 ${lastOffset}`));
+    await stop();
+    return lines.flatMap((line) => /^got .* (\S+)$/.exec(line)?.[1] ?? []);
   }
 
   async #launch(started: Run): Promise<Stop> {

@@ -29,6 +29,8 @@ export async function startKafka(directory: string, version: string): Promise<Cl
       ...SETTINGS,
       "offsets.topic.num.partitions": "3",
       "transaction.state.log.num.partitions": "3",
+      "share.coordinator.state.topic.num.partitions": "3",
+      "log.retention.check.interval.ms": "1000",
       "broker.heartbeat.interval.ms": "500",
       "broker.session.timeout.ms": "5000",
       "log.cleaner.dedupe.buffer.size": String(4 << 20),

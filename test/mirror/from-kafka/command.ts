@@ -1,8 +1,8 @@
 // `ottla mirror` as an operator runs it.
+import { execFile } from "node:child_process";
 import type { Status } from "@ottla/mirror";
-import { runTool } from "../../compat/rig/run-tool.ts";
 import { command } from "../../rigs/node-process.ts";
-import type { RunningProgram } from "../../rigs/programs.ts";
+import { PATIENCE_MS, type RunningProgram } from "../../rigs/programs.ts";
 import { PRODUCED_TOPICS } from "./applications.ts";
 import { type Move, print } from "./move.ts";
 
@@ -28,18 +28,28 @@ export async function runCommand(move: Move, action: Action): Promise<string> {
   return lines.join("\n");
 }
 
+/** Whatever the exit code, which is 1 for a stopped topic. */
+export async function readStatus(move: Move): Promise<Status> {
+  const printed = await new Promise<string>((resolve, reject) => {
+    execFile(process.execPath, [...argsOf(move, "status"), "--json"], { timeout: PATIENCE_MS }, (error, stdout) =>
+      error !== null && stdout === "" ? reject(error) : resolve(stdout),
+    );
+  });
+  return JSON.parse(printed);
+}
+
 export function untilReady(move: Move, names: readonly string[]): Promise<void> {
   return move.programs.until(`${names.join(" and ")} to be ready`, async () => {
-    const { groups }: Status = JSON.parse(await runTool([process.execPath, ...argsOf(move, "status"), "--json"]));
+    const { groups } = await readStatus(move);
     return names.every((name) => groups.some(({ group, state }) => group === name && state === "ready"));
   });
 }
 
-function argsOf({ kafka, ottla }: Move, action: Action): string[] {
+function argsOf({ kafka, ottla, topics = [] }: Move, action: Action): string[] {
   // Stream applications cannot move back.
   const route =
     action === "back"
       ? ["--from", ottla.bootstrap, "--to", kafka.bootstrap, "--topics", PRODUCED_TOPICS.join("|")]
-      : ["--from", kafka.bootstrap, "--to", ottla.bootstrap];
+      : ["--from", kafka.bootstrap, "--to", ottla.bootstrap, ...topics.flatMap((topic) => ["--topics", topic])];
   return [command, "mirror", action, ...route];
 }

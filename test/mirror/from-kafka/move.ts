@@ -10,6 +10,8 @@ export interface Move {
   readonly applications: Applications;
   readonly kills: number;
   readonly seed: number;
+  /** Those that move to Ottla; all by default. */
+  readonly topics?: readonly string[];
 }
 
 export function print(line: string): void {

@@ -32,14 +32,14 @@ export async function disturbCluster(both: TwoClusters): Promise<void> {
 
 /** Restarts or freezes the mirror, or runs a second one for a while. */
 export async function disturbMirror(both: TwoClusters): Promise<void> {
-  const halves = [both.source.programMachine(0), both.target.programMachine(0)];
+  const sites = [both.source, both.target];
   const fault = pick(both, ["kill", "freeze", "none"]);
   if (fault === "kill") both.kill();
-  if (fault === "freeze") for (const half of halves) half.freeze();
+  if (fault === "freeze") for (const site of sites) site.programMachine(0).freeze();
   if (both.random.below(2) === 0) both.start(1);
   await both.pause(both.random.below(2_000));
   if (fault === "kill") both.start();
-  if (fault === "freeze") for (const half of halves) half.thaw();
+  if (fault === "freeze") for (const site of sites) site.thaw(0);
   await both.pause(both.random.below(2_000));
   both.kill(1);
 }

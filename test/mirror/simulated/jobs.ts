@@ -4,6 +4,8 @@ import type { Site, TwoClusters } from "./two-clusters.ts";
 export const WORKERS = "workers";
 const DAY_MS = 86_400_000;
 
+type Copied = "progress" | "start offsets";
+
 /** Runs a worker of the share group until `meanwhile` has ended.
  * @returns the jobs that it has run, sorted */
 export async function work({ ottla }: Site, topic: string, meanwhile: (done: readonly string[]) => Promise<void>): Promise<string[]> {
@@ -32,14 +34,16 @@ export function untilJobsLeft(both: TwoClusters, { admin }: Site, count: number)
 /** The topic "jobs", in which finished jobs lie between delayed ones. */
 export class Jobs {
   readonly #both: TwoClusters;
+  readonly #copied: Copied;
   /** The finished jobs after the first delayed one of their partition, which Kafka's protocol cannot tell. */
   readonly #afterDelayed = new Set<string>();
   /** The partition of each. */
   readonly #delayed: number[] = [];
   readonly #waiting = ["waiting 0", "waiting 1"];
 
-  constructor(both: TwoClusters) {
+  constructor(both: TwoClusters, copied: Copied) {
     this.#both = both;
+    this.#copied = copied;
   }
 
   async runInSource(isDone: () => boolean): Promise<void> {
@@ -64,10 +68,10 @@ export class Jobs {
     );
   }
 
-  async checkInTarget(copied: "progress" | "start offsets"): Promise<void> {
+  async checkInTarget(): Promise<void> {
     const { target } = this.#both;
     const done = await work(target, "jobs", () => untilJobsLeft(this.#both, target, this.#delayed.length));
-    const expected = [...this.#waiting, ...(copied === "progress" ? [] : this.#afterDelayed)];
+    const expected = [...this.#waiting, ...(this.#copied === "progress" ? [] : this.#afterDelayed)];
     // A change of the leader may repeat a job.
     assert.deepEqual(new Set(done), new Set(expected), "M5: jobs were lost or have run again");
   }

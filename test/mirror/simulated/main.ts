@@ -18,6 +18,11 @@ const SABOTAGES: Readonly<Record<string, Edit>> = {
     intact: "retentionMs === RETENTION_MS",
     broken: "retentionMs >= 0",
   },
+  "unfinished-jobs": {
+    file: "packages/mirror/src/share-groups/progress.ts",
+    intact: "leaderEpoch, blocks };",
+    broken: "leaderEpoch, blocks: [] };",
+  },
   translation: { file: "packages/mirror/src/back/offset-map.ts", intact: "run[1] + Math.max(0, offset - run[0])", broken: "run[1]" },
 };
 

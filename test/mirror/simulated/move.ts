@@ -1,48 +1,62 @@
-// One seed: a cluster moves to another and back, under load and faults (invariants M1 to M4).
+// One seed: a cluster moves to another and back, under load and faults (invariants M1 to M5).
 import assert from "node:assert/strict";
 import { SeededRandom } from "@ottla/host";
 import { copyBack, status, verify } from "@ottla/mirror";
 import { disturbCluster, disturbMirror } from "./faults.ts";
-import { type Seen, type Site, TwoClusters } from "./two-clusters.ts";
+import { copyAtRetention, electUncleanly, hangTransaction } from "./incidents.ts";
+import { Jobs, WORKERS } from "./jobs.ts";
+import { type Seen, type Site, type SiteOptions, TwoClusters } from "./two-clusters.ts";
 import { Reader, Writer } from "./workload.ts";
 
 const FAULTS_DURING_COPY = 3;
 const COMPACTED = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0.1" };
 
-/** @throws Error that names the violated invariant */
+/** @throws Error whose cause names the violated invariant */
 export function simulateMove(seed: number): Promise<void> {
   const random = new SeededRandom(seed);
   const imitate = ([undefined, "kafka-3.9", "kafka-4"] as const)[random.below(3)];
-  return new TwoClusters(seed, { nodes: random.below(2) === 0 ? 1 : 3, imitate }, { nodes: 3 }).run((both) => new Move(both).run());
+  return new TwoClusters(seed, { nodes: random.below(2) === 0 ? 1 : 3, imitate }, { nodes: 3 }).run((both) =>
+    new Move(both, imitate).run().catch((cause: unknown) => {
+      throw new Error(["The move has failed. The mirrors' last notices:", ...both.notices.slice(-10)].join("\n  "), { cause });
+    }),
+  );
 }
 
 class Move {
   readonly #both: TwoClusters;
   readonly #writer: Writer;
+  /** Null for a source without share groups. */
+  readonly #jobs: Jobs | null;
   /** It moves while the source is still written to. */
   readonly #early = new Reader("early");
   readonly #late = new Reader("late");
 
-  constructor(both: TwoClusters) {
+  constructor(both: TwoClusters, imitate: SiteOptions["imitate"]) {
     this.#both = both;
+    this.#jobs = imitate === "kafka-3.9" ? null : new Jobs(both, imitate === undefined ? "progress" : "start offsets");
     this.#writer = new Writer(both);
   }
 
   async run(): Promise<void> {
     const both = this.#both;
     const { source, target } = both;
+    await copyAtRetention(both);
     await source.admin.createTopics([
       { name: "orders", partitions: 2 },
       { name: "prices", partitions: 1, configs: COMPACTED },
     ]);
     await this.#copy();
+    await electUncleanly(both);
+    this.#writer.orders.push(await hangTransaction(both));
     await Promise.all([both.until(() => both.finish()), disturbCluster(both)]);
-    assert.deepEqual(await target.read("orders"), await source.read("orders"), "M1: the finished mirror differs");
+    for (const topic of ["orders", "clicks"])
+      assert.deepEqual(await target.read(topic), await source.read(topic), `M1: the finished mirror of ${topic} differs`);
     await this.#checkPrices(target, "M2");
     assert.deepEqual(
       (await verify(both.route(), () => {})).flatMap(({ problems }) => problems),
       [],
     );
+    await this.#jobs?.checkInTarget();
     both.kill();
 
     await this.#goBack();
@@ -78,7 +92,7 @@ class Move {
       }
       isDone = true;
     };
-    await Promise.all([this.#writer.write(source, () => isDone), disturb()]);
+    await Promise.all([this.#writer.write(source, () => isDone), this.#jobs?.runInSource(() => isDone), disturb()]);
   }
 
   #untilReady({ group, values }: Reader): Promise<void> {
@@ -120,7 +134,7 @@ class Move {
         const machine = attempt % 2;
         run(machine).catch(() => {});
         await both.pause(random.below(300));
-        source.programMachine(1 - machine).thaw();
+        source.thaw(1 - machine);
         await both.pause(random.below(300));
         if (random.below(2) === 0) both.kill(machine);
         else source.programMachine(machine).freeze();
@@ -132,7 +146,7 @@ class Move {
     await both.until(async () => {
       const { topics, groups } = await run();
       assert(
-        topics.every(({ lag }) => lag === 0) && groups.every(({ state }) => state === "ready"),
+        topics.every(({ lag }) => lag === 0) && groups.every(({ group, state }) => state === (group === WORKERS ? "not copied" : "ready")),
         `M4: ${JSON.stringify({ topics, groups })}`,
       );
     });

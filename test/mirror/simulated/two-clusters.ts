@@ -68,6 +68,12 @@ export class Site {
     return seen.sort((one, other) => one.partition - other.partition || one.offset - other.offset);
   }
 
+  /** Lets a frozen process continue, and its links, which another fault may have stalled meanwhile. */
+  thaw(machine: number): void {
+    this.programMachine(machine).thaw();
+    this.cluster.links.apply();
+  }
+
   programMachine(index: number): ProgramMachine {
     const machine = this.cluster.programMachines[index];
     assert(machine !== undefined);
