@@ -39,8 +39,9 @@ test("kafkajs passes the empty batch at the end of a mirror", async () => {
 });
 
 test("kafkajs passes what compaction has removed before an open transaction", async () => {
-  await using node = await TestNode.start({ "log.cleaner.backoff.ms": 20 });
+  await using node = await TestNode.start();
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: { "log.cleaner.backoff.ms": "100" } }]);
   await ottla.admin().createTopic({ name: "orders", partitions: 1, configs: { "segment.bytes": "1024" } });
   const producer = ottla.producer();
   await producer.send("orders", { key: "kept", value: "bread" });
