@@ -10,6 +10,8 @@ import { dump } from "./dump.ts";
 import { type Move, print } from "./move.ts";
 
 const TOPICS = ["logs", "payments", "clicks", "jobs"];
+/** Kafka's start offset stays before the worker's last poll. */
+const JOBS_PER_POLL = 20;
 const IDLE_WAIT_MS = 500;
 
 export async function moveThroughIncidents(whole: Move, hasShareGroups: boolean): Promise<void> {
@@ -124,10 +126,14 @@ async function moveJobs(move: Move): Promise<void> {
   await kafka.client.admin().alterGroupConfigs("workers", { "share.auto.offset.reset": "earliest" });
   await send(kafka, "jobs", named("done", 200));
   await applications.work(kafka, 199);
+  await untilReady(move, ["workers"]);
+  assert.equal((await ottla.client.admin().shareProgress("workers"))[0]?.left, 0, "A group without lag has jobs left in Ottla");
   await send(kafka, "jobs", named("waiting", 5));
   await untilReady(move, ["workers"]);
-  assert.deepEqual(await applications.work(ottla, 204), named("waiting", 5));
-  print("a share group has run its 5 waiting jobs in Ottla, and none of its 200 finished ones");
+  const got = await applications.work(ottla, 204);
+  assert.deepEqual(got.slice(-5), named("waiting", 5));
+  assert.ok(got.length - 5 <= JOBS_PER_POLL, `Finished jobs have run again: ${got.join()}`);
+  print(`a share group has run its 5 waiting jobs in Ottla, and ${got.length - 5} of its 200 finished ones`);
 }
 
 async function send({ client }: Cluster, topic: string, values: readonly string[]): Promise<void> {

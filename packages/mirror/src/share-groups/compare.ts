@@ -8,9 +8,11 @@ import { leaveOut, type Route } from "../route.ts";
 import type { Side } from "../side.ts";
 import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
-import { cutAt, type GroupProgress, isSameProgress, type Progress, readProgress, startOf } from "./progress.ts";
+import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProgress, readProgress, startOf } from "./progress.ts";
 
 const BY_HAND = "let it finish its jobs in the source, and reset it to the latest offsets in the target before the finish";
+const ONLY_STARTS =
+  "the source tells only start offsets, so its last finished jobs may run again; from Kafka 4.2 on, a group without lag repeats none";
 const NO_PROGRESS: GroupProgress = { partitions: new Map(), supportsCopies: true };
 
 type Listings = readonly [source: GroupListing, target: GroupListing | undefined];
@@ -33,7 +35,8 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   const pairOf = ({ topicId }: pb.TopicPartition): Pair | undefined => byId.get(uuidFromBytes(topicId));
   // The target first: whatever it has then is older than what the source says next.
   const inTarget = copy?.type === "share" ? await readProgress(target, group, (each) => pairOf(each) !== undefined) : NO_PROGRESS;
-  const inSource = await readProgress(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
+  const read = members === 0 ? readFinalProgress : readProgress;
+  const inSource = await read(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
   if (inSource.partitions.size === 0) return null;
   if (!inTarget.supportsCopies)
     return { state: "not copied", detail: `the target is too old to take its progress; upgrade it, or ${BY_HAND}` };
@@ -68,10 +71,7 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
       "waiting",
       `the target lacks its setting ${share.settings[0].join("=")}; if that lasts, change it in the source, or ${leaveOut(group)}`,
     );
-  return result(
-    "ready",
-    inSource.supportsCopies ? "" : "the source tells only start offsets, so jobs that it has finished after those run again",
-  );
+  return result("ready", inSource.supportsCopies || all.every(({ wanted }) => wanted.drained) ? "" : ONLY_STARTS);
 }
 
 /** Beyond the finish, the same offsets hold different jobs. */

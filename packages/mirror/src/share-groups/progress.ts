@@ -1,7 +1,7 @@
 // The progress of a share group in one partition, and how it is read.
-import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, uuidFromBytes } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
-import { keyOfResponse, type Side } from "../side.ts";
+import { keyOf, keyOfResponse, offsetIn, type Side } from "../side.ts";
 
 /** Up to 2 MB, which is half of what the controllers change at once. */
 export const RUNS_PER_REQUEST = 100_000;
@@ -9,6 +9,8 @@ export const RUNS_PER_REQUEST = 100_000;
 /** All jobs below `endOffset` are finished, except those in `blocks`. It is -1 if the group has not begun. */
 export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
   readonly endOffset: number;
+  /** Whether Kafka says that no job is left. */
+  readonly drained: boolean;
 }
 
 export interface GroupProgress {
@@ -36,10 +38,37 @@ export async function readProgress(
   return { partitions, supportsCopies };
 }
 
-function progressOf({ topicId, partition, startOffset, endOffset, stored }: pb.ShareOffset): Progress {
+/**
+ * Kafka's start offset stays before the last acknowledged jobs. A lag of 0 shows that those are finished too, up to an end that was read
+ * before the lag.
+ */
+export async function readFinalProgress(
+  source: Side,
+  group: string,
+  includes: (offset: pb.ShareOffset) => boolean,
+): Promise<GroupProgress> {
+  const first = await readProgress(source, group, includes);
+  const requests = [...first.partitions.values()].flatMap(({ topicId, partition, drained }) => {
+    const topic = source.cluster.metadata.topicById(uuidFromBytes(topicId));
+    return drained && topic !== undefined ? { topic, partition } : [];
+  });
+  if (requests.length === 0) return first;
+  const ends = await source.offsets(requests, "stable");
+  const second = await readProgress(source, group, includes);
+  const partitions = new Map(first.partitions);
+  for (const request of requests) {
+    const progress = second.partitions.get(keyOf(request));
+    if (progress === undefined) continue;
+    const endOffset = Math.max(progress.endOffset, progress.drained ? offsetIn(ends, request) : 0);
+    partitions.set(keyOf(request), { ...progress, endOffset });
+  }
+  return { ...first, partitions };
+}
+
+function progressOf({ topicId, partition, startOffset, endOffset, stored, drained }: pb.ShareOffset): Progress {
   const { reset = 0, own = true, leaderEpoch = -1, blocks = [] } = stored ?? {};
   // Without the blocks, only the jobs below the start offset are known to be finished.
-  return { topicId, partition, endOffset: blocks.length === 0 ? startOffset : endOffset, reset, own, leaderEpoch, blocks };
+  return { topicId, partition, endOffset: blocks.length === 0 ? startOffset : endOffset, drained, reset, own, leaderEpoch, blocks };
 }
 
 /** The offset of the first job that is not finished. */

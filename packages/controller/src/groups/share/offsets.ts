@@ -11,7 +11,7 @@ import { allProgress, progressIn, updateSubscriptionAfterReset } from "./subscri
 
 /** Limit on the runs of unfinished records in one response. A partition has little more than 100,000. */
 const MAX_LISTED_RUNS = 300_000;
-const NOT_BEGUN = { startOffset: -1, endOffset: -1, unfinished: 0, activity: undefined, stored: undefined };
+const NOT_BEGUN = { startOffset: -1, endOffset: -1, unfinished: 0, activity: undefined, stored: undefined, drained: false };
 
 /** Returns the progress of a share group in each partition.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, MESSAGE_TOO_LARGE */
@@ -68,6 +68,7 @@ function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]
     unfinished,
     activity: undefined,
     stored,
+    drained: false,
   };
 }
 

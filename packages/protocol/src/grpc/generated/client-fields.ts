@@ -189,7 +189,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   SharePartitionOutcome: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string", leader: "LeaderHint?" },
   DescribeShareOffsetsCall: { group: "string", partitions: "TopicPartition[]", withBlocks: "bool" },
   DescribeShareOffsetsAnswer: { partitions: "ShareOffset[]", supportsCopies: "bool" },
-  ShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64", endOffset: "sint64", unfinished: "uint64", activity: "ShareActivity?", stored: "StoredShareProgress?" },
+  ShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64", endOffset: "sint64", unfinished: "uint64", activity: "ShareActivity?", stored: "StoredShareProgress?", drained: "bool" },
   StoredShareProgress: { reset: "uint32", own: "bool", leaderEpoch: "sint32", blocks: "ShareBlock[]" },
   ShareBlock: { block: "uint64", starts: "uint32[]", lengths: "uint32[]", deliveries: "uint32[]", notBeforeMs: "uint64[]", pausedUntilMs: "uint64[]", pauseMs: "uint32[]" },
   ShareActivity: { taken: "uint64", waiting: "uint64", repeated: "uint64", givenUp: "uint64", blockedReason: "string?" },

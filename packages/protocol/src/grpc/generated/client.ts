@@ -7400,9 +7400,11 @@ export interface ShareOffset {
   /** What only the partition's leader knows; absent from other brokers, and before a member has come to it. */
   activity: ShareActivity | undefined;
   stored: StoredShareProgress | undefined;
+  /** Only in answers that the client translates from Kafka's protocol: the lag is 0, whatever the offsets say. */
+  drained: boolean;
 }
 export const ShareOffset: MessageType<ShareOffset> = messageType<ShareOffset>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0, endOffset: 0, unfinished: 0, activity: undefined, stored: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0, endOffset: 0, unfinished: 0, activity: undefined, stored: undefined, drained: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareOffset");
@@ -7428,12 +7430,16 @@ export const ShareOffset: MessageType<ShareOffset> = messageType<ShareOffset>({
         case 58:
           m.stored = r.message(StoredShareProgress, "ShareOffset.stored");
           break;
+        case 64:
+          m.drained = r.bool("ShareOffset.drained");
+          break;
         default:
           r.skip(tag, "ShareOffset");
       }
     }
   },
   write: (w, m) => {
+    if (m.drained) w.bool(m.drained).tag(64);
     if (m.stored !== undefined) w.message(m.stored, StoredShareProgress, "ShareOffset.stored").tag(58);
     if (m.activity !== undefined) w.message(m.activity, ShareActivity, "ShareOffset.activity").tag(50);
     if (m.unfinished !== 0) w.uint64(m.unfinished, "ShareOffset.unfinished").tag(40);

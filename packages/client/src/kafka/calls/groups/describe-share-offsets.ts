@@ -25,9 +25,9 @@ export async function describeShareOffsets(
   const described = topics.flatMap(({ topicName, partitions }) => {
     const topicId = ids.get(topicName);
     if (topicId === undefined) return [];
-    return partitions.map(({ partitionIndex: partition, startOffset, errorCode, errorMessage: message }) => {
+    return partitions.map(({ partitionIndex: partition, startOffset, lag, errorCode, errorMessage: message }) => {
       attempt.check(errorCode, `${what} for ${topicName}-${partition}`, { message, from: to });
-      return pb.ShareOffset.create({ topicId, partition, startOffset, endOffset: startOffset });
+      return pb.ShareOffset.create({ topicId, partition, startOffset, endOffset: startOffset, drained: lag === 0 });
     });
   });
   return { partitions: described, supportsCopies: false };
