@@ -32,7 +32,7 @@ export async function runCommand(move: Move, action: Action): Promise<string> {
 export async function readStatus(move: Move): Promise<Status> {
   const printed = await new Promise<string>((resolve, reject) => {
     execFile(process.execPath, [...argsOf(move, "status"), "--json"], { timeout: PATIENCE_MS }, (error, stdout) =>
-      error !== null && stdout === "" ? reject(error) : resolve(stdout),
+      error !== null && stdout === "" ? reject(new Error("ottla mirror status has failed", { cause: error })) : resolve(stdout),
     );
   });
   return JSON.parse(printed);
