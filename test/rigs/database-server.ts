@@ -43,7 +43,7 @@ export class DatabaseServer implements AsyncDisposable {
   /** In transaction mode. */
   static async pgbouncer({ port }: DatabaseServer): Promise<DatabaseServer> {
     const server = new DatabaseServer("postgres", await freePort());
-    const own = `listen_addr = 127.0.0.1\nlisten_port = ${server.port}\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nserver_round_robin = 1`;
+    const own = `listen_addr = 127.0.0.1\nlisten_port = ${server.port}\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nserver_round_robin = 1\nignore_startup_parameters = options`;
     writeFileSync(join(server.#directory, "ini"), `[databases]\n* = host=127.0.0.1 port=${port} user=root\n[pgbouncer]\n${own}\n`);
     return await server.start(["/usr/sbin/pgbouncer", "ini"]);
   }

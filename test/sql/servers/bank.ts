@@ -133,7 +133,7 @@ async function audit(orders: Connected, books: Connected): Promise<number> {
   const transfers = await select(orders, "* from transfers order by id");
   const ledger = await select(books, "* from ledger order by id");
   assert.deepEqual(
-    ledger.map(({ id, displaced }) => [id, displaced]),
+    ledger.map(({ id, displaced }) => [id, Number(displaced)]),
     transfers.map(({ id }) => [id, 0]),
   );
   const balances = Array<number>(ACCOUNTS).fill(0);
@@ -142,7 +142,7 @@ async function audit(orders: Connected, books: Connected): Promise<number> {
     balances[Number(payee)]! += Number(cents);
   }
   assert.deepEqual(
-    (await select(books, "cents from accounts order by id")).map(({ cents }) => cents),
+    (await select(books, "cents from accounts order by id")).map(({ cents }) => Number(cents)),
     balances,
   );
   return transfers.length;
