@@ -170,7 +170,7 @@ test("settings, partitions, groups and deletion go through the controller and co
   expect((await cluster.call("fetchOffsets", { group: "readers", partitions: [] })).offsets).toMatchObject([
     { partition: 3, offset: 1, metadata: "here" },
   ]);
-  expect((await cluster.call("listGroups", {})).groups).toMatchObject([{ group: "readers", partitions: 1 }]);
+  expect((await cluster.call("listGroups", { withEmptyId: false })).groups).toMatchObject([{ group: "readers", partitions: 1 }]);
   const producers = new Set<number>();
   for (let i = 0; i < 10; i++)
     producers.add((await cluster.call("initProducerId", { transactionalId: "", transactionTimeoutMs: 0 })).producerId);

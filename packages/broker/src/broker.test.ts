@@ -39,7 +39,7 @@ describe("joining the cluster", () => {
     const rig = await startBroker();
     rig.controller.ignored.add("listGroups");
     const client = rig.client();
-    await client.startCall("listGroups", {});
+    await client.startCall("listGroups", { withEmptyId: false });
     await rig.host.clock.advance(100);
     const first = rig.controller.commands.at(-1);
     rig.controller.ignored.clear();
@@ -52,7 +52,7 @@ describe("joining the cluster", () => {
   test("a call that the controllers do not answer ends with its timeout, and its outcome is unknown", async () => {
     const rig = await startBroker();
     rig.controller.ignored.add("listGroups");
-    const { errorCode, errorMessage } = await rig.client().call("listGroups", {}, 300);
+    const { errorCode, errorMessage } = await rig.client().call("listGroups", { withEmptyId: false }, 300);
     expect(errorCode).toBe(errors.REQUEST_TIMED_OUT.code);
     expect(errorMessage).toMatch(/300 ms/);
   });

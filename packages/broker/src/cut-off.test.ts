@@ -61,7 +61,7 @@ test("it refuses at once what only the controllers can do, so that clients ask a
   controller.deaf = true;
   await host.clock.advance(CUT_OFF_MS);
   const askedMs = host.clock.monotonicMs();
-  expect(await client().call("listGroups", {}, 30_000)).toMatchObject({ errorCode: NOT_CONTROLLER.code });
+  expect(await client().call("listGroups", { withEmptyId: false }, 30_000)).toMatchObject({ errorCode: NOT_CONTROLLER.code });
   expect(await client().call("initProducerId", { transactionalId: "", transactionTimeoutMs: 0 }, 30_000)).toMatchObject({
     errorCode: NOT_CONTROLLER.code,
   });

@@ -10,7 +10,7 @@ async function withCallInFlight(callTimeoutMs: number) {
   const rig = await startBroker({ config: { shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS } });
   rig.controller.ignored.add("listGroups");
   const client = rig.client();
-  await client.startCall("listGroups", {}, callTimeoutMs);
+  await client.startCall("listGroups", { withEmptyId: false }, callTimeoutMs);
   await rig.host.clock.advance(10);
   return { ...rig, client };
 }

@@ -309,7 +309,7 @@ test("committed offsets expire by the controller's own clock", async () => {
     },
   });
   const groups = async (): Promise<number> => {
-    const { reply } = await broker.run({ case: "listGroups", value: {} });
+    const { reply } = await broker.run({ case: "listGroups", value: { withEmptyId: false } });
     return reply.case === "listGroups" ? reply.value.groups.length : -1;
   };
   await host.clock.advance(59_000);

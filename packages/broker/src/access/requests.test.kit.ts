@@ -317,7 +317,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
       },
     ],
     fetchOffsets: [{ group: GROUP, partitions: [partition] }],
-    listGroups: [{}, { lists: true }],
+    listGroups: [{ withEmptyId: false }, { lists: true }],
     deleteGroups: [{ groups: [GROUP] }],
     deleteOffsets: [{ group: GROUP, partitions: [partition] }],
     describeGroups: [{ groups: [GROUP] }, { uses: ["group"] }],

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { Timeouts } from "../timeouts.ts";
 import { CommandQueue } from "./commands.ts";
 
-const listGroups: pb.Command["command"] = { case: "listGroups", value: {} };
+const listGroups: pb.Command["command"] = { case: "listGroups", value: { withEmptyId: false } };
 
 function openCommands({ clock } = memoryHost()): CommandQueue {
   return new CommandQueue(

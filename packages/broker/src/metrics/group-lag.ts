@@ -73,7 +73,7 @@ export class GroupLag {
 
   async #refresh(): Promise<void> {
     try {
-      const { groups } = await this.#components.controllerLink.command("listGroups", {}, COMMAND_TIMEOUT_MS);
+      const { groups } = await this.#components.controllerLink.command("listGroups", { withEmptyId: false }, COMMAND_TIMEOUT_MS);
       const positions: GroupPosition[] = [];
       const sharePositions: SharePosition[] = [];
       const groupsWithOffsets = groups.filter(({ partitions }) => partitions > 0);

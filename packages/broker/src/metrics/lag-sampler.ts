@@ -94,7 +94,7 @@ export class LagSampler {
       [this.#history, this.#fetched, this.#logs] = [new LagHistory(), new Map(), new Map()];
       return;
     }
-    const { groups } = await controllerLink.command("listGroups", {}, TIMEOUT_MS, { signal: this.#stopped.signal });
+    const { groups } = await controllerLink.command("listGroups", { withEmptyId: false }, TIMEOUT_MS, { signal: this.#stopped.signal });
     const current = await this.#updatePositions(groups.filter(({ partitions }) => partitions > 0));
     const positions = [...current.values()].flat();
     await this.#updateLogs([...new Set(positions.map(({ log }) => log))]);

@@ -175,7 +175,7 @@ export class ShareGroups {
         this.writeSoon(share);
       }
     };
-    const listed = await controllerLink.command("listGroups", {}, OPEN_TIMEOUT_MS).catch(logFailure);
+    const listed = await controllerLink.command("listGroups", { withEmptyId: false }, OPEN_TIMEOUT_MS).catch(logFailure);
     for (const { group, type } of listed?.groups ?? [])
       if (type === pb.GroupType.SHARE && !this.#closed) await check(group).catch(logFailure);
   }

@@ -38,7 +38,7 @@ function fetch(decisions: Decisions, group: string, partitions: pb.TopicPartitio
 }
 
 function groups(decisions: Decisions): [string, number, number][] {
-  const { reply } = decisions.command(1, { case: "listGroups", value: {} });
+  const { reply } = decisions.command(1, { case: "listGroups", value: { withEmptyId: false } });
   return reply.case === "listGroups"
     ? reply.value.groups.map(({ group, partitions, lastCommitMs }) => [group, partitions, lastCommitMs])
     : [];
@@ -84,12 +84,14 @@ test("the empty group id is valid only for Kafka's clients", () => {
     ).errorCode,
   ).toBe(0);
   expect(decisions.command(1, { case: "fetchOffsets", value: call }, kafka).reply).toMatchObject({ value: { offsets: [offset] } });
-  expect(decisions.command(1, { case: "listGroups", value: {} }, kafka).reply).toMatchObject({ value: { groups: [{ group: "" }] } });
+  expect(decisions.command(1, { case: "listGroups", value: { withEmptyId: false } }, kafka).reply).toMatchObject({
+    value: { groups: [{ group: "" }] },
+  });
   expect(errorName(decisions.command(1, { case: "fetchOffsets", value: call }).errorCode)).toBe("INVALID_GROUP_ID");
   expect(groups(decisions)).toEqual([]);
   const deleted = decisions.command(1, { case: "deleteGroups", value: { groups: [""] } }, kafka);
   expect(deleted.reply).toMatchObject({ value: { groups: [{ group: "", errorCode: 0 }] } });
-  expect(decisions.command(1, { case: "listGroups", value: {} }, kafka).reply).toMatchObject({ value: { groups: [] } });
+  expect(decisions.command(1, { case: "listGroups", value: { withEmptyId: false } }, kafka).reply).toMatchObject({ value: { groups: [] } });
 });
 
 test("invalid commits are refused", () => {

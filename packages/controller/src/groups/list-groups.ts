@@ -8,14 +8,13 @@ const { EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, RECONCILING, STA
 const stateOfPhase = [EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, STABLE_GROUP];
 
 /**
- * Lists the groups that have members, or committed offsets. `allowEmptyGroup` says whether the group whose id is the empty string is
- * listed; that id is valid only for Kafka's clients.
+ * Lists the groups that have members, or offsets that are committed or in an open transaction. The empty group id is valid only for
+ * Kafka's clients, so others must ask for it.
  */
-export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context): pb.ListGroupsAnswer {
-  const { groups, offsets } = entry.state;
+export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context, call: pb.ListGroupsCall): pb.ListGroupsAnswer {
+  const { groups, offsets, pendingOffsets } = entry.state;
   const listed: pb.ListedGroup[] = [];
   for (const [group, ofGroup] of offsets.groups()) {
-    if (group === "" && !allowEmptyGroup) continue;
     let [partitions, lastCommitMs] = [0, -1];
     for (const { commitTimeMs } of ofGroup) {
       partitions++;
@@ -26,13 +25,15 @@ export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context): p
   // Then the groups without committed offsets.
   for (const group of groups.all()) {
     const { group: id } = group.record;
-    if (offsets.ofGroup(id) || (id === "" && !allowEmptyGroup)) continue;
+    if (offsets.ofGroup(id)) continue;
     const isShareGroup = group.record.type === pb.GroupType.SHARE;
     const summary = isShareGroup ? shareSummaryOf(shareMembers.countOf(id)) : summaryOf(group);
     const partitions = isShareGroup ? allProgress(entry.state, id).length : 0;
     listed.push({ group: id, partitions, lastCommitMs: -1, ...summary });
   }
-  return { groups: listed };
+  for (const group of new Set(Array.from(pendingOffsets.all(), ({ offset }) => offset.group)))
+    if (!offsets.ofGroup(group) && !groups.get(group)) listed.push({ group, partitions: 0, lastCommitMs: -1, ...summaryOf(undefined) });
+  return { groups: allowEmptyGroup || call.withEmptyId ? listed : listed.filter(({ group }) => group !== "") };
 }
 
 function summaryOf(group: Group | undefined): Pick<pb.ListedGroup, "type" | "state" | "members" | "protocolType"> {

@@ -311,8 +311,10 @@ test("a new incarnation leads its partitions in a new leader epoch, and commands
     { leader: 1, leaderEpoch: 2, leaderBrokerEpoch: epoch, partitionEpoch: 2 },
     { leader: 1, leaderEpoch: 2, leaderBrokerEpoch: epoch, partitionEpoch: 2 },
   ]);
-  expect(errorOf(decisions.command(1, { case: "listGroups", value: {} }, { brokerEpoch: former }))).toBe("STALE_BROKER_EPOCH");
-  expect(errorOf(decisions.command(8, { case: "listGroups", value: {} }))).toBe("BROKER_ID_NOT_REGISTERED");
+  expect(errorOf(decisions.command(1, { case: "listGroups", value: { withEmptyId: false } }, { brokerEpoch: former }))).toBe(
+    "STALE_BROKER_EPOCH",
+  );
+  expect(errorOf(decisions.command(8, { case: "listGroups", value: { withEmptyId: false } }))).toBe("BROKER_ID_NOT_REGISTERED");
   const again = decisions.broker(1, 77);
   expect(again).toBe(epoch);
 });

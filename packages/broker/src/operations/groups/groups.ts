@@ -91,7 +91,7 @@ export async function findGroups(
   });
   if (groups.length === 0) return found;
   const [{ groups: all }, { groups: described }] = await Promise.all([
-    relay(components, context, "listGroups", {}),
+    relay(components, context, "listGroups", { withEmptyId: false }),
     // The controllers are asked for members only if the cluster's metadata.version supports group membership.
     supportsGroupMembers(components) ? relay(components, context, "describeGroups", { groups }) : { groups: [] },
   ]);

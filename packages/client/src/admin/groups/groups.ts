@@ -30,7 +30,7 @@ function groupType(type: pb.GroupType): GroupType {
 }
 
 export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<GroupListing[]> {
-  const { groups } = await cluster.call("listGroups", { case: "listGroups", value: {} }, limits);
+  const { groups } = await cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: false } }, limits);
   return groups.map(({ type, state, ...listed }) => ({ ...listed, type: groupType(type), state: groupState(state) }));
 }
 

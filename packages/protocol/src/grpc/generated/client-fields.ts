@@ -84,7 +84,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   TopicPartition: { topicId: "bytes", partition: "uint32" },
   FetchOffsetsAnswer: { offsets: "FetchedOffset[]" },
   FetchedOffset: { topicId: "bytes", partition: "uint32", offset: "sint64", leaderEpoch: "sint32", metadata: "string", commitTimeMs: "sint64", pending: "bool", copied: "bool" },
-  ListGroupsCall: {  },
+  ListGroupsCall: { withEmptyId: "bool" },
   ListGroupsAnswer: { groups: "ListedGroup[]" },
   ListedGroup: { group: "string", partitions: "uint32", lastCommitMs: "sint64", type: "GroupType", state: "GroupState", members: "uint32", protocolType: "string" },
   DeleteGroupsCall: { groups: "string[]" },

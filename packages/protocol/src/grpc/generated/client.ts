@@ -3698,16 +3698,27 @@ export const FetchedOffset: MessageType<FetchedOffset> = messageType<FetchedOffs
   },
 });
 
-export type ListGroupsCall = Record<never, never>;
+export interface ListGroupsCall {
+  /** Also lists the group with the empty id, which only Kafka's clients can use. */
+  withEmptyId: boolean;
+}
 export const ListGroupsCall: MessageType<ListGroupsCall> = messageType<ListGroupsCall>({
-  empty: () => ({}),
-  read: (r) => {
+  empty: () => ({ withEmptyId: false }),
+  read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ListGroupsCall");
-      r.skip(tag, "ListGroupsCall");
+      switch (tag) {
+        case 8:
+          m.withEmptyId = r.bool("ListGroupsCall.withEmptyId");
+          break;
+        default:
+          r.skip(tag, "ListGroupsCall");
+      }
     }
   },
-  write: () => {},
+  write: (w, m) => {
+    if (m.withEmptyId) w.bool(m.withEmptyId).tag(8);
+  },
 });
 
 export interface ListGroupsAnswer {

@@ -30,7 +30,7 @@ async function handle(
   const isCoordinatedHere = isCoordinatorFor(components, context);
   try {
     // The controllers know all groups, so the broker relays the request to them.
-    const { groups } = await operations.call("listGroups", groupContext(components, context), {});
+    const { groups } = await operations.call("listGroups", groupContext(components, context), { withEmptyId: false });
     const listed = groups.map(({ group: groupId, type, state, protocolType }) => ({
       groupId,
       protocolType,
