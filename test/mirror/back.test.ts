@@ -1,6 +1,7 @@
 import { copyBack, status, verify } from "@ottla/mirror";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { committed, COMPACTED, numbered, ORDERS, placed, send, startAndCatchUp, transact, withOrders } from "./mirror.test.kit.ts";
+import { untilJobsLeft, work } from "./simulated/jobs.ts";
 import type { TwoClusters } from "./simulated/two-clusters.ts";
 
 const back = (both: TwoClusters) => copyBack(both.routeBack(), { onNotice: (text) => both.notices.push(text), onRecords: () => {} });
@@ -137,4 +138,23 @@ test("a limit on timestamps is named instead of copied, and the target's own is 
       { problem: expect.stringContaining("raise the topic's") },
     ]);
     expect(both.notices).toContainEqual(expect.stringContaining("before.max.ms=2000 is not copied"));
+  }));
+
+test("only a share group that has moved is told to skip the jobs in the old cluster", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["done"]);
+    await work(source, "orders", () => untilJobsLeft(both, source, 0));
+    await moveAndWrite(both);
+    expect((await back(both)).groups).toMatchObject([{ state: "ready" }]);
+    await work(target, "orders", () => untilJobsLeft(both, target, 0));
+    expect((await back(both)).groups).toMatchObject([{ state: "not copied", detail: expect.stringContaining("latest offsets") }]);
+  }));
+
+test("a run that another has overtaken says so, and nothing is copied twice", () =>
+  withOrders({}, async (both, source) => {
+    await moveAndWrite(both);
+    const route = both.routeBack([], 1);
+    vi.spyOn(route.source, "offsets").mockImplementationOnce((...args) => back(both).then(() => route.source.offsets(...args)));
+    await expect(copyBack(route, { onNotice: () => {}, onRecords: () => {} })).rejects.toThrow("one at a time");
+    expect(await placed(source)).toEqual(["0 old", "1 a", "2 b"]);
   }));

@@ -305,7 +305,7 @@ test("a finished topic that is deleted does not come back", () =>
     await untilNotice(both, "All topics are finished");
     await target.admin.deleteTopics(["orders"]);
     await untilNotice(both, "was deleted in the target after its finish");
-    expect(await target.admin.describeTopics()).toEqual([]);
+    expect(await target.admin.listTopics()).not.toContain("orders");
   }));
 
 test("two unclean elections stop the copy, although the first leader's log is longer than it", () =>
@@ -324,6 +324,7 @@ test("two unclean elections stop the copy, although the first leader's log is lo
     await send(source, ["x"]);
     await startAndCatchUp(both);
     await replaceLeader(2, 1);
+    await untilNotice(both, "has lost records that were copied");
     await untilStatus(both, { topics: [{ state: "stopped", problem: expect.stringContaining("has lost records that were copied") }] });
     expect(await placed(target)).toEqual(["0 x"]);
   }));

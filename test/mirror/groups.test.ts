@@ -1,4 +1,4 @@
-import { failOver, status } from "@ottla/mirror";
+import { failOver, Side, status } from "@ottla/mirror";
 import { pb, uuidFromText, uuidToBytes } from "@ottla/protocol";
 import { expect, test, vi } from "vitest";
 import { caughtUp, committed, numbered, ORDERS, send, startAndCatchUp, untilStatus, withOrders } from "./mirror.test.kit.ts";
@@ -34,7 +34,7 @@ test("a rewind follows until the group has moved, and then nothing overwrites it
     await source.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 8 }]);
     await both.finish();
     // As a request of a mirror that was frozen.
-    const offsets = (await target.admin.describeTopics()).map(({ id }) =>
+    const offsets = (await source.admin.describeTopics()).map(({ id }) =>
       pb.OffsetCommit.create({ topicId: uuidToBytes(uuidFromText(id)), offset: 8 }),
     );
     const value = pb.CommitOffsetsCall.create({ group: "billing", offsets, copy: { seenCommitTimeMs: Number.MAX_SAFE_INTEGER } });
@@ -140,11 +140,11 @@ test("after a failover, a group that has read further in the source is never tol
     expect((await status(both.route())).blockers).toEqual([]);
   }));
 
-test.each(["other", "orders"])("a group waits for its offset in an open transaction, with an earlier one for topic %s", (topic) =>
+test.each(["other", "orders", null])("a group waits for its offset in an open transaction, with an earlier one for topic %s", (topic) =>
   withOrders({}, async (both, source, target) => {
     await source.admin.createTopic({ name: "other", partitions: 1 });
     for (const name of ["orders", "other"]) await send(source, numbered(2), name);
-    await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 2 }]);
+    if (topic !== null) await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 2 }]);
     await startAndCatchUp(both);
     await using consumer = source.ottla.consumer({ group: "billing", assign: ["orders"], autoCommit: false });
     await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
@@ -156,3 +156,34 @@ test.each(["other", "orders"])("a group waits for its offset in an open transact
     expect(await committed(target, "billing")).toContain(1);
   }),
 );
+
+test("a group waits until the advice has given each of its partitions a position", () =>
+  withOrders({}, async (both, source, target) => {
+    const at = (offset: number) => [0, 1].map((partition) => ({ ...ORDERS, partition, offset }));
+    await source.admin.createPartitions("orders", 2);
+    await startAndCatchUp(both);
+    await both.finish();
+    await source.ottla.producer().sendAll(
+      "orders",
+      [0, 1].map((partition) => ({ partition, value: "late" })),
+    );
+    await source.admin.commitGroupOffsets("billing", at(1));
+    for (const offset of at(0)) {
+      const detail = expect.stringContaining(`--topic orders:${offset.partition} --to-offset 0 `);
+      expect((await status(both.route())).groups).toMatchObject([{ state: "waiting", detail }]);
+      await target.admin.commitGroupOffsets("billing", [offset]);
+    }
+    expect((await status(both.route())).groups).toMatchObject([{ state: "moved" }]);
+  }));
+
+test("the group with the empty id is named over either protocol, until it is left out", () =>
+  withOrders({ source: { imitate: "kafka-4" } }, async (both, source) => {
+    await startAndCatchUp(both);
+    const route = both.route();
+    await route.source.admin.commitGroupOffsets("", [{ ...ORDERS, offset: 0 }]);
+    const overGrpc = { ...route, source: new Side(source.ottla, route.source.limits.signal) };
+    for (const each of [route, overGrpc]) {
+      expect((await status(each)).blockers).toEqual([expect.stringContaining("--exclude-groups ''")]);
+      expect((await status({ ...each, includesGroup: (group) => group !== "" })).blockers).toEqual([]);
+    }
+  }));

@@ -82,8 +82,9 @@ test.each(["runs", "is restarted"])("a source that loses records and grows again
     await both.heal();
     await send(source, numbered(4));
     expect((await verify(both.route(), () => {}))[0]?.problems).toEqual([expect.stringMatching(/the records at offset . differ/)]);
-    if (mirror === "runs") source.programMachine(0).thaw();
+    if (mirror === "runs") source.thaw(0);
     else both.start();
+    await untilNotice(both, "has lost records that were copied");
     await untilStatus(both, { topics: [stopped("has lost records that were copied")] });
     expect(await placed(target)).toEqual(["0 a", "1 b", "2 c"]);
   }),
@@ -109,8 +110,9 @@ test.each(Object.entries(hidden))("a restarted mirror notices a loss that is hid
       expect((await source.read("orders")).filter(({ offset }) => offset > 0 && offset < 110)).toEqual([]);
     });
     await hide(source);
+    expect((await status(both.route())).topics).toMatchObject([stopped("has lost records that were copied")]);
     both.start();
-    await untilStatus(both, { topics: [stopped("has lost records that were copied")] });
+    await untilNotice(both, "has lost records that were copied");
   }),
 );
 
@@ -214,4 +216,40 @@ test("the lag in seconds rises behind an open transaction", () =>
       expect(mirror.progress[0]?.lagMs).toBeGreaterThan(20_000);
     });
     await both.until(() => expect(mirror.progress[0]?.lagMs).toBeLessThan(5_000));
+  }));
+
+test("all commands agree on a source that was truncated and grew again while no mirror ran", () =>
+  withOrders({ configs: { "flush.policy": "os" } }, async (both, source, target) => {
+    await send(source, ["a", "b"]);
+    await startAndCatchUp(both);
+    both.kill();
+    source.cluster.machine(1).losePower("none");
+    await both.heal();
+    await send(source, ["x", "y"]);
+    const { topics } = await status(both.route());
+    expect(topics).toMatchObject([stopped("has lost records that were copied")]);
+    expect(await verify(both.route(), () => {})).toMatchObject([{ problems: [topics[0]?.problem] }]);
+    await expect(both.finish()).rejects.toMatchObject({ code: "TOPIC_STOPPED" });
+    await failOverStopped(both.route());
+    expect(await placed(target)).toEqual(["0 a", "1 b"]);
+  }));
+
+test("a finished topic stays deleted after a restart, until the whole move is repeated", () =>
+  withOrders({}, async (both, source, target) => {
+    await source.admin.createTopic({ name: "other", partitions: 1 });
+    await startAndCatchUp(both);
+    await both.finish();
+    both.kill();
+    await target.admin.deleteTopics(["orders"]);
+    both.start();
+    await untilNotice(both, "deleted in the target after its finish");
+    await expect(both.finish()).rejects.toThrow("deleted in the target after its finish");
+    expect(await target.admin.listTopics()).not.toContain("orders");
+
+    await target.admin.deleteTopics(["other"]);
+    await startAndCatchUp(both);
+    // The earlier finish says nothing about a mirror that is deleted in order to copy it again.
+    await both.finish(["other"]);
+    await target.admin.deleteTopics(["orders"]);
+    await both.until(async () => expect(await target.admin.listTopics()).toContain("orders"));
   }));

@@ -1,14 +1,21 @@
 // The state of each topic, read from both clusters. The status, `verify`, the finish and a failover all act on this one assessment.
 import type { PartitionRequest } from "@ottla/client/internal";
 import { mirrorSettings, ProtocolError } from "@ottla/protocol";
+import { forEachConcurrently } from "@ottla/runtime";
 import { type CopiedBack, findCopiedBack } from "./back/copied-back.ts";
 import { truncatedText } from "./copy/locate.ts";
 import { SourceStarts } from "./copy/source-start.ts";
 import type { GroupStatus } from "./groups.ts";
+import { requireSameTail } from "./records/compare-tail.ts";
+import { DivergedError } from "./records/plan-import.ts";
 import type { Route } from "./route.ts";
 import { keyOf, offsetIn, type Offsets, partitionsOf, type Topic } from "./side.ts";
-import { COPY_AGAIN, finishOffsets, type MirroredPair, type Pair } from "./topics/pairs.ts";
+import { DELETED, findDeleted } from "./topics/finished.ts";
+import { COPY_AGAIN, finishOffsets, isMirrored, type MirroredPair, type Pair } from "./topics/pairs.ts";
 import { differingSettings, isVital } from "./topics/settings.ts";
+
+const CONCURRENT_TAILS = 8;
+const TAIL_FETCH_BYTES = 64 * 1024;
 
 export interface TopicStatus {
   readonly topic: string;
@@ -24,14 +31,27 @@ type Bounds = Readonly<Record<"copyStarts" | "copied" | "starts" | "stable" | "e
 
 export const NO_MIRROR = "its mirror is not created yet; run `ottla mirror start`";
 const AFTER_FINISH =
-  "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude if it was deleted on purpose";
-export const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}`;
+  "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude";
+export const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}. Send them only once: they are still reported afterwards, unless --exclude names the topic`;
 export const MOVE_AGAIN =
-  "it was copied back, and the source has been written to since; to move it again, delete it in the target once `ottla mirror back` has nothing more to copy";
+  "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` has nothing more to copy";
 
 /** In the order of the pairs. */
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   const bounds = await boundsOf(route, pairs);
+  const statuses = await assessOffsets(route, pairs, bounds);
+  const copying = pairs.filter((_, at) => statuses[at]?.state === "copying" && statuses[at].lag !== null).filter(isMirrored);
+  const findings = await assessTails(route, copying, bounds);
+  return statuses.map((each) => ({ ...each, ...findings.get(each.topic) }));
+}
+
+/** Compares no records, for a caller whose own mirror does that. */
+export async function statusesByOffsets(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
+  return assessOffsets(route, pairs, await boundsOf(route, pairs));
+}
+
+async function assessOffsets(route: Route, pairs: readonly Pair[], bounds: Bounds): Promise<TopicStatus[]> {
+  const deleted = await findDeleted(route.target, pairs);
   const copiedBack = await findCopiedBack(route, pairs);
   const starts = new SourceStarts(route);
   const states = new Set(pairs.map(({ state }) => state));
@@ -42,6 +62,7 @@ export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promi
       return back === undefined
         ? { state: pair.state, lag: null, problem: pair.problem }
         : { state: "copied back", lag: null, problem: null };
+    if (deleted.has(pair.name)) return { state: "new", lag: null, problem: DELETED };
     if (pair.state === "new") return { state: "new", lag: lagOf(pair.source, bounds), problem: isOver ? AFTER_FINISH : null };
     return pair.state === "finished" ? assessFinished(pair, bounds.ends, back) : assessCopy(pair, bounds, starts);
   };
@@ -105,18 +126,43 @@ async function assessCopy(pair: MirroredPair, bounds: Bounds, starts: SourceStar
   let problem = vital === undefined ? null : `the target lacks ${vital.name}=${vital.value}`;
   for (const each of partitionsOf(pair.source)) {
     const { start, end, copied, next } = positionOf(each, bounds);
-    const where = `partition ${each.partition}`;
-    const stopped = (why: string): Finding => ({ state: "stopped", lag: null, problem: `${where}: ${why}; ${COPY_AGAIN}` });
-    if (copied > end) return stopped(truncatedText(end, copied));
+    if (copied > end) return stopped(each, truncatedText(end, copied));
     if (copied > 0 && copied < start) {
       const copy = { start: offsetIn(bounds.copyStarts, each), end: copied };
       if ((await starts.whyMayContinue(pair, each.partition, copy)) === null)
-        return stopped(`the source has deleted offsets ${copied} to ${start - 1} before they were copied`);
+        return stopped(each, `the source has deleted offsets ${copied} to ${start - 1} before they were copied`);
     }
     if (next < end && next >= offsetIn(bounds.stable, each))
-      problem ??= `${where} waits for an open transaction at offset ${next}; if that lasts, find it in the source with \`ottla transaction list --open\``;
+      problem ??= `partition ${each.partition} waits for an open transaction at offset ${next}; if that lasts, find it in the source with \`ottla transaction list --open\``;
   }
   return { state: "copying", lag: lagOf(pair.source, bounds), problem };
+}
+
+/** Offsets do not show a source that was truncated and has grown again.
+ * @returns by topic, for those with a problem */
+async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds: Bounds): Promise<Map<string, Finding>> {
+  const findings = new Map<string, Finding>();
+  const partitions = pairs.flatMap(({ source: topic }) => topic.partitions.map(({ partition }) => ({ topic, partition })));
+  await forEachConcurrently(partitions, CONCURRENT_TAILS, async (each) => {
+    const { topic } = each;
+    const { start, copied } = positionOf(each, bounds);
+    if (copied <= start || findings.has(topic.name)) return;
+    try {
+      const from = Math.max(start, offsetIn(bounds.copyStarts, each));
+      await requireSameTail(route, topic, { ...each, from, until: copied, maxBytes: TAIL_FETCH_BYTES });
+    } catch (error) {
+      if (error instanceof DivergedError) findings.set(topic.name, stopped(each, error.message));
+      else if (!(error instanceof ProtocolError)) throw error;
+      // Retention may delete what is being read.
+      else if (error.error !== "OFFSET_OUT_OF_RANGE" && !findings.has(topic.name))
+        findings.set(topic.name, { state: "copying", lag: lagOf(topic, bounds), problem: error.message });
+    }
+  });
+  return findings;
+}
+
+function stopped({ partition }: PartitionRequest, why: string): Finding {
+  return { state: "stopped", lag: null, problem: `partition ${partition}: ${why}; ${COPY_AGAIN}` };
 }
 
 function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: CopiedBack | undefined): Finding {

@@ -6,6 +6,7 @@ import {
   MOVE_AGAIN,
   needsOperator,
   SEND_AGAIN,
+  statusesByOffsets,
   type TopicStatus,
   topicStatuses,
   withoutCopiedBack,
@@ -16,6 +17,7 @@ import { assessGroups, type GroupStatus } from "./groups.ts";
 import type { Mirror } from "./mirror.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { offsetIn } from "./side.ts";
+import { rememberFinished } from "./topics/finished.ts";
 import { findPairs } from "./topics/pairs.ts";
 import { canRecord, makeWritable } from "./topics/make-writable.ts";
 
@@ -95,13 +97,14 @@ async function complete(route: Route, copies: readonly TopicCopy[]): Promise<Omi
   const ends = copies.map(({ pair, endOffsets }) => ({ topic: pair.name, offsets: endOffsets, syncedMs }));
   for (const copy of copies) copy.isDropped = true;
   await makeWritable(route.target, ends);
+  const unremembered = await rememberFinished(route.target, route.includes);
   await requireNoLateRecords(route);
   const warnings = ends.flatMap((end) =>
     canRecord(end)
       ? []
       : `Topic "${end.topic}" has too many partitions to record where they ended: late records and later group offsets go unnoticed, and the way back must copy it whole`,
   );
-  return { topics: ends.map(({ topic }) => topic), warnings };
+  return { topics: ends.map(({ topic }) => topic), warnings: [...warnings, ...unremembered] };
 }
 
 async function runRound(mirror: Mirror): Promise<{ statuses: TopicStatus[]; blockers: string[]; groups: GroupStatus[] }> {
@@ -109,7 +112,7 @@ async function runRound(mirror: Mirror): Promise<{ statuses: TopicStatus[]; bloc
   await mirror.followTopics();
   await mirror.followGroups();
   const problems = new Map(topics.pairs.map((pair) => [pair.name, topics.problemOf(pair)]));
-  const statuses = (await topicStatuses(route, topics.pairs)).map((each) => ({
+  const statuses = (await statusesByOffsets(route, topics.pairs)).map((each) => ({
     ...each,
     problem: problems.get(each.topic) ?? each.problem,
   }));
@@ -142,7 +145,7 @@ function requireNoneStopped(statuses: readonly TopicStatus[]): void {
 
 /** The source is only read, so nothing keeps a forgotten producer from writing to it. */
 async function requireNoLateRecords(route: Route): Promise<void> {
-  const late = (await topicStatuses(route, await findPairs(route))).filter(({ lag }) => lag !== null && lag > 0);
+  const late = (await statusesByOffsets(route, await findPairs(route))).filter(({ lag }) => lag !== null && lag > 0);
   if (late.length > 0)
     throw new MirrorError(
       "LATE_RECORDS",

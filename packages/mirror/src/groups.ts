@@ -38,11 +38,27 @@ export async function assessGroups(route: Route, pairs: readonly Pair[]): Promis
   const compared = await compareGroups(route, pairs, (group) => source.hasPendingOffset(group, partitions));
   const copies = mirrored.flatMap((pair) => (pair.state === "copying" ? partitionsOf(pair.target) : []));
   const ends = await target.offsets(copies, "end");
-  return compared.map(({ group, state, detail, present }) =>
+  const statuses = compared.map(({ group, state, detail, present }): GroupStatus =>
     state === "ready" && present.some((each) => each.copied && each.offset > Number(ends.get(keyOfResponse(each))))
       ? { group, state: "waiting", detail: "the target has lost records before its offsets" }
       : { group, state, detail },
   );
+  return [...(await assessEmptyId(route)), ...statuses];
+}
+
+/** Kafka's clients may commit under the empty group id, which gRPC neither lists by default nor accepts. */
+export async function assessEmptyId({ source, includesGroup }: Route): Promise<GroupStatus[]> {
+  if (!includesGroup("") || !source.cluster.isOttla) return [];
+  const { groups } = await source.cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: true } }, source.limits);
+  const detail = `a group with an empty id cannot be copied; set its offsets with a Kafka client if it needs them, and ${leaveOut("")}`;
+  try {
+    if (groups.some(({ group }) => group === "")) await source.groupOffsets("");
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    if (error.error === "INVALID_GROUP_ID") return [{ group: "", state: "waiting", detail }];
+  }
+  // Over Kafka's protocol it is listed and read like any other group.
+  return [];
 }
 
 /** The groups of the source that read included topics, by name. */
@@ -106,33 +122,41 @@ async function compareGroup(
     present: [...present.values()],
   });
   if (isLeftOver) return result("ready", "the source no longer has its offsets, and the target keeps its copies");
-  if (notMoved.length < offsets.length) {
+  const hasMoved = notMoved.length < offsets.length;
+  if (hasMoved) {
     if (hasMembers(listing)) return result("moved", "it also has members in the source, so records are processed twice");
     if (notMoved.length === 0 && offsets.some((each) => copyOf(each) === undefined && each.offset > 0))
       return result("waiting", `its members in the target keep offsets from being copied; stop them for a moment, or ${leaveOut(group)}`);
-    const ahead = offsets.find((each) => each.offset > (copyOf(each)?.offset ?? 0));
-    return result("moved", ahead === undefined ? "" : await whyBehind(route, group, ahead, pairOf(ahead)));
   }
   if (hasMembers(listing)) return result("active", "stop its members in the source to move it");
-  const uncopied = offsets.map(pairOf).find((pair) => pair !== undefined && !isMirrored(pair));
+  const uncopied = notMoved.map(pairOf).find((pair) => pair !== undefined && !isMirrored(pair));
   if (uncopied !== undefined) return result("waiting", `topic "${uncopied.name}" is not being copied`);
   if (missing[0] !== undefined) return result("waiting", await whyMissing(route, group, missing[0], pairOf(missing[0])));
+  if (hasMoved)
+    return result(
+      "moved",
+      await whyBehind(
+        route,
+        group,
+        offsets.filter((each) => each.offset > (copyOf(each)?.offset ?? 0)),
+        pairOf,
+      ),
+    );
   return result("ready", offsets.length < all.length ? "it also reads topics that are left out" : "");
 }
 
 /** An offset of the source means something in the target only up to the end of the copy. */
-async function whyBehind(
-  { target }: Route,
-  group: string,
-  { partition, offset }: pb.FetchedOffset,
-  pair: Pair | undefined,
-): Promise<string> {
-  const uncopied = "it has read further in the source, into records that are not copied; keep its offsets in the target";
-  if (pair === undefined || !isMirrored(pair)) return uncopied;
-  const topic = pair.target;
-  const copiedEnd = pair.state === "finished" ? finishOffsets(topic)?.[partition] : await target.offset({ topic, partition }, "end");
-  if (offset > (copiedEnd ?? -1)) return uncopied;
-  return `it has read further in the source; if it must not repeat those records, stop it and ${resetAdvice(group, { topic: pair.name, partition, offset })}`;
+async function whyBehind({ target }: Route, group: string, ahead: readonly pb.FetchedOffset[], pairOf: PairOf): Promise<string> {
+  for (const each of ahead) {
+    const { partition, offset } = each;
+    const pair = pairOf(each);
+    if (pair === undefined || !isMirrored(pair)) continue;
+    const topic = pair.target;
+    const copiedEnd = pair.state === "finished" ? finishOffsets(topic)?.[partition] : await target.offset({ topic, partition }, "end");
+    if (offset <= (copiedEnd ?? -1))
+      return `it has read further in the source; if it must not repeat those records, stop it and ${resetAdvice(group, { topic: pair.name, partition, offset })}`;
+  }
+  return ahead.length === 0 ? "" : "it has read further in the source, into records that are not copied; keep its offsets in the target";
 }
 
 async function whyMissing(

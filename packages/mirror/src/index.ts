@@ -9,4 +9,5 @@ export { mirrorMetrics } from "./metrics.ts";
 export { matchesAny, type Route, topicFilter } from "./route.ts";
 export { Side } from "./side.ts";
 export { type Status, status } from "./status.ts";
+export { rememberFinished } from "./topics/finished.ts";
 export { verify } from "./verify.ts";

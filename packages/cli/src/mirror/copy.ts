@@ -1,6 +1,6 @@
 // The commands that copy into Ottla: `ottla mirror start` and `finish`.
 import { messageOf, parseDurationMs } from "@ottla/host";
-import { failOver, failOverStopped, finish, Mirror, mirrorMetrics, type MirrorOptions } from "@ottla/mirror";
+import { failOver, failOverStopped, finish, Mirror, mirrorMetrics, type MirrorOptions, rememberFinished, type Side } from "@ottla/mirror";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
@@ -67,20 +67,28 @@ export async function finishMirror(flags: FinishFlags, context: CommandContext):
 async function failOverMirror(flags: FinishFlags, context: CommandContext): Promise<void> {
   const filters = filtersOf(flags);
   const from = (flags.from ?? flags.fromContext) === undefined ? null : optionsOf("from", flags, context);
-  const topics = await withSide(optionsOf("to", flags, context), async (target) => {
-    await requireMirrorTarget(target);
+  const makeWritable = async (target: Side): Promise<string[]> => {
     if (from === null) return failOver(target, filters.includes);
     // A wrong address or password must not pass for a source that is gone.
     await withSide(from, async () => {}).catch((cause: unknown) => {
       throw new Error(`${messageOf(cause)}\nIf the source is gone, leave out --from and --from-context to give it up`, { cause });
     });
     return withSide(from, (source) => failOverStopped({ source, target, ...filters }));
+  };
+  await withSide(optionsOf("to", flags, context), async (target) => {
+    await requireMirrorTarget(target);
+    const topics = await makeWritable(target);
+    if (topics.length === 0)
+      throw new Error("The target has no mirror that matches --topics; those that are finished are writable already");
+    // First, because applications wait for this, and a damaged target may be slow to do the rest.
+    if (!flags.json)
+      await context.terminal.write(
+        `Made ${counted(topics.length, "topic")} writable without the source. What was not copied is missing, a transaction may be cut between partitions, and groups may repeat records.\n`,
+      );
+    const warnings = await rememberFinished(target, filters.includes);
+    for (const warning of warnings) context.terminal.error(`Warning: ${warning}\n`);
+    if (flags.json) await showJson(context.terminal, { topics, warnings, groups: [] });
   });
-  if (topics.length === 0) throw new Error("The target has no mirror that matches --topics; those that are finished are writable already");
-  if (flags.json) return showJson(context.terminal, { topics, warnings: [], groups: [] });
-  await context.terminal.write(
-    `Made ${counted(topics.length, "topic")} writable without the source. What was not copied is missing, a transaction may be cut between partitions, and groups may repeat records.\n`,
-  );
 }
 
 async function withMirror<T>(

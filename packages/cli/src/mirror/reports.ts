@@ -78,7 +78,9 @@ export async function goBack(flags: RouteFlags, context: CommandContext): Promis
     });
     await printGroups(terminal, groups);
     await terminal.write(
-      isComplete ? "\nThe target has all records so far.\n" : "\nNot complete yet: stop the applications, and run this again.\n",
+      isComplete
+        ? "\nThe target has all records so far.\n"
+        : "\nNot complete yet: resolve any problem above, stop the applications, and run this again.\n",
     );
     if (groups.some(({ state }) => state === "not copied"))
       await terminal.write("Some groups are not copied: see their details before you start them.\n");

@@ -22,12 +22,24 @@ export interface TopicBack {
 }
 
 type Found = Topic | ProtocolError | undefined;
+type Listeners = Pick<BackOptions, "onNotice" | "onRecords">;
+type Result = { topics: TopicBack[]; groups: GroupStatus[] };
 
 /** Copies what is committed by now. Each run continues where the last one has ended or was killed. */
-export async function copyBack(
-  route: Route,
-  listeners: Pick<BackOptions, "onNotice" | "onRecords">,
-): Promise<{ topics: TopicBack[]; groups: GroupStatus[] }> {
+export async function copyBack(route: Route, listeners: Listeners): Promise<Result> {
+  try {
+    return await copyAll(route, listeners);
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError) || cause.error !== "PRODUCER_FENCED") throw cause;
+    throw new MirrorError(
+      "INCOMPLETE",
+      "Another `ottla mirror back` has taken over the target, which allows one at a time: run this again when it has ended",
+      { cause },
+    );
+  }
+}
+
+async function copyAll(route: Route, listeners: Listeners): Promise<Result> {
   const { source, target } = route;
   const sources = await source.topics((name) => route.includes(name) && name !== MAP_TOPIC);
   if (sources.size === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);

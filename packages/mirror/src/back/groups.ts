@@ -1,14 +1,16 @@
 // Translates the offsets of groups for the way back.
-import { ownerOfStreamTopic, uuidFromBytes } from "@ottla/protocol";
+import type { GroupListing } from "@ottla/client";
+import { ownerOfStreamTopic, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { groupBy, messageOf } from "@ottla/runtime";
-import { type GroupStatus, hasMembers, resetAdvice } from "../groups.ts";
+import { assessEmptyId, type GroupStatus, hasMembers, resetAdvice } from "../groups.ts";
 import type { Route } from "../route.ts";
-import { keyOf } from "../side.ts";
+import { readProgress } from "../share-groups/progress.ts";
+import { keyOf, keyOfResponse, type Side } from "../side.ts";
 import { isRestart, type OffsetMap, translate } from "./offset-map.ts";
 import type { PartitionBack } from "./partition.ts";
 
 const SHARE_GROUP =
-  "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there";
+  "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there, with kafka-share-groups.sh or, over gRPC, `ottla group reset-offsets`";
 
 interface Translation {
   readonly back: PartitionBack;
@@ -26,13 +28,13 @@ export async function translateGroups(
 ): Promise<GroupStatus[]> {
   const { source, target } = route;
   const byKey = new Map(partitions.map((back) => [keyOf(back), back]));
-  const statuses: GroupStatus[] = [];
+  const statuses: GroupStatus[] = await assessEmptyId(route);
   const groups = [];
   for (const listing of await source.admin.listGroups(source.limits)) {
     const { group } = listing;
     if (!route.includesGroup(group)) continue;
     if (listing.type === "share") {
-      statuses.push({ group, state: "not copied", detail: SHARE_GROUP });
+      statuses.push(...(await assessShareGroup(source, listing, byKey)));
       continue;
     }
     const fetched = await source.groupOffsets(group);
@@ -67,6 +69,23 @@ export async function translateGroups(
         await commit(route, group, offsets).catch((error: unknown) => ({ group, state: "waiting" as const, detail: messageOf(error) })),
       );
   return statuses;
+}
+
+/** One that never ran in the source still has its progress in the target, where a reset would drop its waiting jobs. */
+async function assessShareGroup(source: Side, listing: GroupListing, byKey: ReadonlyMap<string, PartitionBack>): Promise<GroupStatus[]> {
+  const { group } = listing;
+  const notCopied: GroupStatus[] = [{ group, state: "not copied", detail: SHARE_GROUP }];
+  try {
+    const { partitions } = await readProgress(source, group, (each) => byKey.has(keyOfResponse(each)));
+    if (partitions.size === 0) return [];
+    const isUnchanged = [...partitions].every(([key, { own, endOffset }]) => !own && endOffset <= (byKey.get(key)?.sharedUntil ?? 0));
+    return isUnchanged && !hasMembers(listing)
+      ? [{ group, state: "ready", detail: "it never moved, and keeps its progress in the target" }]
+      : notCopied;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    return error.retriable ? [{ group, state: "waiting", detail: error.message }] : notCopied;
+  }
 }
 
 /** Its state has the source's offsets, and must fit the offsets of its group. */

@@ -2,6 +2,7 @@ import { mirrorSettings, mirrorSource } from "@ottla/protocol";
 import { forEachConcurrently, getOrCreate, messageOf } from "@ottla/runtime";
 import type { Route } from "../route.ts";
 import { isCompacted, keyOf, offsetIn, type Offsets, partitionsOf, tombstoneRetentionMs } from "../side.ts";
+import { DELETED, findDeleted, forgetFinished } from "../topics/finished.ts";
 import { findPairs, type MirroredPair, type Pair, syncedMs } from "../topics/pairs.ts";
 import { copySettings, differingSettings, leftOutText } from "../topics/settings.ts";
 import type { Copier } from "./copier.ts";
@@ -20,7 +21,7 @@ export class TopicFollower {
   #failures = new Map<string, string>();
   /** The settings, records and topics that are left out. */
   notes: string[] = [];
-  /** The ids of the topics that this process has seen finished. Such a topic belongs to the target, which may also delete it. */
+  /** The ids of the topics that this process knows to be finished. Such a topic belongs to the target, which may also delete it. */
   readonly #finishedIds = new Set<string>();
   #deletedNames: readonly string[] = [];
   readonly #route: Route;
@@ -51,6 +52,7 @@ export class TopicFollower {
     await this.#findPairs();
     const incomplete = this.pairs.filter((pair) => pair.state === "new" || (pair.state === "copying" && lacksPartitions(pair)));
     const unmirrored = incomplete.flatMap((pair) => (pair.state === "new" ? partitionsOf(pair.source) : []));
+    await forgetFinished(target, incomplete);
     const firstEnds = await source.offsets(unmirrored, "end");
     await forEach(incomplete, (pair) => this.#create(pair, firstEnds));
     if (incomplete.length > 0) await this.#findPairs();
@@ -92,8 +94,9 @@ export class TopicFollower {
 
   async #findPairs(): Promise<void> {
     const found = await findPairs(this.#route);
+    const deleted = await findDeleted(this.#route.target, found);
     for (const pair of found) {
-      if (pair.state === "finished") this.#finishedIds.add(pair.source.id);
+      if (pair.state === "finished" || (pair.state === "new" && deleted.has(pair.name))) this.#finishedIds.add(pair.source.id);
       if (pair.state === "copying") this.#finishedIds.delete(pair.source.id);
     }
     const isDeleted = (pair: Pair): boolean => pair.state === "new" && this.#finishedIds.has(pair.source.id);
@@ -152,7 +155,7 @@ export class TopicFollower {
 }
 
 function deletedText(topic: string): string {
-  return `Topic "${topic}" was deleted in the target after its finish. A restart of the mirror copies it again, unless --exclude names it`;
+  return `Topic "${topic}": ${DELETED}`;
 }
 
 function overtakenText(topic: string): string {

@@ -1,0 +1,61 @@
+// Remembers which topics were finished, because their settings are deleted with them (docs/internals/formats/mirror.md).
+import { ProtocolError } from "@ottla/protocol";
+import { asBuffer, messageOf } from "@ottla/runtime";
+import { recordsOfTopic } from "../records/decode.ts";
+import type { Route } from "../route.ts";
+import type { Side, Topic } from "../side.ts";
+import { isMirror, type Pair, syncedMs } from "./pairs.ts";
+
+const FINISHED_TOPIC = "__ottla_mirror_finished";
+
+export const DELETED =
+  "it was deleted in the target after its finish; leave it out with --exclude, or copy it again with a new `ottla mirror start` whose --topics names only deleted topics";
+
+/** Records the included topics that are former mirrors. They are writable already, so a failure is only a warning.
+ * @returns the warnings */
+export async function rememberFinished(target: Side, includes: Route["includes"]): Promise<string[]> {
+  try {
+    const records = [...(await target.topics(includes)).values()].flatMap((topic) => {
+      if (topic instanceof ProtocolError) throw topic;
+      return isMirror(topic) || syncedMs(topic) < 0 ? [] : { key: topic.id, value: topic.name };
+    });
+    await target.createTopicIfMissing(FINISHED_TOPIC, 1, { "cleanup.policy": "compact", "remote.storage.enable": "false" });
+    await write(target, records);
+    return [];
+  } catch (error) {
+    target.limits.signal.throwIfAborted();
+    return [`Cannot record the finish in topic ${FINISHED_TOPIC}, so a new mirror would copy a deleted topic again: ${messageOf(error)}`];
+  }
+}
+
+/** The names of the finished topics that the target has deleted. None if it has deleted all, since that is how a rehearsal ends. */
+export async function findDeleted(target: Side, pairs: readonly Pair[]): Promise<Set<string>> {
+  const deleted = pairs.some(({ state }) => state === "finished") ? await onceFinished(target, pairs) : [];
+  return new Set(deleted.map(({ name }) => name));
+}
+
+/** Call this before the new ones among the pairs get their mirrors. */
+export async function forgetFinished(target: Side, pairs: readonly Pair[]): Promise<void> {
+  const tombstones = (await onceFinished(target, pairs)).map(({ id }) => ({ key: id, value: null }));
+  await write(target, tombstones);
+}
+
+async function onceFinished(target: Side, pairs: readonly Pair[]): Promise<Topic[]> {
+  const uncopied = pairs.flatMap((pair) => (pair.state === "new" ? pair.source : []));
+  if (uncopied.length === 0 || !target.topicNames.includes(FINISHED_TOPIC)) return [];
+  const isFinished = new Map<string, boolean>();
+  try {
+    for await (const { key, value } of recordsOfTopic(target, FINISHED_TOPIC))
+      if (key !== null) isFinished.set(asBuffer(key).toString(), value !== null);
+  } catch (error) {
+    // A user who may use only some topics is warned by the finish.
+    if (!(error instanceof ProtocolError) || error.error !== "TOPIC_AUTHORIZATION_FAILED") throw error;
+  }
+  return uncopied.filter(({ id }) => isFinished.get(id) === true);
+}
+
+async function write({ ottla, limits }: Side, records: readonly { key: string; value: string | null }[]): Promise<void> {
+  if (records.length === 0) return;
+  await using producer = ottla.producer();
+  await producer.sendAll(FINISHED_TOPIC, records, limits);
+}
