@@ -10,7 +10,8 @@ import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
 import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProgress, readProgress, startOf } from "./progress.ts";
 
-const BY_HAND = "let it finish its jobs in the source, and reset it to the latest offsets in the target before the finish";
+const BY_HAND =
+  "stop its producers, let it finish its jobs in the source, wait until the lag is 0, and reset it to the latest offsets in the target before the finish";
 const ONLY_STARTS =
   "the source tells only start offsets, so its last finished jobs may run again; from Kafka 4.2 on, a group without lag repeats none";
 const NO_PROGRESS: GroupProgress = { partitions: new Map(), supportsCopies: true };
