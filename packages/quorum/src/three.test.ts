@@ -8,11 +8,12 @@ import { Follower } from "./listener.test.kit.ts";
 import type { QuorumOptions } from "./options.ts";
 import { openQuorum } from "./quorum.test.kit.ts";
 
-const voters = [1, 2, 3].map((nodeId) => ({
+const fiveVoters = [1, 2, 3, 4, 5].map((nodeId) => ({
   nodeId,
   directoryId: `0${nodeId}`.repeat(16) as Uuid,
   address: { host: `node${nodeId}`, port: 9095 },
 }));
+const voters = fiveVoters.slice(0, 3);
 
 interface Node {
   host: MemoryHost;
@@ -21,7 +22,7 @@ interface Node {
 }
 
 async function begin(host: MemoryHost, nodeId: number, options: Partial<QuorumOptions> = {}): Promise<Node> {
-  const own = voters.find((voter) => voter.nodeId === nodeId);
+  const own = fiveVoters.find((voter) => voter.nodeId === nodeId);
   if (own === undefined) throw new Error(`no voter ${nodeId}`);
   const { directoryId } = own;
   const state = new Follower(0);
@@ -47,14 +48,14 @@ async function begin(host: MemoryHost, nodeId: number, options: Partial<QuorumOp
   return { host, quorum, state };
 }
 
-async function cluster(): Promise<Node[]> {
+async function cluster(listed = voters): Promise<Node[]> {
   const first = memoryHost({ seed: 7, hostName: "node1" });
-  const hosts = [first, ...["node2", "node3"].map((hostName, i) => memoryHost({ seed: 8 + i, hostName, beside: first }))];
+  const hosts = [first, ...listed.slice(1).map(({ address }, i) => memoryHost({ seed: 8 + i, hostName: address.host, beside: first }))];
   const nodes: Node[] = [];
   for (const [i, host] of hosts.entries()) {
     await host.disk.makeDirectory("/data");
     await host.disk.syncDirectory("/");
-    nodes.push(await begin(host, i + 1));
+    nodes.push(await begin(host, i + 1, { listed }));
   }
   return nodes;
 }
@@ -303,6 +304,16 @@ test.each([
   for (const [at, node] of alive(nodes).entries()) slowDown([node], syncMs[at]!);
   propose(await leaderOf(nodes), "a");
   await everywhere(nodes, ["a"]);
+});
+
+test("two fast voters of five do not depose each other while they wait for a slow vote", async () => {
+  const nodes = await cluster(fiveVoters);
+  const { host, state } = await leaderOf(nodes);
+  const nextTerm = state.term! + 1;
+  await host.clock.advance(1000);
+  host.crash();
+  slowDown(alive(nodes).slice(2), 3000);
+  expect((await leaderOf(nodes)).state.term).toBe(nextTerm);
 });
 
 test("a cluster is founded on slow disks", async () => {

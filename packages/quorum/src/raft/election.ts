@@ -94,7 +94,8 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
     if (request.term > core.term && isVoter(core, from)) onPeerUnreachable(core, from.nodeId);
     // This voter refuses a sender whose log is behind its own. If it knows no leader either, it starts its own pre-vote at the next tick.
     if (!upToDate) preVoteWithin(core, 1);
-    const granted = request.term > core.term && upToDate && !hasLiveLeader(core);
+    // While a vote is being stored, a grant would leave together with it, and depose the leader that the vote elects.
+    const granted = request.term > core.term && upToDate && !hasLiveLeader(core) && !core.outbox.votePending;
     return sendWithTerm(core, from, { kind: "vote-reply", term: granted ? request.term : core.term, preVote: true, granted });
   }
   // A node that knows the leader of this term gives no new vote in it, even if it has not voted.
