@@ -105,9 +105,11 @@ export class FetchResponseHandler {
       return metadata.requestRefresh();
     }
     if (answer.divergesAt !== undefined) {
+      // A divergence that is not below the fetch offset means that the log lacks the whole epoch, as after two unclean elections.
+      const lostFrom =
+        answer.divergesAt < partition.fetchOffset ? answer.divergesAt : Math.max(partition.lastEpochStart, answer.logStartOffset);
       // Kafka's followers report a divergence also when they only lag.
-      if (!partition.fetchState.readReplica.fallBackToLeader(host.clock.monotonicMs()))
-        this.#options.onDiverged(partition, answer.divergesAt);
+      if (!partition.fetchState.readReplica.fallBackToLeader(host.clock.monotonicMs())) this.#options.onDiverged(partition, lostFrom);
       return;
     }
     const change = partition.logIdentity?.onFetched(answer.records, host.clock.monotonicMs()) ?? null;

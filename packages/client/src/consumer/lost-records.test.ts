@@ -86,3 +86,36 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, consumer, 2)).toEqual(["a", "b"]);
   });
 });
+
+describe.each([5, 10, 15])("when a second unclean election takes back the %i records of the first", (count) => {
+  /** Returns a consumer that has read 20 records that stay, and those that are taken back. */
+  async function afterElections(cluster: FakeCluster, offsetReset: "earliest" | "none") {
+    const firstReplica = cluster.partition("t").copy();
+    cluster.partition("t").lose(20);
+    await fill(cluster, "t", numbers(count, 100));
+    const consumer = cluster.client().consumer({ assign: [{ topic: "t", offset: 0 }], offsetReset });
+    await read(cluster, consumer, 20 + count);
+    cluster.partition("t").returnTo(firstReplica);
+    await fill(cluster, "t", numbers(20, 30));
+    return consumer;
+  }
+
+  test("a consumer reads all records that have replaced them", async () => {
+    await using cluster = await filled();
+    expect(await read(cluster, await afterElections(cluster, "earliest"), 15)).toEqual(numbers(15, 20));
+  });
+
+  test("it is an error when offsetReset is none", async () => {
+    await using cluster = await filled();
+    await expect(read(cluster, await afterElections(cluster, "none"), 1)).rejects.toThrow("has lost records that were already read");
+  });
+
+  test("the partition no longer has their history", async () => {
+    await using cluster = await filled();
+    await afterElections(cluster, "earliest");
+    const admin = cluster.client().admin();
+    const has = (leaderEpoch: number, endOffset: number) =>
+      cluster.run(admin.hasHistory({ topic: "t", partition: 0, leaderEpoch, endOffset }));
+    expect([await has(0, 20), await has(1, 20 + count)]).toEqual([true, false]);
+  });
+});

@@ -157,6 +157,11 @@ export class Partition {
     return this.#epochs.before(offset);
   }
 
+  /** The offset from which the fetched records have the epoch of the last one. */
+  get lastEpochStart(): number {
+    return this.#epochs.startBefore(this.fetchOffset);
+  }
+
   /** The epoch by which the leader is to check that its log still has everything before `fetchOffset`; -1 for no check.
    * @param leaderEpoch the current epoch of the partition */
   epochToCheck(leaderEpoch: number): number {
@@ -233,11 +238,17 @@ export class Partition {
   /** Continues at `offset` and discards everything that was fetched.
    * @returns how many bytes that freed in the buffer */
   seek(offset: number): number {
+    // The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it.
+    this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
+    return this.truncate(offset);
+  }
+
+  /** Like {@link seek}, but keeps the epochs of the records before `offset`, so that the next fetch checks those too. */
+  truncate(offset: number): number {
     const freed = this.clearPosition();
     this.hasFetchOffset = true;
     this.fetchOffset = offset;
-    // The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it.
-    this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
+    this.#epochs.truncate(offset);
     this.position = offset;
     this.processed = offset;
     this.lastDelivered = -1;

@@ -298,26 +298,29 @@ export class Partitions {
   /**
    * Called when the leader's log diverges from the fetched records, because it was truncated. Reads again from there: the offsets may hold
    * other records now.
-   * @param offset where the last fetched leader epoch ends in the leader's log; if the log lacks that epoch, where the one before it ends
+   * @param offset the records from here on are lost; the next fetch shows whether earlier ones are too
    */
   #truncated(partition: Partition, offset: number): void {
     const { cluster, settings } = this.#options;
     const { topic, partition: number, label, fetchOffset: from } = partition;
-    // `offset` can be at or after the fetch offset if the log lacks the last fetched epoch. Then it is unknown which records were replaced:
-    // just continue.
-    const isLossKnown = offset < from;
-    // Without the epoch of a fetched record, the check was only whether the log still reaches the fetch offset.
-    // With nothing buffered there is nothing to discard, and a seek to the committed offset would bring the same epoch back.
-    if (!isLossKnown && (partition.epochBefore(from) < 0 || partition.position === from)) return partition.forgetEpochs();
+    if (offset >= from) {
+      // No record of the missing epoch was fetched. It may never have had one: some clients commit the leader's current epoch.
+      if (partition.epochBefore(from) >= 0)
+        cluster.logger.warn(
+          { topic: topic.name, partition: number, from },
+          "the log lacks the leader epoch of this offset, so an unclean election may have replaced records before it; seek back to read those",
+        );
+      return partition.forgetEpochs();
+    }
     // A loss that is found before anything was fetched concerns only the start offset. Failing then would fail each new consumer too.
-    if (isLossKnown && settings.failsOnLostRecords && partition.acceptedInEpoch >= 0) {
+    if (settings.failsOnLostRecords && partition.acceptedInEpoch >= 0) {
       const why = `the cluster has lost records of ${label} that were already read, from offset ${offset} on`;
       return this.#fail(
         partition,
         new ConsumeError("OFFSET_OUT_OF_RANGE", topic.name, number, `Cannot continue at offset ${from}: ${why}`),
       );
     }
-    if (isLossKnown && settings.offsetReset === "none") {
+    if (settings.offsetReset === "none") {
       const why = `the cluster has lost records that were already read, from offset ${offset} on, and offsetReset is none`;
       const fix = `seek to offset ${offset} to read the records that replaced them, or set offsetReset to earliest or latest`;
       return this.#fail(
@@ -325,13 +328,12 @@ export class Partitions {
         new ConsumeError("OFFSET_OUT_OF_RANGE", topic.name, number, `Cannot consume ${label} from offset ${from}: ${why}; ${fix}`),
       );
     }
-    if (isLossKnown)
-      cluster.logger.warn(
-        { topic: topic.name, partition: number, from, to: offset },
-        "the cluster has lost records that were already read; continuing with the records that replaced them",
-      );
-    // The seek discards the buffered records. So as not to skip any, never seek beyond `position`, the next offset to deliver.
-    this.#fetcher.onBufferFreed(partition.seek(Math.min(offset, partition.position)));
+    cluster.logger.warn(
+      { topic: topic.name, partition: number, from, to: offset },
+      "the cluster has lost records that were already read; continuing with the records that replaced them",
+    );
+    // This discards the buffered records. So as not to skip any, never go beyond `position`, the next offset to deliver.
+    this.#fetcher.onBufferFreed(partition.truncate(Math.min(offset, partition.position)));
     this.#wake();
   }
 

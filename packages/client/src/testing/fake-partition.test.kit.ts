@@ -33,6 +33,7 @@ export class FakePartition {
   readonly #open = new Map<number, number>();
   /** The epoch in which each producer's last transaction ended, by producer id. Batches of lower epochs are refused. */
   readonly #epochs = new Map<number, number>();
+  readonly #lostEpochs = new Set<number>();
   readonly #aborted: (pb.AbortedTransaction & { readonly endOffset: number })[] = [];
 
   constructor(leader: number) {
@@ -99,13 +100,21 @@ export class FakePartition {
     this.leaderEpoch++;
   }
 
+  /** Simulates a second unclean election, of a replica that has missed the current epoch. */
+  returnTo({ batches, endOffset }: FakePartition): void {
+    this.batches = [...batches];
+    this.endOffset = endOffset;
+    this.#lostEpochs.add(this.leaderEpoch++);
+  }
+
   /** Where the log parts from that of a client which has read up to an offset; undefined if it has all that. */
   divergesAt(offset: number, lastEpoch: number | undefined): number | undefined {
     if ((lastEpoch ?? 0) > this.leaderEpoch)
       throw new ProtocolError("OFFSET_OUT_OF_RANGE", `nothing is known of leader epoch ${lastEpoch}`);
     const next = this.batches.find(({ bytes }) => readBatchHeader(bytes).leaderEpoch > (lastEpoch ?? Infinity));
     const end = next?.baseOffset ?? this.endOffset;
-    return lastEpoch !== undefined && end < offset ? end : undefined;
+    if (lastEpoch === undefined) return undefined;
+    return end < offset || this.#lostEpochs.has(lastEpoch) ? end : undefined;
   }
 
   /** Simulates a broker that has lost its producer state. */

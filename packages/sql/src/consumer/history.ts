@@ -20,10 +20,11 @@ export async function isStillInLog(
   const offset = nextOffset - 1;
   // An operator has chosen the position.
   if (Number(storedOffset) !== offset) return true;
-  const history = { topic, partition, leaderEpoch: Number(epoch), endOffset: nextOffset };
+  const isSameCluster = clusterId === client.cluster.id;
+  const history = { topic, partition, leaderEpoch: Number(epoch), endOffset: nextOffset, mayBeEmptyEpoch: !isSameCluster };
   const hasEpoch = (): Promise<boolean> => new Admin(client.cluster).hasHistory(history, { signal });
   const hasTopicIds = !isSameTopicId(topic, uuidToText(id), undefined);
-  if (clusterId === client.cluster.id && hasTopicIds && history.leaderEpoch >= 0 && (await hasEpoch())) return true;
+  if (isSameCluster && hasTopicIds && history.leaderEpoch >= 0 && (await hasEpoch())) return true;
   // A mirror has other epochs, so the record decides, unless compaction has removed it.
   const options = { assign: [{ topic, partition, offset }], until: "end", isolation: "read_uncommitted", count: 1, signal } as const;
   await using consumer = new Consumer<RawRecord>({ ...client, telemetry: null }, options, () => {});

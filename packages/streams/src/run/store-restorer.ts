@@ -19,6 +19,8 @@ interface StoreRestorerOptions {
   readonly signal: AbortSignal;
 }
 
+type History = NonNullable<ChangelogPosition["history"]> & { readonly mayBeEmptyEpoch?: boolean };
+
 interface ChangelogRecord {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -76,6 +78,7 @@ export class StoreRestorer {
     const { id, cluster } = this.changelog;
     const isSameLog = localPosition?.changelog === id && (localPosition.cluster ?? cluster) === cluster;
     const fits = isRecent && isSameLog && localPosition.offset > 0 && localPosition.offset <= end;
+    // If the changelog lacks the state's epoch, that was either empty or lost. A restore is right in both cases.
     const isUsable = fits && (await this.#survives(localPosition.history, leaderEpoch));
     this.#throwIfFenced();
     this.#history = { leaderEpoch, endOffset: isUsable ? (localPosition.history?.endOffset ?? 0) : 0 };
@@ -93,8 +96,9 @@ export class StoreRestorer {
     const last = records.at(-1);
     if (last === undefined) return;
     const { leaderEpoch, endOffset } = this.#history;
-    if (last.leaderEpoch > leaderEpoch && !(await this.#survives({ leaderEpoch, endOffset: this.offset }, last.leaderEpoch)))
-      throw new LostHistoryError(this.source);
+    // The consumer itself notices the loss of an epoch from which it has read.
+    const applied = { leaderEpoch, endOffset: this.offset, mayBeEmptyEpoch: true };
+    if (last.leaderEpoch > leaderEpoch && !(await this.#survives(applied, last.leaderEpoch))) throw new LostHistoryError(this.source);
     // The marker that commits these records comes after the last one, perhaps as late as the end of the changelog.
     this.#history = {
       leaderEpoch: Math.max(leaderEpoch, last.leaderEpoch),
@@ -116,7 +120,7 @@ export class StoreRestorer {
   }
 
   /** Whether the changelog, which has reached `leaderEpoch`, still has this history. Records are lost only between two epochs. */
-  async #survives(history: ChangelogPosition["history"], leaderEpoch: number): Promise<boolean> {
+  async #survives(history: History | undefined, leaderEpoch: number): Promise<boolean> {
     if (history === undefined || history.endOffset === 0 || history.leaderEpoch === leaderEpoch) return true;
     return await this.#admin.hasHistory({ ...this.source, ...history }, { signal: this.#signal });
   }

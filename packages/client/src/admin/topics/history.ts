@@ -9,16 +9,26 @@ import { errorOfResponse } from "../../response-error.ts";
 export interface PartitionHistory extends TopicPartition {
   readonly leaderEpoch: number;
   readonly endOffset: number;
+  /** Whether the epoch may have had no records, so that a log can lack it without a loss. */
+  readonly mayBeEmptyEpoch?: boolean;
 }
 
 /** Implements `Admin.hasHistory` with a fetch, to which the leader responds with the offset at which its log diverges (KIP-320).
  * @throws ProtocolError */
 export async function hasHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<boolean> {
-  return (await survivingHistory(cluster, history, limits)) === history.endOffset;
+  const response = await fetchAfter(cluster, history, limits);
+  if (response === null) return false;
+  return response.divergesAt === undefined || (history.mayBeEmptyEpoch === true && response.divergesAt >= history.endOffset);
 }
 
 /** The offset up to which the log still has that history; null if its end is out of the log's range. */
-export function survivingHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<number | null> {
+export async function survivingHistory(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<number | null> {
+  const response = await fetchAfter(cluster, history, limits);
+  // A log without records in that epoch also diverges, but not before the offset.
+  return response && Math.min(response.divergesAt ?? Infinity, history.endOffset);
+}
+
+function fetchAfter(cluster: Cluster, history: PartitionHistory, limits: CallLimits): Promise<pb.FetchedPartition | null> {
   const { partition, leaderEpoch: lastEpoch, endOffset: fetchOffset } = history;
   return withTopics(cluster, "check the history of", [history], limits, async (topics) => {
     const topic = resolvedTopic(topics, history.topic);
@@ -39,7 +49,6 @@ export function survivingHistory(cluster: Cluster, history: PartitionHistory, li
     };
     const [answer] = (await requestFromLeaders(cluster, [{ topic, partition }], send, limits)).values();
     if (answer instanceof ProtocolError && answer.error !== "OFFSET_OUT_OF_RANGE") throw answer;
-    // A log without records in that epoch also diverges, but not before the offset.
-    return answer === undefined || answer instanceof ProtocolError ? null : Math.min(answer.divergesAt ?? fetchOffset, fetchOffset);
+    return answer === undefined || answer instanceof ProtocolError ? null : answer;
   });
 }
