@@ -297,6 +297,14 @@ async function mirror({ bootstrap }: NodeProcess): Promise<void> {
       for (const value of ["a", "b"]) await producer.transaction((tx) => tx.send(name, { value, timestamp: Date.UTC(2020, 6, 1) }));
     }
     await ottla.admin().commitGroupOffsets("moving", [{ topic: "mirrored", partition: 0, offset: 2 }]);
+    const worker = ottla.consumer({ shareGroup: "moving-jobs", topics: ["mirrored"] });
+    await worker.run({
+      retry: { attempts: 10, backoffMs: 3_600_000 },
+      eachRecord: ({ value }) => {
+        if (String(value) === "a") throw new Error("it stays unfinished");
+        void worker.close();
+      },
+    });
     const route = ["--from", source.bootstrap.join(), "--to", bootstrap.join()];
     const run = (...args: string[]) => promisify(execFile)(process.execPath, [options.launcher, "mirror", ...args, ...route]);
     const started = run("start");
