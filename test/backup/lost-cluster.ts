@@ -55,11 +55,11 @@ async function runAndLose(directory: string, store: Store, kills: number, random
     "remote.backup.interval.ms": "500",
     // Small objects get merged, and a compacted log replaces its copy sooner.
     "remote.storage.object.bytes": "65536",
-    "log.cleaner.backoff.ms": "500",
   };
   await using cluster = await ClusterProcesses.start({ directory: join(directory, "lost"), settings, env: store.env });
   await using load = new Load(cluster.bootstrap, "orders", PARTITIONS);
   const admin = load.ottla.admin();
+  await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.cleaner.backoff.ms": "500" } }]);
   await createShop(load.ottla, cluster.node(1).http);
   const shop = await describeShop(load.ottla, cluster.node(1).http);
   await using programs = await Programs.start(directory, cluster.bootstrap, "jobs-before.txt");

@@ -1,4 +1,5 @@
 // These tests need the test kit, so they do not use ANY_KAFKA.
+import { Ottla } from "@ottla/client";
 import { startCluster } from "@ottla/test";
 import { expect, test } from "vitest";
 import { libraries, Scene } from "./both.ts";
@@ -32,7 +33,9 @@ test.concurrent("a running consumer continues after a change of leader, an outag
 });
 
 test.concurrent("a compacted topic is read over its gaps, one message of a batch at a time", async () => {
-  await using cluster = await startCluster({ settings: { "log.cleaner.backoff.ms": 100 } });
+  await using cluster = await startCluster();
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+  await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: { "log.cleaner.backoff.ms": "100" } }]);
   await using writer = new Scene(libraries.ottla, cluster.kafkaBootstrap);
   const topic = await writer.topic("t", {
     configs: { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0", "max.compaction.lag.ms": "1000" },

@@ -23,7 +23,6 @@ const SETTINGS = {
   "remote.storage.cache.bytes": 1_048_576,
   "remote.backup.interval.ms": ROUND_MS,
   "remote.backup.check.interval.ms": ROUNDS_PER_DAY * ROUND_MS,
-  "log.cleaner.backoff.ms": ROUND_MS,
   "log.retention.check.interval.ms": ROUND_MS,
   "offsets.retention.check.interval.ms": ROUND_MS,
   "group.lag.sample.interval.ms": ROUND_MS / 4,

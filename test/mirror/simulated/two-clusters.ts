@@ -40,7 +40,7 @@ export class Site {
     const shape = { nodes, clients: 1, programMachines: OPERATOR + 1, flushPolicy: "commit", racks: false, hasRetention: true, imitate };
     const observers = { trace, observer: () => unobserved, onReplayed: () => {}, onEnded };
     this.cluster = new Cluster({ driver: beside, seed: random.below(2 ** 32), ...shape, ...observers });
-    for (const machine of this.cluster.machines) machine.ownSettings = { "log.cleaner.backoff.ms": 1_000, ...settings };
+    for (const machine of this.cluster.machines) machine.ownSettings = { ...settings };
     const [host] = this.cluster.clients;
     assert(host !== undefined);
     this.ottla = new Ottla({ host, ...this.cluster.grpcAccess, logger: false });
@@ -105,11 +105,17 @@ export class TwoClusters {
   /** Starts both clusters, and lets time pass until the work is done. */
   async run(work: (clusters: TwoClusters) => Promise<void>): Promise<void> {
     try {
-      await this.driver.clock.run(Promise.race([this.#failed, this.heal().then(() => work(this))]));
+      await this.driver.clock.run(Promise.race([this.#failed, this.#start().then(() => work(this))]));
     } finally {
       for (const { cluster } of [this.source, this.target])
         for (const machine of [...cluster.machines, ...cluster.programMachines]) machine.kill();
     }
+  }
+
+  async #start(): Promise<void> {
+    await this.heal();
+    for (const { admin } of [this.source, this.target])
+      await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.cleaner.backoff.ms": "1000" } }]);
   }
 
   async heal(): Promise<void> {
