@@ -35,6 +35,9 @@ const scalars: Readonly<Record<string, Scalar>> = {
   bytes: { type: "Uint8Array", wireType: 2, default: "NO_BYTES", isSet: (value) => `${value}.length !== 0`, checked: false },
 };
 
+/** Messages that count as several list items, because their many lists take memory even when they are empty. */
+const itemWeights: Readonly<Record<string, number>> = { ShareBlock: 4 };
+
 export function fieldSource(field: protobuf.Field, message: string, typeName: (type: protobuf.ReflectionObject) => string): FieldSource {
   if (field.map) throw new Error(`${message}.${field.name}: maps have no order, use a list of messages`);
   const name = `"${message}.${field.name}"`;
@@ -45,13 +48,14 @@ export function fieldSource(field: protobuf.Field, message: string, typeName: (t
   if (field.resolvedType !== null && !isEnum) {
     const type = typeName(field.resolvedType);
     const read = `r.message(${type}, ${name})`;
+    const weight = type in itemWeights ? `, ${itemWeights[type]}` : "";
     const writeItem = (value: string): string => `w.message(${value}, ${type}, ${name}).tag(${tag(2)});`;
     return field.repeated
       ? {
           type: `${type}[]`,
           itemType: type,
           default: "[]",
-          reads: [{ tag: tag(2), line: `r.push(${property}, ${read}, ${name});` }],
+          reads: [{ tag: tag(2), line: `r.push(${property}, ${read}, ${name}${weight});` }],
           write: `w.messages(${property}, ${type}, ${tag(2)}, ${name});`,
           writeItem,
         }

@@ -1,4 +1,7 @@
+import { Ottla } from "@ottla/client";
 import { failOver } from "@ottla/mirror";
+import { pb } from "@ottla/protocol";
+import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { caughtUp, numbered, ORDERS, send, startAndCatchUp, untilNotice, untilStatus, withOrders } from "./mirror.test.kit.ts";
 import { untilJobsLeft, work, WORKERS } from "./simulated/jobs.ts";
@@ -126,3 +129,12 @@ test("a consumer group of the same name in the target is reported", () =>
     await drain(both, source);
     await untilNotice(both, "the target has a consumer group of this name");
   }));
+
+test("a copy of more blocks than a node has memory for is rejected", async () => {
+  await using node = await TestNode.start();
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  const blocks = Array.from({ length: 25_001 }, (_, block) => pb.ShareBlock.create({ block, starts: [0], lengths: [1] }));
+  const copies = [{ topicId: new Uint8Array(16), partition: 0, endOffset: 2 ** 30, blocks, seenReset: 0 }];
+  const value = { group: "senders", partitions: [], copies };
+  await expect(ottla.context.cluster.call("alterShareOffsets", { case: "alterShareOffsets", value })).rejects.toThrow("the limit is 25000");
+});

@@ -225,3 +225,8 @@ test("a small message with very many list items is refused", { tags: "slow" }, (
   for (let at = 0; at < bytes.length; at += 2) bytes.set(two, at);
   expect(() => pb.FetchOffsetsAnswer.decode(bytes)).toThrow("FetchOffsetsAnswer.offsets: more than 1000000 list items in one message");
 });
+
+test("empty blocks of share progress are refused before their lists fill the heap", { tags: "slow" }, () => {
+  const bytes = Buffer.alloc(2 * 250_001, Uint8Array.of(0x22, 0));
+  expect(() => pb.ShareProgressCopy.decode(bytes)).toThrow("list items in one message");
+});

@@ -13,6 +13,9 @@ import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 import { requireShareGroups } from "./require-share-groups.ts";
 
+/** Each becomes a metadata record of one entry, and takes kilobytes of memory on its way. A mirror fills a request with fewer. */
+const MAX_COPIED_BLOCKS = 25_000;
+
 /** Returns the progress of a share group in the named partitions. If none are named, it covers all topics that the client may describe.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND */
 export async function describeShareOffsets(
@@ -41,7 +44,7 @@ export async function describeShareOffsets(
 }
 
 /** Sets the start offsets of a share group that has no members.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; errors of single partitions are in the answer */
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, MESSAGE_TOO_LARGE; errors of single partitions are in the answer */
 export async function alterShareOffsets(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
@@ -49,6 +52,12 @@ export async function alterShareOffsets(
 ): Promise<pb.AlterShareOffsetsAnswer> {
   requireShareGroups(components);
   requireRight(components, context, requiredRights.alterShareOffsets, "group", group);
+  const blockCount = copies.reduce((sum, { blocks }) => sum + blocks.length, 0);
+  if (blockCount > MAX_COPIED_BLOCKS)
+    throw new ProtocolError(
+      "MESSAGE_TOO_LARGE",
+      `Cannot copy the progress of share group "${group}": its unfinished records are spread over ${blockCount} blocks of offsets, and the limit is ${MAX_COPIED_BLOCKS}; let its workers finish some, or exclude the group from the mirror`,
+    );
   const authorizer = topicAuthorizer(components, context, requiredRights.alterShareOffsets); // null if ACLs are not enforced
   // The first callback checks a partition, the second builds the outcome of a refused one, and the third alters those that are allowed.
   const outcomes = await runForAuthorized(

@@ -60,7 +60,7 @@ function checkBlocks({ blocks, endOffset }: pb.ShareProgressCopy): void {
           `the run of ${length} records at offset ${base + start} must not be empty, and must lie between ${next} and ${limit}`,
         );
       next = base + start + length;
-      if (notBeforeMs[at] !== SHARE_BACKLOG_MARK_MS) unfinished += length;
+      unfinished += notBeforeMs[at] === SHARE_BACKLOG_MARK_MS ? 1 : length;
     }
     if (unfinished > MAX_UNFINISHED) throw invalid(`a partition may have at most ${MAX_UNFINISHED} unfinished records`);
     next = limit;

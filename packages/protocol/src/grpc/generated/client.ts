@@ -7488,7 +7488,7 @@ export const StoredShareProgress: MessageType<StoredShareProgress> = messageType
           m.leaderEpoch = r.sint32("StoredShareProgress.leaderEpoch");
           break;
         case 34:
-          r.push(m.blocks, r.message(ShareBlock, "StoredShareProgress.blocks"), "StoredShareProgress.blocks");
+          r.push(m.blocks, r.message(ShareBlock, "StoredShareProgress.blocks"), "StoredShareProgress.blocks", 4);
           break;
         default:
           r.skip(tag, "StoredShareProgress");
@@ -7681,7 +7681,7 @@ export const ShareProgressCopy: MessageType<ShareProgressCopy> = messageType<Sha
           m.endOffset = r.uint64("ShareProgressCopy.endOffset");
           break;
         case 34:
-          r.push(m.blocks, r.message(ShareBlock, "ShareProgressCopy.blocks"), "ShareProgressCopy.blocks");
+          r.push(m.blocks, r.message(ShareBlock, "ShareProgressCopy.blocks"), "ShareProgressCopy.blocks", 4);
           break;
         case 40:
           m.seenReset = r.uint32("ShareProgressCopy.seenReset");

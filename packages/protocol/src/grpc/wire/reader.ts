@@ -139,8 +139,10 @@ export class Reader {
     this.#end = outer;
   }
 
-  push<T>(list: T[], value: T, field: string): void {
-    if (++this.#items > MAX_ITEMS) throw malformed(field, `more than ${MAX_ITEMS} list items in one message`);
+  /** @param weight as how many items the value counts */
+  push<T>(list: T[], value: T, field: string, weight = 1): void {
+    this.#items += weight;
+    if (this.#items > MAX_ITEMS) throw malformed(field, `more than ${MAX_ITEMS} list items in one message`);
     list.push(value);
   }
 
