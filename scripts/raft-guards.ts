@@ -27,8 +27,8 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
   R9: [
     {
       file: "follower.ts",
-      intact: "if (matchIndex > entries.durableIndex) core.outbox.sendAfterPersist(from, message);",
-      broken: "if (matchIndex > entries.durableIndex) core.outbox.send(from, message);",
+      intact: "core.outbox.sendAfterPersist(from, message);",
+      broken: "core.outbox.send(from, message);",
     },
   ],
   R15: [
@@ -49,7 +49,8 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   R14: [{ file: "receive.ts", intact: "round: 0", broken: "round: message.round" }],
   R16: [
-    { file: "election.ts", intact: "if (!isVoter(core, from)) return;", broken: "" },
+    { file: "election.ts", intact: '"pre-candidate" || !isVoter(core, from)', broken: '"pre-candidate"' },
+    { file: "election.ts", intact: "core.votes === null || !isVoter(core, from)", broken: "core.votes === null" },
     {
       file: "commit.ts",
       intact: "else if (progress !== undefined && isSameVoter(progress.peer, voter))",
