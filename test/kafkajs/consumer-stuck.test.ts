@@ -31,10 +31,10 @@ test.concurrent("commits wait for a run that is not awaited, and share one reque
   onOttla(async (scene) => {
     const topic = await scene.topic("t");
     const consumer = await subscriber(scene, topic);
-    const commits = payloadsOf(consumer, "COMMIT_OFFSETS");
+    const requests = payloadsOf(consumer, "REQUEST");
     void collect(consumer, { autoCommit: false });
     await Promise.all(["7", "9", "8"].map((offset) => consumer.commitOffsets([{ topic, partition: 0, offset }])));
-    expect([commits.length, await scene.committed()]).toEqual([1, { "t-0": 8 }]);
+    expect([requests.filter(({ apiName }) => apiName === "OffsetCommit").length, await scene.committed()]).toEqual([1, { "t-0": 8 }]);
   }));
 
 test.concurrent("a crash is reported although a listener of STOP disconnects", () =>
