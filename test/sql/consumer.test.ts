@@ -78,6 +78,23 @@ test("a partition that moves between run and runExactlyOnce has each record appl
   expect(await w.seen()).toEqual(numbered(5).flatMap((step) => [`${step} beside`, `${step} alone`]));
 });
 
+test.each([
+  ["processed", /update .*/, ["a", "c"]],
+  ["skipped", /--to-offset 1 /, ["a", "b", "c"]],
+])("records that another client has %s stop the consumer, and the message leads out", async (_, way, applied) => {
+  await w.produce("a");
+  await consume();
+  await w.produce("b", "c");
+  // As kafkajs and Kafka's tools commit.
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "" }]));
+  await expect(consume()).rejects.toThrow(way);
+  const advice = way.exec(String(await consume().catch(String)))?.[0] ?? "";
+  if (advice.startsWith("update")) await w.pglite.exec(advice);
+  else await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  await consume();
+  expect(await w.seen()).toEqual(applied);
+});
+
 test("a commit to the group from a callback that then fails skips no record", async () => {
   await w.produce("a");
   const consumer = w.ottla.consumer({ ...GROUP, autoCommit: false });

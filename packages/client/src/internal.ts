@@ -3,6 +3,7 @@ export { missingRight } from "./admin/access/missing-right.ts";
 export { summarizeCluster } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
 export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
+export { DATABASE_MARK, DATABASE_RESET_MARK } from "./admin/groups/group-offsets.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export type { UnreadBatch } from "./consumer/unread-batch.ts";
 export { UnreadRecord } from "./consumer/unread-record.ts";

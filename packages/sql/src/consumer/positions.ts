@@ -108,11 +108,7 @@ export class Positions<Tx> {
     const { client, group } = this.#parts;
     const { logger } = client.cluster;
     const facts = `group "${group}" is at offset ${offset} of ${partition.label}, and ${this.#sql.tables.offsets} at ${nextOffset}`;
-    if (by === "unknown") {
-      const risk = "A reset of the group has no effect. If another client has processed the records between, they are now processed again";
-      logger.error({ group }, `${facts}. ${risk}`);
-      return nextOffset;
-    }
+    if (by === "unknown") throw unknownCommitError(this.#sql, group, partition, { nextOffset, offset });
     const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
     const outcome = await this.#writes.run(() =>
       transact(this.#sql, this.#parts, expected, async () => ({ nextOffset: offset, lastRecord: null })),
@@ -182,6 +178,23 @@ function missingRowError(table: string, group: string, { topic, label }: Partiti
     `- Only that table was dropped or emptied. The group's offsets are exact after a clean stop: ${reset(topic.name, "--to-current")}`,
     `- The database is new or was wiped: ${reset(topic.name, "--to-earliest")}`,
     `- It was restored to before that row: ${rewinds.join("; ")}`,
+  ];
+  return new SqlError("DATABASE_BEHIND", lines.join("\n"));
+}
+
+function unknownCommitError<Tx>(
+  { tables, adapter }: Executor<Tx>,
+  group: string,
+  { topic, partition, label }: Partition,
+  { nextOffset, offset }: { nextOffset: number; offset: number },
+): SqlError {
+  const quoted = (adapter.dialect === "mysql" ? group.replaceAll("\\", "\\\\") : group).replaceAll("'", "''");
+  const row = `group_id = '${quoted}' and topic = '${topic.name}' and partition_index = ${partition}`;
+  const flags = ["--topic", `${topic.name}:${partition}`, "--to-offset", String(nextOffset), "--execute"];
+  const lines = [
+    `Cannot continue ${label} for group "${group}": another client has committed offset ${offset}, and ${tables.offsets} is at ${nextOffset}. Stop the consumers, and choose:`,
+    `- It has processed the records between: update ${tables.offsets} set next_offset = ${offset}, last_record = null where ${row}`,
+    `- It has only reset the group: ${ottlaCommand("group reset-offsets", [group], flags)}`,
   ];
   return new SqlError("DATABASE_BEHIND", lines.join("\n"));
 }

@@ -5,6 +5,11 @@ import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupOffset, OffsetToCommit } from "./api.ts";
 
+/** Begins the metadata of the commits of a group whose offsets are in a database. */
+export const DATABASE_MARK = "@ottla/sql";
+/** Tells such a group that the records before an offset were skipped, which it cannot tell from a commit of kafkajs otherwise. */
+export const DATABASE_RESET_MARK = `${DATABASE_MARK}-reset`;
+
 /**
  * Returns the committed offsets of the given partitions, or all of the group's if the list is empty. Partitions without an offset are left
  * out.
@@ -36,13 +41,17 @@ export function commitGroupOffsets(cluster: Cluster, group: string, offsets: rea
   // The start of an error message, after "Cannot". The partitions that failed follow it.
   const action = `commit for group "${group}":`;
   return withTopics(cluster, action, offsets, limits, async (topics) => {
+    const resets = offsets.filter(({ metadata }) => metadata === undefined);
+    // The commit reports what is wrong with the group or the cluster.
+    const previous = resets.length === 0 ? [] : await fetchGroupOffsets(cluster, group, resets, limits).catch(() => []);
+    const mark = previous.some(({ metadata }) => metadata.startsWith(DATABASE_MARK)) ? DATABASE_RESET_MARK : "";
     const value = {
       group,
       member: undefined,
       transaction: undefined,
       // With 0, offsets.retention.minutes applies.
       retentionMs: 0,
-      offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = "" }) => ({
+      offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = mark }) => ({
         topicId: resolvedTopic(topics, topic).idBytes,
         partition,
         offset,
