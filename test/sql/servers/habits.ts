@@ -13,6 +13,7 @@ interface Application extends Connected {
   /** Of the database and the topic, which has three records. */
   readonly name: string;
   readonly url: string;
+  readonly ottla: Ottla;
   readonly outbox: Outbox<unknown>;
   send(tx: unknown): Promise<void>;
   count(table: string): Promise<number>;
@@ -30,6 +31,7 @@ const HABITS = [
   [sendsSideBySide, ALL],
   [sendsInStrictIsolation, SERVERS],
   [usesCallbacksOfPg, ["postgres"]],
+  [wrapsQueriesOfPg, ["postgres"]],
   [sendsAfterDeadlock, ["mysql"]],
   [sendsWithOtherDatabase, ALL],
   [writesOnAfterFailure, ALL],
@@ -37,6 +39,7 @@ const HABITS = [
   [switchesRole, ["postgres"]],
   [endsTheTransaction, SERVERS],
   [createsTablesWhileServing, SERVERS],
+  [sendsWithOnlyInsert, SERVERS],
   [losesIdleConnections, SERVERS],
 ] as const;
 
@@ -59,6 +62,7 @@ export async function checkHabits(driver: string, site: Site, bootstrap: string)
     site,
     name,
     url,
+    ottla,
     outbox,
     send: async (tx) => outbox.send(tx, name, { value: "" }),
     count: async (table) => (await execute(connected, `select 1 as one from ${table}`)).length,
@@ -172,6 +176,18 @@ async function usesCallbacksOfPg({ driver, transaction, query, send, count, outb
   assert.equal(await count("ottla_outbox"), 150);
 }
 
+/** As a tracer does that awaits something before each query. */
+async function wrapsQueriesOfPg({ driver, transaction, query, send, count }: Application): Promise<void> {
+  if (!driver.endsWith("/pg")) return;
+  await transaction(async (tx) => {
+    const client = Object(tx);
+    const original = client.query.bind(client);
+    client.query = (...args: unknown[]): Promise<unknown> => Promise.resolve().then(() => original(...args));
+    await Promise.all([send(tx), send(tx), query(tx, "commit")]);
+  });
+  assert.equal(await count("ottla_outbox"), 2);
+}
+
 /** To the driver, the server's rollback after a deadlock is like one that it has not sent itself. */
 async function sendsAfterDeadlock({ database, transaction, query, send, count }: Application): Promise<void> {
   const work = (tx: unknown): Promise<void> => query(tx, "rollback").then(() => send(tx));
@@ -260,6 +276,20 @@ async function createsTablesWhileServing(application: Application): Promise<void
     await starting.transaction(send);
   });
   assert.equal(await count("ottla_outbox"), 2);
+}
+
+async function sendsWithOnlyInsert(application: Application): Promise<void> {
+  const { driver, dialect, name, url, ottla, count } = application;
+  const user = dialect === "mysql" ? `${name}_sender@localhost` : `${name}_sender`;
+  for (const sql of [`create user ${user}`, `grant insert on ottla_outbox to ${user}`]) await execute(application, sql);
+  await using sender = await connect(driver, url.replace("root@", `${name}_sender@`));
+  const outbox = createOutbox(ottla, sender.database);
+  const restricted = { ...application, ...sender, send: async (tx: unknown) => outbox.send(tx, name, { value: "" }) };
+  // These adapters cannot hold back a ROLLBACK, so the send reports that it may have come too late.
+  if (!/mikro-orm|hand-written/.test(driver)) await sendsDuringRollback(restricted);
+  if (dialect === "mysql") await sendsAfterDeadlock(restricted);
+  await sender.transaction(restricted.send);
+  assert.equal(await count("ottla_outbox"), 1);
 }
 
 /** As after a failover, more often than the pool has connections. */

@@ -88,9 +88,9 @@ function watchConnection(connection: object): object {
     if (ending === null) call(args);
     else void ending.then(() => call(args));
   });
-  for (const method of ["commit", "query", "execute"])
+  for (const method of ["commit", "rollback", "query", "execute"])
     intercept(connection, method, (call, args) => {
-      const sends = method === "commit" || /^\s*commit\b/i.test(String(args[0])) ? sendsSettled(connection) : null;
+      const sends = /^\s*(commit\b|rollback\W*$)/i.test(String(args[0] ?? method)) ? sendsSettled(connection) : null;
       return sends === null ? call(args) : sends.then(() => call(args));
     });
   return connection;

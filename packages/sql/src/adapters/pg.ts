@@ -64,11 +64,11 @@ function queueOf(client: PgClient): QueryQueue {
  */
 class QueryQueue {
   readonly #client: PgClient;
+  readonly #query: PgClient["query"];
   #all: Promise<unknown> = Promise.resolve();
   #unsettled = 0;
   /** Those of the unsettled queries that are ours, or were called behind one of ours. */
   #queued = 0;
-  #isNextOurs = false;
   /** The server's status lags behind while a COMMIT or ROLLBACK waits or runs. */
   #mayHaveEnded = false;
   /** Holds back the application's queries, from a COMMIT on, until the sends before it have settled. */
@@ -76,14 +76,13 @@ class QueryQueue {
 
   constructor(client: PgClient) {
     this.#client = client;
+    this.#query = client.query.bind(client);
     intercept(client, "query", (call, args) => {
       const [query] = args;
       const { text = query, submit, callback } = Object(query);
-      const isOurs = this.#isNextOurs;
-      this.#isNextOurs = false;
       this.#note(String(text));
-      const run = (): Promise<unknown> => this.#run(async () => call(args), isOurs);
-      const inTurn = (): Promise<unknown> => (isOurs || this.#sends === null ? run() : this.#sends.then(run));
+      const run = (): Promise<unknown> => this.#run(async () => call(args), { isOurs: false });
+      const inTurn = (): Promise<unknown> => (this.#sends === null ? run() : this.#sends.then(run));
       if (![submit, callback, args.at(-1)].some((each) => typeof each === "function")) return inTurn();
       if (this.#sends === null && this.#queued === 0) return call(args);
       // A cursor, or a query with a callback, reports its own result.
@@ -100,8 +99,8 @@ class QueryQueue {
   }
 
   query(sql: string, values: Value[]): Promise<{ rows: Row[] }> {
-    this.#isNextOurs = true;
-    return this.#client.query(sql, values);
+    this.#note(sql);
+    return this.#run(async () => this.#query(sql, values), { isOurs: true });
   }
 
   #note(sql: string): void {
@@ -113,7 +112,7 @@ class QueryQueue {
     void this.#sends?.then(() => (this.#sends = null));
   }
 
-  #run(start: () => Promise<unknown>, isOurs: boolean): Promise<unknown> {
+  #run<T>(start: () => Promise<T>, { isOurs }: { isOurs: boolean }): Promise<T> {
     const isQueued = isOurs || this.#queued > 0;
     const result = isQueued && this.#unsettled > 0 ? this.#all.then(start) : start();
     this.#all = Promise.allSettled([this.#all, result]).then(() => {});

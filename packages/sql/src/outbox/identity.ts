@@ -3,7 +3,7 @@ import { abortable, BoundedMap, deadline } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
 import type { TableNames } from "../sql/dialects.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
-import { isTransient } from "../sql/failures.ts";
+import { describe, isTransient } from "../sql/failures.ts";
 import { readRelayRow } from "./progress.ts";
 
 /** A send holds a connection while it waits for a second one, which a full pool does not have. */
@@ -42,10 +42,14 @@ export class IdentityCheck<Tx> {
   }
 
   #lookUp(): { relayName: Promise<string | undefined>; isInTime: Promise<boolean> } {
-    const { clock } = this.#cluster.host;
+    const { host, logger } = this.#cluster;
+    const { clock } = host;
     const relayName = this.#sql
       .timed(clock, DEFAULT_TIMEOUT_MS, (tx) => this.#sql.locate(tx).then(() => this.#relayName(tx)))
       .finally(() => (this.#lookup = null));
+    relayName.catch((error: unknown) =>
+      logger.error({}, `cannot check that tx belongs to the database of this outbox: ${describe(error)}`),
+    );
     const { signal, cancel } = deadline(clock, MAX_WAIT_MS, "The lookup");
     const isInTime = abortable(relayName, signal).then(
       () => true,

@@ -10,10 +10,11 @@ import {
   withHeaders,
 } from "@ottla/client/internal";
 import { asBuffer, deadline, messageOf, splitBySize } from "@ottla/runtime";
+import { SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
 import { originalOf } from "../sql/lending.ts";
 import { IdentityCheck } from "./identity.ts";
-import { createMark, type Mark } from "./marks.ts";
+import { type Mark, placeMark } from "./marks.ts";
 import { Monitor } from "./monitor.ts";
 import { type NewRow, OutboxRows } from "./rows.ts";
 
@@ -77,19 +78,23 @@ export class Sender<Tx> {
   async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
     const earlier = this.#markedSends.get(tx as object);
     const token = (asBuffer(this.#client.cluster.host.random.uuid()).readBigUInt64BE() >> 2n) + 1n;
-    const mark = createMark(this.#sql, tx, token);
-    const prepare = async (): Promise<NewRow[][]> => {
+    const prepare = async (mark: Mark): Promise<NewRow[][]> => {
       await earlier;
       if (!(isTransaction ?? (await mark.confirm()))) throw noTransactionError();
       return await encoding;
     };
-    const sending = mark.place(this.#nowMs()).then(async () => {
-      const rows = await prepare().catch(async (error: unknown) => {
+    const sending = placeMark(this.#sql, tx, token, this.#nowMs()).then(async (mark) => {
+      const rows = await prepare(mark).catch(async (error: unknown) => {
         await mark.remove().catch(() => {}); // the first error says more
         throw error;
       });
       await this.#insert(tx, topic, rows, mark);
-      if (!(await mark.remove())) throw noTransactionError();
+      // Logged too, because the other branch of a `Promise.all` that has caused a rollback hides this error.
+      const report = (error: unknown): never => {
+        if (error instanceof SqlError) this.#client.cluster.logger.error({}, error.message);
+        throw error;
+      };
+      if (!(await mark.remove().catch(report))) throw noTransactionError();
     });
     const settled = sending.catch(() => {});
     this.#markedSends.set(tx as object, settled);
