@@ -15,6 +15,18 @@ async function giveUpSource(both: TwoClusters): Promise<void> {
   await failOver(both.route().target, () => true);
 }
 
+/** The site's only replica loses all records, and leads again after an unclean election. */
+async function loseRecords(both: TwoClusters, site: Site): Promise<void> {
+  site.cluster.machine(1).losePower("none");
+  await both.heal();
+  expect(await site.read("orders")).toEqual([]);
+}
+
+async function createGroupAt({ admin }: Site, offset: number): Promise<void> {
+  await admin.alterGroupConfigs(WORKERS, { "share.order": "key" });
+  await admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset }]);
+}
+
 async function sendDelayed({ driver, source }: TwoClusters, value: string): Promise<void> {
   await using producer = source.ottla.producer();
   await producer.send("orders", { value, deliverAt: Math.floor(driver.clock.wallMs()) + 30_000 });
@@ -59,8 +71,7 @@ test("the finish copies the start offsets of Kafka 4", () =>
 test("progress beyond the copy does not hide the jobs that are sent after a failover", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, ["a"]);
-    await source.admin.alterGroupConfigs(WORKERS, { "share.order": "key" });
-    await source.admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset: 5 }]);
+    await createGroupAt(source, 5);
     both.start();
     await untilStatus(both, { groups: [{ state: "waiting", detail: expect.stringContaining("beyond the source's end") }] });
     await both.until(async () => expect(await starts(target)).toEqual([1]));
@@ -77,9 +88,7 @@ test("new jobs run at the offsets of finished ones that the target has lost", ()
     await drain(both, source);
     await caughtUp(both);
     both.kill();
-    target.cluster.machine(1).losePower("none");
-    await both.heal();
-    expect(await target.read("orders")).toEqual([]);
+    await loseRecords(both, target);
     await giveUpSource(both);
     await send(target, ["new"]);
     expect(await drain(both, target)).toEqual(["new"]);
@@ -89,8 +98,7 @@ test("new jobs run at the offsets of finished ones that the source has lost", ()
   withOrders({ configs: { "flush.policy": "os" } }, async (both, source, target) => {
     await send(source, numbered(3));
     await drain(both, source);
-    source.cluster.machine(1).losePower("none");
-    await both.heal();
+    await loseRecords(both, source);
     await send(source, numbered(4, "new"));
     await startAndCatchUp(both);
     await both.finish();
@@ -138,3 +146,51 @@ test("a copy of more blocks than a node has memory for is rejected", async () =>
   const value = { group: "senders", partitions: [], copies };
   await expect(ottla.context.cluster.call("alterShareOffsets", { case: "alterShareOffsets", value })).rejects.toThrow("the limit is 25000");
 });
+
+test.each(["before", "after"])("new jobs run at offsets that the target loses after the finish, with progress copied %s that", (when) =>
+  withOrders({}, async (both, source, target) => {
+    await startAndCatchUp(both);
+    await target.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os" } }]);
+    await send(source, numbered(3));
+    await createGroupAt(source, 2);
+    await both.finish();
+    await loseRecords(both, target);
+    await send(target, numbered(4, "new"));
+    if (when === "after") {
+      await drain(both, source);
+      await both.until(async () => expect(await starts(target)).toEqual([3]));
+    }
+    expect(await drain(both, target)).toEqual(numbered(4, "new"));
+  }),
+);
+
+test.each(["source", "target"] as const)("new jobs run in the %s at lost offsets before a reset's", (site) =>
+  withOrders({ configs: { "flush.policy": "os" } }, async (both, source) => {
+    await send(source, numbered(3));
+    await createGroupAt(source, 3);
+    await loseRecords(both, source);
+    await send(source, numbered(4, "new"));
+    await startAndCatchUp(both);
+    await both.finish();
+    expect(await drain(both, both[site])).toEqual(numbered(4, "new"));
+  }),
+);
+
+test("restarts of the target before and after the finish repeat no job", () =>
+  withOrders({}, async (both, source, target) => {
+    const restart = async (): Promise<void> => {
+      target.cluster.machine(1).losePower("none");
+      await both.heal();
+    };
+    await send(source, ["a"]);
+    await drain(both, source);
+    await startAndCatchUp(both);
+    await restart();
+    await send(source, ["b"]);
+    await both.finish();
+    await restart();
+    await drain(both, source);
+    await both.until(async () => expect(await starts(target)).toEqual([2]));
+    await send(target, ["new"]);
+    expect(await drain(both, target)).toEqual(["new"]);
+  }));

@@ -1,8 +1,8 @@
-import type { Log } from "@ottla/log";
-import { type pb, ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError, shareProgressOrigin } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../partition/reading/after-downloads.ts";
+import type { Partition } from "../partition/partition.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -21,8 +21,8 @@ export async function restoreDeliveries(
   progress: pb.ShareProgressRecord,
   blocks: readonly pb.ShareBlockRecord[],
 ): Promise<Deliveries> {
-  const { log, startOffset } = source.partition;
-  const end = survivingEnd(log, progress);
+  const { startOffset } = source.partition;
+  const end = survivingEnd(source.partition, progress);
   const runs = blocks.flatMap(decodeRuns);
   // Cut each run to the offsets that the log still has.
   const survivingRuns = runs.flatMap((run) => {
@@ -50,12 +50,12 @@ export async function restoreDeliveries(
  * new records then reuse the offsets. The new records have a later leader epoch, so the progress is valid only up to the end of its own
  * epoch in the log (as in KIP-320).
  */
-function survivingEnd(log: Log, { end, leaderEpoch, write }: pb.ShareProgressRecord): number {
-  // `write` numbers the leader's reports of its progress. 0 means that an administrator has set `end`, which then belongs to no leader
-  // epoch.
-  if (write === 0) return end;
-  const { endOffset } = log.epochEnd(leaderEpoch);
-  return Math.min(end, endOffset < 0 ? log.endOffset : endOffset);
+function survivingEnd({ log, leaderEpoch }: Partition, progress: pb.ShareProgressRecord): number {
+  const { by, epoch } = shareProgressOrigin(progress);
+  // An administrator may set an offset that the log has yet to reach.
+  if (by === "reset" && (epoch < 0 || epoch === leaderEpoch)) return progress.end;
+  const endOffset = epoch < 0 ? -1 : log.epochEnd(epoch).endOffset;
+  return Math.min(progress.end, endOffset < 0 ? log.endOffset : endOffset);
 }
 
 /** Creates the state of a group that has no progress in this partition.

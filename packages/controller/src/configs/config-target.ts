@@ -12,8 +12,9 @@ import {
 import type { State } from "../state/state.ts";
 import { unknownBrokerError } from "../brokers/remove-broker.ts";
 import type { Context } from "../commands/context.ts";
+import { bindCopiesToEpochs } from "../groups/share/copied-progress.ts";
 import { findTopic } from "../topics/find-topic.ts";
-import { checkMirrorSettings } from "../topics/mirrors.ts";
+import { checkMirrorSettings, isMirror } from "../topics/mirrors.ts";
 import { groupTarget } from "./group-target.ts";
 import { checkTiering, isTieringEnabled } from "./tiering.ts";
 
@@ -63,6 +64,7 @@ export function findTarget(context: Context, { type, name }: pb.AlterResource): 
 function topic(context: Context, topicName: string): ConfigTarget {
   const { entry, config } = context;
   const { id, configs, partitions } = findTopic(entry.state, topicName);
+  const wasMirror = isMirror(configs);
   return {
     record: (name, value) => ({ resourceType: pb.ResourceType.RESOURCE_TOPIC, resource: id, name, value }),
     configs,
@@ -75,6 +77,9 @@ function topic(context: Context, topicName: string): ConfigTarget {
       checkMirrorSettings(topicName, configs, after);
       const defaults = entry.state.brokerDefaults;
       checkTiering(context, `topic "${topicName}"`, mergeTopicSettings(defaults, configs), mergeTopicSettings(defaults, after));
+    },
+    afterWrite() {
+      if (wasMirror && !isMirror(findTopic(entry.state, topicName).configs)) bindCopiesToEpochs(entry, id);
     },
   };
 }

@@ -39,14 +39,17 @@ export class ShareProgress {
     for (const block of blocks?.values() ?? []) yield blockKey(block);
   }
 
+  /** The progress of all groups in a topic. */
+  *ofTopic(topicId: Uuid): Iterable<PartitionProgress> {
+    for (const partitions of this.#byGroup.values()) for (const [key, progress] of partitions) if (key.startsWith(topicId)) yield progress;
+  }
+
   /** The keys under which the controller's state stores the progress of all groups in a topic. */
   *keysOfTopic(topicId: Uuid): Iterable<FactKey> {
-    for (const partitions of this.#byGroup.values())
-      for (const [key, { record, blocks }] of partitions) {
-        if (!key.startsWith(topicId)) continue;
-        if (record) yield progressKey(record);
-        for (const block of blocks.values()) yield blockKey(block);
-      }
+    for (const { record, blocks } of this.ofTopic(topicId)) {
+      if (record) yield progressKey(record);
+      for (const block of blocks.values()) yield blockKey(block);
+    }
   }
 
   /** Stores or removes a progress record. */

@@ -1,6 +1,10 @@
 import { mirrorSettings, type pb, ProtocolError, topicIdOfMirrorSource, uuidToBytes, uuidToText } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
 
+export function isMirror(configs: ReadonlyMap<string, string>): boolean {
+  return (configs.get(mirrorSettings.source)?.trim() ?? "") !== "";
+}
+
 /** The id that a new topic takes from its source; null unless it is a mirror.
  * @throws ProtocolError INVALID_REQUEST, INVALID_CONFIG */
 export function idOfMirror(state: State, { name, configs }: pb.NewTopic): Uint8Array | null {
@@ -25,7 +29,7 @@ export function idOfMirror(state: State, { name, configs }: pb.NewTopic): Uint8A
  * @throws ProtocolError INVALID_CONFIG
  */
 export function checkMirrorSettings(topic: string, before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): void {
-  for (const name of before.get(mirrorSettings.source)?.trim() ? [mirrorSettings.source] : Object.values(mirrorSettings)) {
+  for (const name of isMirror(before) ? [mirrorSettings.source] : Object.values(mirrorSettings)) {
     // Tools write back the defaults that they have read.
     const isUnset = [undefined, "", ...(name === mirrorSettings.source ? [] : ["-1"])].includes(after.get(name)?.trim());
     if (!isUnset && after.get(name) !== before.get(name))

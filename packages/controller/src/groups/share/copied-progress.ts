@@ -1,20 +1,37 @@
 // The progress of a share group that a mirror copies from another cluster (M5).
 import { METADATA_VERSION_WITH_MIRRORS } from "@ottla/metadata";
-import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, SHARE_BACKLOG_MARK_MS } from "@ottla/protocol";
+import {
+  OFFSETS_PER_SHARE_BLOCK,
+  type pb,
+  ProtocolError,
+  SHARE_BACKLOG_MARK_MS,
+  shareProgressOrigin,
+  shareProgressOriginFields,
+  type Uuid,
+} from "@ottla/protocol";
 import { requireMetadataVersion } from "../../cluster/metadata-version.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import { findPartition } from "../../topics/find-topic.ts";
+import { isMirror } from "../../topics/mirrors.ts";
 
-/** Tells a copy from a reset. No release reads the epoch of progress that no leader has written. */
-const COPIED_EPOCH = 2 ** 31 - 1;
 /** The leader loads each unfinished record into memory. It has little more than 100,000 when it finds them itself. */
 const MAX_UNFINISHED = 300_000;
 const NO_RUNS = { starts: [], lengths: [], deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] };
 const LISTS = ["starts", "lengths", "deliveries", "notBeforeMs", "pausedUntilMs", "pauseMs"] as const;
 
 /** Whether the group has fetched or was reset in this cluster. The start that a subscription implies is neither. */
-export function isOwnProgress({ end, reset, leaderEpoch, write }: pb.ShareProgressRecord): boolean {
-  return write > 0 || (leaderEpoch !== COPIED_EPOCH && (end > 0 || (end === 0 && reset > 0)));
+export function isOwnProgress(record: pb.ShareProgressRecord): boolean {
+  const { by } = shareProgressOrigin(record);
+  return by === "leader" || (by === "reset" && (record.end > 0 || (record.end === 0 && record.reset > 0)));
+}
+
+/** Call this when a mirror becomes writable. The copies refer to the records that it has now, and to none that replace them. */
+export function bindCopiesToEpochs(entry: PendingEntry, topicId: Uuid): void {
+  for (const { record } of [...entry.state.shareProgress.ofTopic(topicId)]) {
+    if (record === null || shareProgressOrigin(record).by !== "mirror") continue;
+    const { leaderEpoch } = findPartition(entry.state, record.topicId, record.partition);
+    entry.write({ case: "shareProgress", value: { ...record, ...shareProgressOriginFields("mirror", leaderEpoch) } });
+  }
 }
 
 /** Writes only the blocks that differ, because delayed jobs stay the same over many copies.
@@ -22,14 +39,18 @@ export function isOwnProgress({ end, reset, leaderEpoch, write }: pb.ShareProgre
 export function copyProgress(entry: PendingEntry, group: string, copy: pb.ShareProgressCopy): void {
   const { topicId, partition, endOffset: end, blocks, seenReset } = copy;
   requireMetadataVersion(entry.state, METADATA_VERSION_WITH_MIRRORS, "Share groups can be copied");
-  findPartition(entry.state, topicId, partition);
+  const stored = findPartition(entry.state, topicId, partition);
   checkBlocks(copy);
   const key = { group, topicId, partition };
   const before = entry.state.shareProgress.get(key);
   if ((before?.record && isOwnProgress(before.record)) || (before?.record?.reset ?? 0) !== seenReset)
     throw new ProtocolError("NON_EMPTY_GROUP", `Cannot copy the progress of share group "${group}": it has newer progress in this cluster`);
   const left = new Map(before?.blocks);
-  entry.write({ case: "shareProgress", value: { ...key, end, reset: seenReset + 1, leaderEpoch: COPIED_EPOCH, write: 0 } });
+  const earlier = before?.record && shareProgressOrigin(before.record);
+  // A copy after the finish still refers to the records from before it.
+  const finishEpoch = earlier?.by === "mirror" ? earlier.epoch : stored.leaderEpoch;
+  const origin = shareProgressOriginFields("mirror", isMirror(entry.state.topics.of(stored).configs) ? -1 : finishEpoch);
+  entry.write({ case: "shareProgress", value: { ...key, end, reset: seenReset + 1, ...origin } });
   for (const block of blocks) {
     const present = left.get(block.block);
     left.delete(block.block);

@@ -1,4 +1,11 @@
-import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import {
+  OFFSETS_PER_SHARE_BLOCK,
+  type pb,
+  ProtocolError,
+  shareProgressOrigin,
+  shareProgressOriginFields,
+  uuidFromBytes,
+} from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
@@ -57,7 +64,7 @@ function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]
   const stored = {
     reset: record.reset,
     own: isOwnProgress(record),
-    leaderEpoch: record.write > 0 ? record.leaderEpoch : -1,
+    leaderEpoch: shareProgressOrigin(record).epoch,
     blocks: listed,
   };
   return {
@@ -84,14 +91,14 @@ export function alterShareOffsets(context: Context, { group, partitions, copies 
     topicId,
     partition,
     ...outcomeOf(() => {
-      findPartition(entry.state, topicId, partition);
+      const origin = shareProgressOriginFields("reset", findPartition(entry.state, topicId, partition).leaderEpoch);
       const before = entry.state.shareProgress.get({ group, topicId, partition })?.record;
       if (before) entry.write({ case: "removeShareProgress", value: { group, topicId, partition } });
       // Counts the resets by administrators, so that progress which a partition leader computed before this one is refused.
       const reset = (before?.reset ?? 0) + 1;
       // A start offset of -1 deletes the progress: the group then starts like a new one. The record is still written, so that the
-      // partition's leader notices the reset. `leaderEpoch` and `write` identify the leader's latest write of progress; there is none yet.
-      entry.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, leaderEpoch: 0, write: 0 } });
+      // partition's leader notices the reset.
+      entry.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, ...origin } });
     }),
   }));
   for (const copy of copies)

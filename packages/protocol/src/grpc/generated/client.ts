@@ -7467,7 +7467,7 @@ export interface StoredShareProgress {
   reset: number;
   /** Whether the group has fetched or was reset in this cluster. A copy never replaces such progress. */
   own: boolean;
-  /** The progress holds only up to the end of this epoch in the log; -1 if no leader has written it. */
+  /** The progress holds only up to the end of this epoch in the log; -1 if it names none. */
   leaderEpoch: number;
   /** Ascending. Only for `with_blocks`. */
   blocks: ShareBlock[];

@@ -1610,7 +1610,7 @@ export interface ShareProgressRecord {
   end: number;
   /** Rises when an administrator changes the offsets. The partition's leader then reads its state again. */
   reset: number;
-  /** The latest write of this leader epoch. Write 0 in epoch 2^31 - 1: a mirror has copied the progress. */
+  /** The latest write of this leader epoch. With write 0, the field is the epoch plus 1 for a reset, and plus 2^31 for a mirror's copy; that epoch may be -1. */
   leaderEpoch: number;
   write: number;
 }
