@@ -1,5 +1,5 @@
 import type { Codecs } from "@ottla/runtime";
-import { openBatch, type RecordCursor, view } from "@ottla/protocol";
+import { assert, openBatch, type RecordCursor, view } from "@ottla/protocol";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "./partition.ts";
 import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";
 import { corruptBatchError, UnreadBatch, unreadableRecordError } from "./unread-batch.ts";
@@ -58,6 +58,7 @@ export class BatchDecoder {
   async decodeNext(partition: Partition, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
     const { generation } = partition;
     const decoded: Decoded = { records: [], items: 0, nextOffset: partition.position };
+    const batches: FetchedBatch[] = [];
     let [recordCount, bytes, expandedBytes] = [0, 0, 0];
     do {
       const batch = partition.batches[0];
@@ -89,6 +90,7 @@ export class BatchDecoder {
         break;
       }
       partition.batches.shift();
+      batches.push(batch);
       partition.begunBatch = null;
       partition.bufferedBytes -= batch.bytes.length;
       bytes += batch.bytes.length;
@@ -97,7 +99,27 @@ export class BatchDecoder {
     } while (this.#wantsMore(partition, recordCount, bytes) && expandedBytes < MIN_BYTES);
     const { records, items, nextOffset } = decoded;
     partition.decodedBytes = expandedBytes + items * ITEM_BYTES;
-    return { cursor: { partition, generation, records, index: 0, nextOffset, highWatermark: partition.recordsEndOffset }, bytes };
+    const highWatermark = partition.recordsEndOffset;
+    return { cursor: { partition, generation, records, index: 0, batches, nextOffset, highWatermark }, bytes };
+  }
+
+  /** Frees the partition's `undelivered` records. Their batches return to its buffer, and are decoded again in their turn.
+   * @returns how many bytes that added to the buffer */
+  discardDecoded({ partition, records, index, batches }: Cursor): number {
+    const from = records[index]?.offset;
+    assert(from !== undefined, "a cursor that waits has undelivered records");
+    const returning = batches.filter(({ header }) => header.lastOffset >= from);
+    if (this.#unfinished?.partition === partition) this.#unfinished = null;
+    for (const batch of [...returning, ...partition.batches.slice(0, 1)]) this.#resumeOffsets.delete(batch);
+    partition.batches.unshift(...returning);
+    const [first] = partition.batches;
+    assert(first !== undefined, "a batch that is decoded in part stays in the buffer");
+    this.#resumeOffsets.set(first, from);
+    partition.begunBatch = first;
+    partition.undelivered = null;
+    const bytes = returning.reduce((sum, batch) => sum + batch.bytes.length, 0);
+    partition.bufferedBytes += bytes;
+    return bytes;
   }
 
   #wantsMore({ batches: [next] }: Partition, recordCount: number, bytes: number): boolean {

@@ -26,6 +26,8 @@ export interface Cursor {
   readonly generation: number;
   readonly records: readonly RawRecord[];
   index: number;
+  /** The batches that left the partition's buffer when the records were decoded. */
+  readonly batches: readonly FetchedBatch[];
   /** The offset after the batch, which may be more than one after the last record (compaction, transaction markers). */
   readonly nextOffset: number;
   /** The partition's `recordsEndOffset` when the records were decoded. */

@@ -159,7 +159,7 @@ export class Partitions {
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     for (;;) {
       if (this.#options.signal.aborted || signal?.aborted) return null;
-      const decoding = this.#ready.next();
+      const decoding = this.#ready.next(this.#all);
       if (decoding !== null) {
         const cursor = await decoding;
         // "obsolete": a seek has moved the partition meanwhile, or the batch held no records.

@@ -9,7 +9,10 @@ import type { Cursor, Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
 const TURN_MS = 250;
-/** A partition keeps its decoded records until its next turn. Beyond this total, a turn lasts until they are processed. */
+/**
+ * A partition keeps its decoded records until its next turn. Beyond this total, a turn lasts until they are processed. If the reader ends
+ * it anyway, by a pause or a redelivery, they are decoded again later.
+ */
 const MAX_DECODED_BYTES = 64 << 20;
 
 interface ReadyPartitionsOptions {
@@ -67,7 +70,7 @@ export class ReadyPartitions {
    * the batch held no records, or they wait for a codec.
    * @throws ConsumeError of a failed partition without buffered records, even if other partitions still have some
    */
-  next(): Promise<Cursor | "obsolete"> | null {
+  next(all: readonly Partition[]): Promise<Cursor | "obsolete"> | null {
     const failure = this.#nextFailure();
     if (failure !== null) throw failure;
     if (this.#current?.isInterrupted === true && this.#current.undelivered === null) {
@@ -77,7 +80,9 @@ export class ReadyPartitions {
     }
     const partition = this.#pick();
     this.#current = partition;
-    return partition === undefined ? null : this.#cursor(partition);
+    if (partition === undefined) return null;
+    if (partition.undelivered === null && !this.decodesLazily) this.#limitDecoded(all);
+    return this.#cursor(partition);
   }
 
   /** Ends the current turn if its time is over and another partition waits. */
@@ -94,6 +99,16 @@ export class ReadyPartitions {
     // It goes behind the partitions that have become ready during its turn.
     if (current !== undefined && this.#ready.delete(current)) this.#ready.add(current);
     return true;
+  }
+
+  #limitDecoded(all: readonly Partition[]): void {
+    // A partition that is held back is being processed, and soon needs more of its records.
+    const waiting = all.filter((each) => each.undelivered !== null && each.codecWait === null && (each.stopped || !each.heldBack));
+    let keptBytes = 0;
+    for (const { undelivered, decodedBytes } of waiting.sort((one, other) => Number(one.stopped) - Number(other.stopped))) {
+      if (keptBytes + decodedBytes <= MAX_DECODED_BYTES) keptBytes += decodedBytes;
+      else if (undelivered !== null) this.#fetcher.onBufferFreed(-this.#decoder.discardDecoded(undelivered));
+    }
   }
 
   #nextFailure(): ConsumeError | null {

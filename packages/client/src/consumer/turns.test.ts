@@ -1,7 +1,7 @@
 import { encodeBatch } from "@ottla/protocol";
 import { delay } from "@ottla/runtime";
 import { expect, test } from "vitest";
-import type { ConsumerRecord } from "../records.ts";
+import type { ConsumerBatch, ConsumerRecord } from "../records.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import type { Consumer } from "./consumer.ts";
 import { fill, numbers } from "./consumer.test.kit.ts";
@@ -72,4 +72,55 @@ test.each([
       .run({ eachRecord }),
   );
   expect(seen.size).toBe(begun);
+});
+
+test.each([
+  ["pause", 0],
+  ["pause", 9_000],
+  ["redeliver", 0],
+] as const)("partitions left by %s keep a limited size of decoded records (%i headers)", { tags: "slow" }, async (how, headerCount) => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 4);
+  const small = { key: null, value: null, timestamp: 1, headers: [] };
+  const headers = Array.from({ length: headerCount }, () => ({ key: "", value: null }));
+  const large = { ...small, value: new Uint8Array(6 << 20), headers };
+  for (const records of [[small], [small, small], [large, large, large, large], [small]]) {
+    const batch = await encodeBatch(records, { codec: "gzip", codecs: cluster.host.codecs });
+    for (const partition of [0, 1, 2, 3]) cluster.partition("t", partition).append(batch.slice());
+  }
+  const consumer = cluster.client().consumer({ ...ALL, group: "g", until: "end" });
+  const { partitions } = consumer.parts;
+  const seen: number[][] = [[], [], [], []];
+  let mostWaiting = 0;
+  const onRecord = ({ partition, offset }: ConsumerRecord): void => {
+    seen[partition]?.push(offset);
+    mostWaiting = Math.max(mostWaiting, partitions.all.filter(({ undelivered }) => undelivered !== null).length);
+  };
+  const pausing = (record: ConsumerRecord): void => {
+    onRecord(record);
+    consumer.pause([record]);
+    if (partitions.all.every(({ paused, finished }) => paused || finished)) consumer.resume();
+  };
+  const redelivering = ({ records: [first, second] }: ConsumerBatch<ConsumerRecord>): void => {
+    if (first !== undefined) onRecord(first);
+    if (second !== undefined) consumer.redeliver(second);
+  };
+  await cluster.run(consumer.run(how === "pause" ? { eachRecord: pausing } : { eachBatch: redelivering }));
+  expect(seen).toEqual(Array.from({ length: 4 }, () => [0, 1, 2, 3, 4, 5, 6, 7]));
+  expect(mostWaiting).toBe(2);
+});
+
+test("a concurrent run makes tasks of only a part of a large batch at a time", async () => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 1);
+  await fill(cluster, "t", numbers(1_200));
+  const consumer = cluster.client().consumer({ ...ALL, group: "g", until: "end" });
+  const seen: string[] = [];
+  const waiting: (number | undefined)[] = [];
+  const eachRecord = ({ value }: ConsumerRecord): void => {
+    seen.push(String(value));
+    waiting.push(consumer.parts.partitions.all[0]?.undelivered?.index);
+  };
+  await cluster.run(consumer.run({ eachRecord, concurrency: 2 }));
+  expect([seen, waiting[0]]).toEqual([numbers(1_200), 500]);
 });

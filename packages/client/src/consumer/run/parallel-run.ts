@@ -10,6 +10,8 @@ import { tasksOf, type Task } from "./task.ts";
  * be large, so that a slow record does not hold up the records with other keys.
  */
 const MIN_KEY_LOOKAHEAD = 100;
+/** A task takes several times the memory of its record, so the rest of a large batch waits in its cursor. */
+const MAX_RECORD_TASKS = 500;
 /** So many tasks may pause without taking a slot. Each keeps decoded records in memory, and in an outage uses up its attempts. */
 const MAX_PAUSING = 64;
 
@@ -116,8 +118,9 @@ export class ParallelRun {
     const { partition, generation } = cursor;
     const unfinished = this.#unfinishedOf(partition, generation);
     // Records that were processed ahead of the first unfinished one are redelivered after a crash. The lookahead limits their number.
-    const maxRecords = settings.order === "key" ? Math.min(budget.left, this.#lookahead - unfinished.length) : budget.left;
-    for (const task of tasksOf(cursor, settings, maxRecords)) {
+    const perTake = settings.each === "record" ? MAX_RECORD_TASKS : Number.POSITIVE_INFINITY;
+    const maxRecords = settings.order === "key" ? this.#lookahead - unfinished.length : perTake;
+    for (const task of tasksOf(cursor, settings, Math.min(budget.left, maxRecords))) {
       budget.left -= task.records.length;
       cursor.index += task.records.length;
       unfinished.push(task);

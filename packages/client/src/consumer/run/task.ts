@@ -27,14 +27,16 @@ export interface Task {
  * before its `index` have been delivered.
  */
 export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each" | "order">, maxRecords: number): Task[] {
-  const { partition, generation } = cursor;
+  // No closure may refer to the cursor, or a waiting task would keep all its records in memory.
+  const { partition, generation, nextOffset: cursorEnd, highWatermark } = cursor;
+  const lastOfCursor = cursor.records.at(-1);
   const isLimited = maxRecords < cursor.records.length - cursor.index;
   const records = cursor.records.slice(cursor.index, isLimited ? cursor.index + maxRecords : undefined);
   const task = (part: readonly RawRecord[], decode: () => unknown, lane = partition.label): Task[] => {
     const [first, ...others] = part;
     if (first === undefined) return [];
     const last = part[part.length - 1];
-    const nextOffset = last === undefined || last === cursor.records.at(-1) ? cursor.nextOffset : last.offset + 1;
+    const nextOffset = last === undefined || last === lastOfCursor ? cursorEnd : last.offset + 1;
     return [{ partition, generation, records: [first, ...others], nextOffset, lane, decode, done: false }];
   };
   if (each === "record")
@@ -45,7 +47,7 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
     topic: partition.topic.name,
     partition: partition.partition,
     records: part,
-    highWatermark: cursor.highWatermark,
+    highWatermark,
   });
   if (partition.codecs === null) return task(records, () => batch(records));
   // The batch is split at the first record that cannot be decoded, so that the records before it are still processed. Those after
