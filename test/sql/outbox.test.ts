@@ -76,6 +76,19 @@ test("a backlog of several batches keeps its order", async () => {
   expect(await w.values()).toEqual(numbered(4_100));
 });
 
+test("a batch has a limited number of headers, which take far more memory than bytes", async () => {
+  const record = { value: "", headers: numbered(10_000).map(() => ["", null] as const) };
+  await w.database.transaction((tx) =>
+    outbox.sendAll(
+      tx,
+      "orders",
+      numbered(11).map(() => record),
+    ),
+  );
+  await relayFor();
+  expect([await w.column("select batch::int from ottla_relay"), await w.column("table ottla_outbox")]).toEqual([[2], []]);
+});
+
 test("send rejects what is invalid or too large, which rolls back even if it is not awaited", async () => {
   const small = createOutbox(w.ottla, w.database, { maxRecordBytes: 10 });
   await w.database.transaction((tx) => small.send(tx, "orders", { key: "k", value: "123456789" }));
@@ -284,6 +297,32 @@ test("in the driver's transaction, sends of several steps keep their order, and 
   await relayFor();
   expect(await w.values()).toEqual(["a", "b", "c"]);
   expect(await cutOff).toMatch(/transaction/i);
+});
+
+test("parallel sends share one check of the database, and spread their marks over many settings", async () => {
+  let all: string[] = [];
+  const database = w.hooked((commit, statements) => commit().finally(() => (all = statements)));
+  await database.createTables();
+  const parallel = createOutbox(w.ottla, database);
+  const sendEach = (counts: number[]) =>
+    database.executor.adapter.transaction(
+      (tx) =>
+        Promise.all(
+          counts.map((count) =>
+            parallel.sendAll(
+              tx,
+              "orders",
+              numbered(count).map((value) => ({ value })),
+            ),
+          ),
+        ),
+      30_000,
+    );
+  await sendEach([1, 1, 1]);
+  expect(all.filter((sql) => sql.includes("as place"))).toHaveLength(1);
+  // The sends behind one of several statements have marks.
+  await sendEach([101, ...Array(20).fill(1)]);
+  expect(new Set(all.join().match(/ottla\.sends\w*/g)).size).toBeGreaterThan(10);
 });
 
 test("a relay waits for a database and a cluster that are down at its start", async () => {

@@ -29,6 +29,7 @@ const HABITS = [
   [sendsIntoNextTransaction, SERVERS],
   [sendsWithoutAwaiting, ALL],
   [sendsSideBySide, ALL],
+  [sendsWithTwoOutboxes, ALL],
   [sendsInStrictIsolation, SERVERS],
   [usesCallbacksOfPg, ["postgres"]],
   [wrapsQueriesOfPg, ["postgres"]],
@@ -36,10 +37,12 @@ const HABITS = [
   [sendsWithOtherDatabase, ALL],
   [writesOnAfterFailure, ALL],
   [switchesSchema, SERVERS],
+  [leavesItsSearchPath, ["postgres"]],
   [switchesRole, ["postgres"]],
   [endsTheTransaction, SERVERS],
   [createsTablesWhileServing, SERVERS],
   [sendsWithOnlyInsert, SERVERS],
+  [deniesTheIdentity, ["postgres"]],
   [losesIdleConnections, SERVERS],
 ] as const;
 
@@ -145,6 +148,16 @@ async function sendsSideBySide({ driver, transaction, query, send, count }: Appl
   assert.equal(await count("ottla_outbox"), 2);
 }
 
+/** Each of two modules has created an outbox for the one database. */
+async function sendsWithTwoOutboxes(application: Application): Promise<void> {
+  const { transaction, send, ottla, database } = application;
+  const second = createOutbox(ottla, database);
+  const records = Array.from({ length: 101 }, () => ({ value: "" }));
+  await transaction((tx) => Promise.all([second.sendAll(tx, "first", records), send(tx)]));
+  const rows = await execute(application, "select topic from ottla_outbox order by id");
+  assert.deepEqual([rows.length, rows.findLastIndex(({ topic }) => String(topic) === "first")], [102, 100]);
+}
+
 /** A send must not fix the snapshot of MySQL, nor make serializable transactions conflict. */
 async function sendsInStrictIsolation({ dialect, transaction, query, send, driver, url }: Application): Promise<void> {
   await using other = await connect(driver, url);
@@ -238,6 +251,19 @@ async function switchesSchema(application: Application): Promise<void> {
   assert.equal(await count("ottla_outbox"), 4);
 }
 
+/** A connection of the pool keeps a tenant's path, and a send makes the adapter look up its server again, as after a restart. */
+async function leavesItsSearchPath({ driver, name, url, site, ottla }: Application): Promise<void> {
+  if (!driver.endsWith("/pg")) return;
+  await using own = await connect(driver, url);
+  await using other = await connect(driver, site.createDatabase().url);
+  await other.database.createTables();
+  const outbox = createOutbox(ottla, own.database);
+  await own.database.transaction((tx) => outbox.send(tx, name, { value: "" }));
+  await execute(own, `set search_path = ${name}_tenant`);
+  await assert.rejects(other.transaction((tx) => outbox.send(tx, name, { value: "" })));
+  assert.equal((await outbox.status()).waiting, 1);
+}
+
 async function switchesRole(application: Application): Promise<void> {
   const { name, query, consume, count } = application;
   const write = async (_: unknown, tx: unknown): Promise<void> => {
@@ -290,6 +316,15 @@ async function sendsWithOnlyInsert(application: Application): Promise<void> {
   if (dialect === "mysql") await sendsAfterDeadlock(restricted);
   await sender.transaction(restricted.send);
   assert.equal(await count("ottla_outbox"), 1);
+}
+
+/** Postgres answers the COMMIT of an aborted transaction with a rollback, and no error. */
+async function deniesTheIdentity(application: Application): Promise<void> {
+  const { driver, name, url, ottla } = application;
+  await execute(application, "revoke execute on function pg_postmaster_start_time from public");
+  await using sender = await connect(driver, url.replace("root@", `${name}_sender@`));
+  const outbox = createOutbox(ottla, sender.database);
+  await assert.rejects(sender.transaction((tx) => outbox.send(tx, name, { value: "" })));
 }
 
 /** As after a failover, more often than the pool has connections. */

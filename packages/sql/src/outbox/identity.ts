@@ -3,7 +3,7 @@ import { abortable, BoundedMap, deadline } from "@ottla/runtime";
 import { SqlError } from "../errors.ts";
 import type { TableNames } from "../sql/dialects.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
-import { describe, isTransient } from "../sql/failures.ts";
+import { describe, isCausedByWrites, isTransient } from "../sql/failures.ts";
 import { readRelayRow } from "./progress.ts";
 
 /** A send holds a connection while it waits for a second one, which a full pool does not have. */
@@ -15,6 +15,8 @@ export class IdentityCheck<Tx> {
   readonly #cluster: Cluster;
   readonly #sql: Executor<Tx>;
   readonly #passed = new WeakSet<object>();
+  /** Parallel sends of a transaction share one check. */
+  readonly #running = new WeakMap<object, Promise<void>>();
   /** Other identities that have our relay's row, as the nodes of a Galera cluster do. */
   readonly #aliases = new BoundedMap<string, true>(MAX_ALIASES);
   #lookup: { readonly relayName: Promise<string | undefined>; readonly isInTime: Promise<boolean> } | null = null;
@@ -29,7 +31,14 @@ export class IdentityCheck<Tx> {
   async check(tx: Tx, names: TableNames): Promise<void> {
     const sql = this.#sql;
     if (this.#passed.has(tx as object) || (sql.owns(tx) && (sql.outboxIdentity !== null || sql.syntax.isEmbedded))) return;
-    const identity = await sql.identityIn(tx, names).catch(ignoreUnlessTransient);
+    const running = this.#running.get(tx as object) ?? this.#compare(tx, names).finally(() => this.#running.delete(tx as object));
+    this.#running.set(tx as object, running);
+    await running;
+  }
+
+  async #compare(tx: Tx, names: TableNames): Promise<void> {
+    const sql = this.#sql;
+    const identity = await this.#identityIn(tx, names);
     if (identity === null) return;
     if (identity === sql.outboxIdentity || this.#aliases.has(identity)) return void this.#passed.add(tx as object);
     // Our own identity is unknown at first, and a restart or a failover changes it.
@@ -41,11 +50,22 @@ export class IdentityCheck<Tx> {
     this.#aliases.set(identity, true);
   }
 
+  async #identityIn(tx: Tx, names: TableNames): Promise<string | null> {
+    const sql = this.#sql;
+    try {
+      return await sql.identityIn(tx, names);
+    } catch (error) {
+      // If the error has aborted the transaction, its COMMIT would roll back silently.
+      if (sql.syntax.failsAfterError && (await sql.query(tx, () => "select 1").then(() => false, isCausedByWrites))) throw error;
+      return ignoreUnlessTransient(error);
+    }
+  }
+
   #lookUp(): { relayName: Promise<string | undefined>; isInTime: Promise<boolean> } {
     const { host, logger } = this.#cluster;
     const { clock } = host;
     const relayName = this.#sql
-      .timed(clock, DEFAULT_TIMEOUT_MS, (tx) => this.#sql.locate(tx).then(() => this.#relayName(tx)))
+      .timed(clock, DEFAULT_TIMEOUT_MS, (tx) => this.#sql.identify(tx).then(() => this.#relayName(tx)))
       .finally(() => (this.#lookup = null));
     relayName.catch((error: unknown) =>
       logger.error({}, `cannot check that tx belongs to the database of this outbox: ${describe(error)}`),

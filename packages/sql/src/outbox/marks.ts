@@ -5,7 +5,8 @@ import type { Executor } from "../sql/executor.ts";
 import { describe, hasCode, isDenied } from "../sql/failures.ts";
 
 const NOT_AWAITED = "A transaction has committed without all records of an outbox.send, which failed or was not awaited. Delete this row";
-const TOKENS = "coalesce(current_setting('ottla.sends', true), '')";
+/** Each statement copies the setting that has its mark, so thousands of parallel sends must not share one. */
+const SETTINGS = 256n;
 
 export interface Mark {
   /** Whether it was placed in a transaction, unless `remove` tells that. */
@@ -19,21 +20,24 @@ export interface Mark {
 /** Its statement goes to the driver within the call.
  * @param token random, and from 1 to 2^62 */
 export function placeMark<Tx>(sql: Executor<Tx>, tx: Tx, token: bigint, nowMs: number): Promise<Mark> {
-  if (sql.adapter.dialect === "postgres") return settingMark(sql, tx, `' ${token};'`);
+  if (sql.adapter.dialect === "postgres") return settingMark(sql, tx, token);
   return rowMark(sql, tx, -token, nowMs).catch((error: unknown) => (isDenied(error) ? probesOnly(sql, tx) : Promise.reject(error)));
 }
 
 /** Part of a setting that ends with the transaction, and so at once without one. */
-async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, token: string): Promise<Mark> {
-  const set = (tokens: string): string => `select set_config('ottla.sends', ${tokens}, true) is null as unset`;
-  const isPlaced = `strpos(${TOKENS}, ${token}) > 0`;
+async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<Mark> {
+  const setting = `'ottla.sends_${id % SETTINGS}'`;
+  const tokens = `coalesce(current_setting(${setting}, true), '')`;
+  const token = `' ${id};'`;
+  const set = (value: string): string => `select set_config(${setting}, ${value}, true) is null as unset`;
+  const isPlaced = `strpos(${tokens}, ${token}) > 0`;
   // This row only gives the placeholders their types.
   const types = "null::text, null::bytea, null::bytea, null::text, null::bigint, null::bigint, null::bigint";
-  await sql.query(tx, () => set(`${TOKENS} || ${token}`));
+  await sql.query(tx, () => set(`${tokens} || ${token}`));
   return {
     confirm: async () => true,
     guard: (tuples) => `select * from (values (${[types, ...tuples].join("), (")})) v where column1 is not null and ${isPlaced}`,
-    remove: async () => (await sql.query(tx, () => `${set(`replace(${TOKENS}, ${token}, '')`)} where ${isPlaced}`)).length > 0,
+    remove: async () => (await sql.query(tx, () => `${set(`replace(${tokens}, ${token}, '')`)} where ${isPlaced}`)).length > 0,
   };
 }
 

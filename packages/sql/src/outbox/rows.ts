@@ -1,7 +1,7 @@
 import type { OutgoingRecord } from "@ottla/client";
 import type { SerializedRecord } from "@ottla/client/internal";
 import { DELIVER_AT } from "@ottla/protocol";
-import { asBuffer, hashOf } from "@ottla/runtime";
+import { asBuffer, hashOf, splitBySize } from "@ottla/runtime";
 import { noEffectError } from "../errors.ts";
 import type { Value } from "../sql/adapter.ts";
 import { textOf } from "../sql/columns.ts";
@@ -12,6 +12,8 @@ export const BATCH_ROWS = 4_000;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
+/** A header of a few bytes takes hundreds in memory. */
+const BATCH_HEADERS = 100_000;
 const MAX_ERROR_LENGTH = 1_000;
 
 export interface OutboxStatus {
@@ -76,6 +78,11 @@ export class OutboxRows<Tx> {
 
   /** The oldest rows that are not parked. It never starts after an earlier batch, because ids are not in the order of commits. */
   async next(tx: Tx, limit: number): Promise<OutboxRow[]> {
+    const [batch = []] = splitBySize(await this.#nextByBytes(tx, limit), BATCH_HEADERS, headerCountOf);
+    return batch;
+  }
+
+  async #nextByBytes(tx: Tx, limit: number): Promise<OutboxRow[]> {
     // With "= 0", Postgres expects few rows in a table without statistics, and sorts the whole backlog.
     const rows = await this.#select(
       tx,
@@ -183,6 +190,11 @@ export function recordOf({ key, value, details }: OutboxRow): OutgoingRecord {
     headers: headers.map(([name, base64]) => [name, base64 === null ? null : Buffer.from(base64, "base64")] as const),
     ...others,
   };
+}
+
+/** An estimate, which spares parsing. */
+function headerCountOf({ details }: OutboxRow): number {
+  return details.split("],[").length;
 }
 
 function detailsOf({ record: { headers, partition, timestamp, isDelayed }, hasTimestamp }: NewRow): string {

@@ -27,6 +27,9 @@ export type AnyRecord = OutgoingRecord<unknown, unknown>;
 /** The rows of each statement. */
 type Encoding = NewRow[][] | Promise<NewRow[][]>;
 
+/** The last one in progress of each transaction, with any outbox. Later sends must not overtake it, nor release its probe's savepoint. */
+const markedSends = new WeakMap<object, Promise<void>>();
+
 /** Encodes records and writes them to the outbox. It needs no broker, so that the application works while the cluster is down. */
 export class Sender<Tx> {
   readonly monitor: Monitor<Tx>;
@@ -35,8 +38,6 @@ export class Sender<Tx> {
   readonly #rows: OutboxRows<Tx>;
   readonly #identity: IdentityCheck<Tx>;
   readonly #maxRecordBytes: number;
-  /** The last one in progress of each transaction, which later sends must not overtake. */
-  readonly #markedSends = new WeakMap<object, Promise<void>>();
 
   constructor(client: ClientContext, sql: Executor<Tx>, maxRecordBytes: number) {
     this.monitor = new Monitor(client, sql);
@@ -56,7 +57,7 @@ export class Sender<Tx> {
     // Before the wait for earlier sends, because the caller may reuse its buffers.
     const encoding = this.#encodeAll(topic, records);
     if (encoding instanceof Promise) encoding.catch(() => {}); // awaited below, unless something has failed before
-    const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !this.#markedSends.has(tx as object);
+    const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !markedSends.has(tx as object);
     const needsMark = isTransaction === undefined || !(isImmediate || this.#sql.owns(tx));
     return this.#sql.send(tx, async () => {
       const { names } = this.#sql;
@@ -76,7 +77,7 @@ export class Sender<Tx> {
    * @param isTransaction undefined if the server must confirm that the mark is part of a transaction
    */
   async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
-    const earlier = this.#markedSends.get(tx as object);
+    const earlier = markedSends.get(tx as object);
     const token = (asBuffer(this.#client.cluster.host.random.uuid()).readBigUInt64BE() >> 2n) + 1n;
     const prepare = async (mark: Mark): Promise<NewRow[][]> => {
       await earlier;
@@ -97,9 +98,9 @@ export class Sender<Tx> {
       if (!(await mark.remove().catch(report))) throw noTransactionError();
     });
     const settled = sending.catch(() => {});
-    this.#markedSends.set(tx as object, settled);
+    markedSends.set(tx as object, settled);
     await settled;
-    if (this.#markedSends.get(tx as object) === settled) this.#markedSends.delete(tx as object);
+    if (markedSends.get(tx as object) === settled) markedSends.delete(tx as object);
     await sending;
   }
 

@@ -77,8 +77,13 @@ export class Executor<Tx> {
       this.names = { offsets: find("offsets"), outbox: find("outbox"), relay: find("relay") };
       isFound = keys.some((key) => row?.[key] !== null);
     }
-    this.outboxIdentity = await this.identityIn(tx);
+    await this.identify(tx);
     this.#isLocated = isFound;
+  }
+
+  /** Leaves the tables where they were found, because the connection may have kept a tenant's search path since. */
+  async identify(tx: Tx): Promise<void> {
+    this.outboxIdentity = await this.identityIn(tx);
   }
 
   async identityIn(tx: Tx, names = this.names): Promise<string | null> {
