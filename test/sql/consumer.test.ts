@@ -56,7 +56,7 @@ test("a dropped table of offsets stops the consumer, and the message leads out",
   await w.pglite.exec("drop table ottla_offsets");
   await w.database.createTables();
   await w.produce("b");
-  for (let start = 0; start < 2; start++) await expect(consume()).rejects.toThrow("--topic orders --to-current");
+  for (let start = 0; start < 2; start++) await expect(consume()).rejects.toThrow("--topic orders:0 --to-current");
   await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
   await consume();
   expect(await w.seen()).toEqual(["a", "b"]);
@@ -93,6 +93,34 @@ test.each([
   else await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
   await consume();
   expect(await w.seen()).toEqual(applied);
+});
+
+test("another client's commit up to the start of the log stops no consumer, because no reset could undo it", async () => {
+  await w.produce("a");
+  await consume();
+  await w.produce("deleted", "b");
+  await w.run(w.ottla.admin().deleteRecords([{ ...ORDERS, before: 2 }]));
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "" }]));
+  await consume();
+  expect(await w.seen()).toEqual(["a", "b"]);
+});
+
+test("a reset of several partitions does not hide what another consumer has processed in one", async () => {
+  await w.run(w.ottla.admin().createPartitions("orders", 2));
+  await consume();
+  await w.send("orders", [{ value: "a", partition: 1 }]);
+  await w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).run({ eachRecord() {} }));
+  await w.run(w.ottla.admin().resetGroupOffsets("g", ["orders"], "committed"));
+  await expect(consume()).rejects.toThrow("Cannot continue orders-1");
+  expect(await w.seen()).toEqual([]);
+});
+
+test("the group gets the offsets also with autoCommit: false, so a consumer without the database repeats nothing", async () => {
+  await w.produce("a", "b");
+  await w.fresh((ottla) =>
+    ottla.consumer({ ...GROUP, autoCommit: false, count: 2 }).runExactlyOnce({ database: w.database, eachRecord: insert }),
+  );
+  expect(await w.run(w.ottla.admin().fetchGroupOffsets("g"))).toMatchObject([{ offset: 2 }]);
 });
 
 test("a commit to the group from a callback that then fails skips no record", async () => {
@@ -248,6 +276,19 @@ test.each(["running", "restarted"])("a restored cluster that has grown again sto
   await w.produce("x", "y");
   expect(await w.run(running ?? follow())).toMatchObject({ code: "CLUSTER_BEHIND" });
   expect(await w.seen()).toEqual(["a", "b"]);
+});
+
+test.each(["record", "marker"])("a restored cluster is also noticed where another consumer has stopped, after a %s", async (last) => {
+  await consume();
+  const copies = await w.backUp();
+  if (last === "record") await w.produce("a");
+  else await w.fresh((ottla) => ottla.producer({ transactionalId: "t" }).transaction((tx) => tx.send("orders", { value: "a" })));
+  await w.clock.advance(1_000);
+  await w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).run({ eachRecord() {} }));
+  for (let start = 0; start < 2; start++) await consume();
+  await w.restore(copies);
+  await w.produce("x", "y", "z");
+  await expect(consume()).rejects.toMatchObject({ code: "CLUSTER_BEHIND" });
 });
 
 test("deleted records that the database lacks are reported, and an offset beyond 2^53 is rejected", async () => {

@@ -13,7 +13,10 @@ interface Range {
 }
 
 /** The group's offset, by who has committed it. `unknown` is a reset with another tool, or a client without leader epochs. */
-export type GroupOffset = { readonly offset: number } & (({ readonly by: "database" } & Range) | { readonly by: "consumer" | "unknown" });
+export type GroupOffset = { readonly offset: number } & (
+  | ({ readonly by: "database" } & Range)
+  | { readonly by: "consumer" | "unknown"; readonly leaderEpoch: number }
+);
 
 export function markOf({ topic }: Partition, { firstOffset, nextOffset }: Range): string {
   return [DATABASE_MARK, uuidToText(topic.id), firstOffset, nextOffset].join(" ");
@@ -31,7 +34,7 @@ export async function readGroupOffset(
   const { offset, leaderEpoch, metadata } = committed;
   const [mark, topicId, first, next] = metadata.split(" ");
   // The epoch is that of the last record which the committer has read.
-  if (mark !== DATABASE_MARK) return { by: leaderEpoch >= 0 ? "consumer" : "unknown", offset };
+  if (mark !== DATABASE_MARK) return { by: leaderEpoch >= 0 ? "consumer" : "unknown", offset, leaderEpoch };
   // The way back of a mirror keeps the mark, but changes the topic and its offsets.
   if (!isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
   return { by: "database", offset, firstOffset: Number(first), nextOffset: Number(next) };

@@ -4,33 +4,62 @@ import { type ClientContext, isSameTopicId, type Partition, type RawRecord } fro
 import { murmur2, uuidToText } from "@ottla/protocol";
 import type { Position } from "./offset-rows.ts";
 
-export function positionAfter({ cluster }: ClientContext, partition: Partition, record: RawRecord): Position {
+/** The fingerprint of a transaction marker, or of a record that compaction has removed. */
+const NO_RECORD = "none";
+
+export function positionAfter(client: ClientContext, partition: Partition, record: RawRecord): Position {
   const nextOffset = record.offset + 1;
-  return { nextOffset, lastRecord: [record.offset, fingerprintOf(record), partition.epochBefore(nextOffset), cluster.id].join(" ") };
+  return positionOf(client, nextOffset, fingerprintOf(record), partition.epochBefore(nextOffset));
+}
+
+/** For another consumer's commit. The record before it must be within the log's offsets. */
+export async function positionAt(
+  client: ClientContext,
+  partition: Partition,
+  { offset, leaderEpoch }: { offset: number; leaderEpoch: number },
+  signal: AbortSignal,
+): Promise<Position> {
+  return positionOf(client, offset, await readFingerprint(client, partition, offset - 1, signal), leaderEpoch);
+}
+
+function positionOf({ cluster }: ClientContext, nextOffset: number, fingerprint: string, leaderEpoch: number): Position {
+  return { nextOffset, lastRecord: [nextOffset - 1, fingerprint, leaderEpoch, cluster.id].join(" ") };
 }
 
 /** The record before the position must be within the log's offsets. */
 export async function isStillInLog(
   client: ClientContext,
-  { topic: { name: topic, id }, partition }: Partition,
+  of: Partition,
   { nextOffset, lastRecord }: Position,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const { name: topic, id } = of.topic;
   const [storedOffset, fingerprint, epoch, clusterId] = lastRecord?.split(" ") ?? [];
   const offset = nextOffset - 1;
   // An operator has chosen the position.
   if (Number(storedOffset) !== offset) return true;
   const isSameCluster = clusterId === client.cluster.id;
-  const history = { topic, partition, leaderEpoch: Number(epoch), endOffset: nextOffset, mayBeEmptyEpoch: !isSameCluster };
+  const history = { topic, partition: of.partition, leaderEpoch: Number(epoch), endOffset: nextOffset, mayBeEmptyEpoch: !isSameCluster };
   const hasEpoch = (): Promise<boolean> => new Admin(client.cluster).hasHistory(history, { signal });
   const hasTopicIds = !isSameTopicId(topic, uuidToText(id), undefined);
   if (isSameCluster && hasTopicIds && history.leaderEpoch >= 0 && (await hasEpoch())) return true;
   // A mirror has other epochs, so the record decides, unless compaction has removed it.
+  const found = await readFingerprint(client, of, offset, signal);
+  if (found !== NO_RECORD) return found === fingerprint;
+  return (fingerprint === NO_RECORD && !isSameCluster) || (await hasEpoch());
+}
+
+async function readFingerprint(
+  client: ClientContext,
+  { topic: { name: topic }, partition }: Partition,
+  offset: number,
+  signal: AbortSignal,
+): Promise<string> {
   const options = { assign: [{ topic, partition, offset }], until: "end", isolation: "read_uncommitted", count: 1, signal } as const;
   await using consumer = new Consumer<RawRecord>({ ...client, telemetry: null }, options, () => {});
-  for await (const record of consumer) if (record.offset === offset) return fingerprintOf(record) === fingerprint;
+  for await (const record of consumer) if (record.offset === offset) return fingerprintOf(record);
   signal.throwIfAborted();
-  return await hasEpoch();
+  return NO_RECORD;
 }
 
 function fingerprintOf({ timestamp, key, value }: RawRecord): string {

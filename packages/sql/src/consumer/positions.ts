@@ -4,14 +4,16 @@ import { assert, ottlaCommand, ProtocolError, uuidToText } from "@ottla/protocol
 import { deadline, forEachConcurrently, Limiter, messageOf } from "@ottla/runtime";
 import { AFTER_A_WIPE, noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
-import { type GroupOffset, markOf, readFirstOffsets, readGroupOffset, START_MARK } from "./group-marks.ts";
-import { isStillInLog } from "./history.ts";
-import { type OffsetRow, OffsetRows } from "./offset-rows.ts";
+import { markOf, readFirstOffsets, readGroupOffset, START_MARK } from "./group-marks.ts";
+import { isStillInLog, positionAt } from "./history.ts";
+import { type OffsetRow, OffsetRows, type Position } from "./offset-rows.ts";
 import { transact } from "./transaction.ts";
 
 const CONCURRENCY = 16;
 /** How long a partition without a leader may hold up the others. */
 const LEADER_TIMEOUT_MS = 10_000;
+/** The same for a group without a coordinator. */
+const COMMIT_TIMEOUT_MS = 5_000;
 
 /** A partition that reads from where the database says. */
 export interface Aligned {
@@ -51,7 +53,7 @@ export class Positions<Tx> {
   /** @returns whether any partition was not aligned
    * @throws SqlError; errors of the database */
   async align(signal: AbortSignal): Promise<boolean> {
-    const { source, client, commits } = this.#parts;
+    const { source, client } = this.#parts;
     const { host, logger } = client.cluster;
     const rows = await this.#sql.timed(host.clock, this.#timeoutMs, (tx) => this.#rows.all(tx));
     const started = source.partitions.all.filter(({ suspended, position, failure }) => !suspended && (position >= 0 || failure !== null));
@@ -73,10 +75,25 @@ export class Positions<Tx> {
     const offsets = due
       .filter((partition) => this.of(partition) !== undefined)
       .map((partition) => ({ partition, offset: partition.processed }));
-    await commits
-      .commitOffsets(offsets, { signal })
-      .catch((error: unknown) => logger.warn({ error: messageOf(error) }, "cannot commit the database's offsets to the group"));
+    await this.#commit(offsets, { signal });
     return due.length > 0;
+  }
+
+  /** Notes what a transaction has stored. */
+  async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
+    aligned.nextOffset = nextOffset;
+    // Nobody else would tell the group, whose offset counts for a consumer without the database, and once the table is lost.
+    if (Reflect.get(this.#parts.settings, "autoCommit") === false)
+      await this.#commit([{ partition, offset: nextOffset }], { timeoutMs: COMMIT_TIMEOUT_MS });
+  }
+
+  #commit(...args: Parameters<ConsumerParts["commits"]["commitOffsets"]>): Promise<void> {
+    const { commits, client } = this.#parts;
+    return commits
+      .commitOffsets(...args)
+      .catch((error: unknown) =>
+        client.cluster.logger.warn({ error: messageOf(error) }, "cannot commit the database's offsets to the group"),
+      );
   }
 
   #markOf(partition: Partition): string | undefined {
@@ -104,15 +121,13 @@ export class Positions<Tx> {
 
   /** During a rolling deploy, or after its rollback, consumers without the database have processed records that the row does not count.
    * @returns the row's next offset; null if another consumer has changed it */
-  async #follow(partition: Partition, nextOffset: number, { by, offset }: GroupOffset): Promise<number | null> {
+  async #follow(partition: Partition, nextOffset: number, position: Position): Promise<number | null> {
+    const offset = position.nextOffset;
     const { client, group } = this.#parts;
     const { logger } = client.cluster;
     const facts = `group "${group}" is at offset ${offset} of ${partition.label}, and ${this.#sql.tables.offsets} at ${nextOffset}`;
-    if (by === "unknown") throw unknownCommitError(this.#sql, group, partition, { nextOffset, offset });
     const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
-    const outcome = await this.#writes.run(() =>
-      transact(this.#sql, this.#parts, expected, async () => ({ nextOffset: offset, lastRecord: null })),
-    );
+    const outcome = await this.#writes.run(() => transact(this.#sql, this.#parts, expected, async () => position));
     if (outcome.kind !== "committed") return null;
     logger.warn(
       { group },
@@ -143,8 +158,15 @@ export class Positions<Tx> {
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
     }
-    const isGroupAhead = committed !== null && committed.by !== "database" && committed.offset > row.nextOffset && committed.offset <= end;
-    const nextOffset = isGroupAhead ? await this.#follow(partition, row.nextOffset, committed) : row.nextOffset;
+    // Up to the start, an unknown commit leaves nothing to choose, and no reset could go below it.
+    const settled = committed?.by === "unknown" ? Math.max(start, row.nextOffset) : row.nextOffset;
+    let nextOffset: number | null = row.nextOffset;
+    if (committed !== null && committed.by !== "database" && committed.offset > settled && committed.offset <= end) {
+      const { offset } = committed;
+      if (committed.by === "unknown") throw unknownCommitError(this.#sql, group, partition, { nextOffset, offset });
+      const position = offset > start ? await positionAt(client, partition, committed, signal) : { nextOffset: offset, lastRecord: null };
+      nextOffset = await this.#follow(partition, nextOffset, position);
+    }
     if (nextOffset === null) return;
     // The group's offset also passes the transaction markers that follow the last record.
     if (nextOffset < start && !(committed?.by === "database" && committed.nextOffset === nextOffset && committed.offset >= start)) {
@@ -170,12 +192,19 @@ export class Positions<Tx> {
   }
 }
 
-function missingRowError(table: string, group: string, { topic, label }: Partition, firstOffsets: Map<string, number[]>): SqlError {
+function missingRowError(
+  table: string,
+  group: string,
+  { topic, partition, label }: Partition,
+  firstOffsets: Map<string, number[]>,
+): SqlError {
   const reset = (of: string, ...to: string[]): string => ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute"]);
   const rewinds = [...firstOffsets].map(([offset, partitions]) => reset(`${topic.name}:${partitions.join()}`, "--to-offset", offset));
+  // Not the whole topic: --to-current would move a partition without an offset, such as an added one, to its end.
+  const read = [...new Set([partition, ...[...firstOffsets.values()].flat()])].toSorted((one, other) => one - other);
   const lines = [
     `Cannot continue ${label} for group "${group}": ${table} has no row for it, but had one. Stop the consumers, and choose:`,
-    `- Only that table was dropped or emptied. The group's offsets are exact after a clean stop: ${reset(topic.name, "--to-current")}`,
+    `- Only that table was dropped or emptied. The group's offsets are exact after a clean stop: ${reset(`${topic.name}:${read.join()}`, "--to-current")}`,
     `- The database is new or was wiped: ${reset(topic.name, "--to-earliest")}`,
     `- It was restored to before that row: ${rewinds.join("; ")}`,
   ];

@@ -209,7 +209,7 @@ export class DatabaseRun<Tx> {
       const outcome = await transact(this.#sql, this.#parts, expected, work);
       this.#outage.end();
       if (outcome.kind === "committed") {
-        aligned.nextOffset = outcome.nextOffset;
+        await this.#positions.advance(partition, aligned, outcome.nextOffset);
         this.#limits.set(partition, Math.min(2 * limit, MAX_RECORDS));
       }
       return outcome;

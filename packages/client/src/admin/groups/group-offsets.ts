@@ -44,14 +44,17 @@ export function commitGroupOffsets(cluster: Cluster, group: string, offsets: rea
     const resets = offsets.filter(({ metadata }) => metadata === undefined);
     // The commit reports what is wrong with the group or the cluster.
     const previous = resets.length === 0 ? [] : await fetchGroupOffsets(cluster, group, resets, limits).catch(() => []);
-    const mark = previous.some(({ metadata }) => metadata.startsWith(DATABASE_MARK)) ? DATABASE_RESET_MARK : "";
+    const unmarked = previous.filter(({ metadata }) => !metadata.startsWith(DATABASE_MARK));
+    // A mark on these would hide that a consumer without the database has processed records.
+    const foreign = new Set(unmarked.map(({ topic, partition }) => `${topic}-${partition}`));
+    const markOf = (label: string): string => (unmarked.length < previous.length && !foreign.has(label) ? DATABASE_RESET_MARK : "");
     const value = {
       group,
       member: undefined,
       transaction: undefined,
       // With 0, offsets.retention.minutes applies.
       retentionMs: 0,
-      offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = mark }) => ({
+      offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = markOf(`${topic}-${partition}`) }) => ({
         topicId: resolvedTopic(topics, topic).idBytes,
         partition,
         offset,
