@@ -291,6 +291,16 @@ test.each(["record", "marker"])("a restored cluster is also noticed where anothe
   await expect(consume()).rejects.toMatchObject({ code: "CLUSTER_BEHIND" });
 });
 
+test("a restored cluster is also noticed before the first record is applied", async () => {
+  const copies = await w.backUp();
+  await w.produce("a");
+  await w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).run({ eachRecord() {} }));
+  await consume();
+  await w.restore(copies);
+  await w.produce("x", "y", "z");
+  await expect(consume()).rejects.toMatchObject({ code: "CLUSTER_BEHIND" });
+});
+
 test("deleted records that the database lacks are reported, and an offset beyond 2^53 is rejected", async () => {
   await consume();
   await w.produce("a", "b");

@@ -32,7 +32,7 @@ export interface DatabaseRunOptions<R, Tx> {
 export interface ConsumerParts {
   readonly client: ClientContext;
   readonly group: string;
-  readonly settings: Pick<ConsumerSettings, "offsetReset" | "onDecodeError">;
+  readonly settings: Pick<ConsumerSettings, "autoCommit" | "offsetReset" | "onDecodeError">;
   readonly source: PartitionSource;
   readonly commits: Commits;
   readonly budget: RecordBudget;

@@ -83,8 +83,7 @@ export class Positions<Tx> {
   async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
     aligned.nextOffset = nextOffset;
     // Nobody else would tell the group, whose offset counts for a consumer without the database, and once the table is lost.
-    if (Reflect.get(this.#parts.settings, "autoCommit") === false)
-      await this.#commit([{ partition, offset: nextOffset }], { timeoutMs: COMMIT_TIMEOUT_MS });
+    if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { timeoutMs: COMMIT_TIMEOUT_MS });
   }
 
   #commit(...args: Parameters<ConsumerParts["commits"]["commitOffsets"]>): Promise<void> {
@@ -126,14 +125,26 @@ export class Positions<Tx> {
     const { client, group } = this.#parts;
     const { logger } = client.cluster;
     const facts = `group "${group}" is at offset ${offset} of ${partition.label}, and ${this.#sql.tables.offsets} at ${nextOffset}`;
-    const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
-    const outcome = await this.#writes.run(() => transact(this.#sql, this.#parts, expected, async () => position));
-    if (outcome.kind !== "committed") return null;
+    if (!(await this.#store(partition, nextOffset, position))) return null;
     logger.warn(
       { group },
       `${facts}. A consumer without the database has processed the records between; set next_offset to apply them here too`,
     );
     return offset;
+  }
+
+  /** @returns false if the row is no longer at `nextOffset` */
+  async #store(partition: Partition, nextOffset: number, position: Position): Promise<boolean> {
+    const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
+    return (await this.#writes.run(() => transact(this.#sql, this.#parts, expected, async () => position))).kind === "committed";
+  }
+
+  /** Until a record is applied, the one before the start must show that the cluster was restored. */
+  async #describeStart(partition: Partition, offset: number, signal: AbortSignal): Promise<void> {
+    const start = { offset, leaderEpoch: partition.epochBefore(offset) };
+    // The group may have been moved past a record that cannot be read.
+    const position = await positionAt(this.#parts.client, partition, start, signal).catch(() => null);
+    if (position !== null) await this.#store(partition, offset, position);
   }
 
   async #moveTo(partition: Partition, row: OffsetRow, signal: AbortSignal): Promise<void> {
@@ -166,7 +177,8 @@ export class Positions<Tx> {
       if (committed.by === "unknown") throw unknownCommitError(this.#sql, group, partition, { nextOffset, offset });
       const position = offset > start ? await positionAt(client, partition, committed, signal) : { nextOffset: offset, lastRecord: null };
       nextOffset = await this.#follow(partition, nextOffset, position);
-    }
+    } else if (row.lastRecord === null && nextOffset === row.firstOffset && nextOffset > start)
+      await this.#describeStart(partition, nextOffset, signal);
     if (nextOffset === null) return;
     // The group's offset also passes the transaction markers that follow the last record.
     if (nextOffset < start && !(committed?.by === "database" && committed.nextOffset === nextOffset && committed.offset >= start)) {
