@@ -5,6 +5,12 @@ export class MirrorError extends Error {
     | "NO_TOPICS"
     /** The clusters are swapped, or are not the ones that the topics belong to. */
     | "WRONG_CLUSTER"
+    /** A cluster does not answer, or rejects the connection. */
+    | "CANNOT_CONNECT"
+    /** The address for metrics cannot be used. */
+    | "CANNOT_LISTEN"
+    /** The target's metadata.version has no mirrors. */
+    | "TARGET_TOO_OLD"
     | "TOPIC_STOPPED"
     /** A failover would give up a copy that works. */
     | "TOPIC_NOT_STOPPED"
@@ -13,10 +19,12 @@ export class MirrorError extends Error {
     | "DIVERGED"
     /** The source has deleted records before they were copied. */
     | "RECORDS_DELETED"
-    /** The source was written to after the finish. */
+    /** The topics are writable, and the source has records that they lack, or may have. */
     | "LATE_RECORDS"
     /** Something is not copied yet, and another attempt may succeed. */
-    | "INCOMPLETE";
+    | "INCOMPLETE"
+    /** A request was still under way when its command ended. */
+    | "ENDED";
 
   constructor(code: MirrorError["code"], message: string, options?: ErrorOptions) {
     super(message, options);

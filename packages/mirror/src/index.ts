@@ -2,6 +2,7 @@
 
 export { needsOperator } from "./assess.ts";
 export { copyBack } from "./back/back.ts";
+export { MirrorError } from "./errors.ts";
 export { failOver, failOverStopped } from "./fail-over.ts";
 export { finish } from "./finish.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";

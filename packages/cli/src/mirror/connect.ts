@@ -1,6 +1,6 @@
 // The two clusters of `ottla mirror`.
 import { forwardAbort, messageOf } from "@ottla/host";
-import { matchesAny, type Route, Side, topicFilter } from "@ottla/mirror";
+import { matchesAny, MirrorError, type Route, Side, topicFilter } from "@ottla/mirror";
 import { ProtocolError } from "@ottla/protocol";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterOptions, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
@@ -49,12 +49,13 @@ export function withSide<T>(options: ClusterOptions, work: (side: Side) => Promi
     try {
       return await work(new Side(ottla, ending.signal));
     } finally {
-      ending.abort(new Error("the command has ended"));
+      ending.abort(new MirrorError("ENDED", "the command has ended"));
     }
   }).catch((cause: unknown) => {
     if (isConnected || options.contextName !== undefined || options.context.signal.aborted || !(cause instanceof ProtocolError))
       throw cause;
-    throw new Error(
+    throw new MirrorError(
+      "CANNOT_CONNECT",
       `${cause.message}\nFor TLS or a login, give such flags to \`ottla context add\`, and use --from-context or --to-context`,
       { cause },
     );
@@ -85,7 +86,8 @@ export async function requireMirrorTarget({ ottla, admin, limits, cluster }: Sid
   await requireGrpc(ottla, "--to");
   const level = (await admin.describeCluster(limits)).features.find(({ name }) => name === "metadata.version")?.level ?? 0;
   if (level < METADATA_VERSION_WITH_MIRRORS)
-    throw new Error(
+    throw new MirrorError(
+      "TARGET_TOO_OLD",
       `The target has metadata.version ${level}, and mirrors need ${METADATA_VERSION_WITH_MIRRORS}: upgrade its nodes, and run \`ottla feature upgrade\``,
     );
 }

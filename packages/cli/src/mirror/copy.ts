@@ -1,6 +1,16 @@
 // The commands that copy into Ottla: `ottla mirror start` and `finish`.
 import { messageOf, parseDurationMs } from "@ottla/host";
-import { failOver, failOverStopped, finish, Mirror, mirrorMetrics, type MirrorOptions, rememberFinished, type Side } from "@ottla/mirror";
+import {
+  failOver,
+  failOverStopped,
+  finish,
+  Mirror,
+  MirrorError,
+  mirrorMetrics,
+  type MirrorOptions,
+  rememberFinished,
+  type Side,
+} from "@ottla/mirror";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
@@ -71,7 +81,11 @@ async function failOverMirror(flags: FinishFlags, context: CommandContext): Prom
     if (from === null) return failOver(target, filters.includes);
     // A wrong address or password must not pass for a source that is gone.
     await withSide(from, async () => {}).catch((cause: unknown) => {
-      throw new Error(`${messageOf(cause)}\nIf the source is gone, leave out --from and --from-context to give it up`, { cause });
+      throw new MirrorError(
+        "CANNOT_CONNECT",
+        `${messageOf(cause)}\nIf the source is gone, leave out --from and --from-context to give it up`,
+        { cause },
+      );
     });
     return withSide(from, (source) => failOverStopped({ source, target, ...filters }));
   };
@@ -79,7 +93,7 @@ async function failOverMirror(flags: FinishFlags, context: CommandContext): Prom
     await requireMirrorTarget(target);
     const topics = await makeWritable(target);
     if (topics.length === 0)
-      throw new Error("The target has no mirror that matches --topics; those that are finished are writable already");
+      throw new MirrorError("NO_TOPICS", "The target has no mirror that matches --topics; those that are finished are writable already");
     // First, because applications wait for this, and a damaged target may be slow to do the rest.
     if (!flags.json)
       await context.terminal.write(

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { messageOf, type Metric, prometheusText } from "@ottla/host";
+import { MirrorError } from "@ottla/mirror";
 import { formatAddress } from "@ottla/protocol";
 import { parseWholeNumber } from "../option-values.ts";
 
@@ -15,7 +16,7 @@ export async function serveMetrics(address: string, metrics: () => Metric[]): Pr
     else response.writeHead(200, { "content-type": "text/plain; version=0.0.4" }).end(prometheusText(metrics()));
   });
   await once(server.listen(port, host), "listening").catch((cause: unknown) => {
-    throw new Error(`Cannot serve --metrics ${address}: ${messageOf(cause)}`, { cause });
+    throw new MirrorError("CANNOT_LISTEN", `Cannot serve --metrics ${address}: ${messageOf(cause)}`, { cause });
   });
   return {
     url: `http://${formatAddress({ host, port: (server.address() as AddressInfo).port })}/metrics`,

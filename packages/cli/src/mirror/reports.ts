@@ -1,5 +1,5 @@
 // The commands that end with a table: `ottla mirror status`, `verify` and `back`.
-import { copyBack, needsOperator, type Status, status, verify } from "@ottla/mirror";
+import { copyBack, MirrorError, needsOperator, type Status, status, verify } from "@ottla/mirror";
 import { exitCodes, ExitWithCode } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
@@ -65,7 +65,7 @@ export async function goBack(flags: RouteFlags, context: CommandContext): Promis
   const notices: string[] = [];
   const { topics, groups } = await withRoute(flags, context, async (route) => {
     if (!route.source.cluster.isOttla)
-      throw new Error("The source is not an Ottla cluster: for the way back, --from is Ottla and --to is Kafka");
+      throw new MirrorError("WRONG_CLUSTER", "The source is not an Ottla cluster: for the way back, --from is Ottla and --to is Kafka");
     using line = new ProgressLine(terminal, "Copying");
     return await copyBack(route, { onNotice: (text) => notices.push(text), onRecords: (records, bytes) => line.add(records, bytes) });
   }).finally(() => notices.forEach((text) => terminal.error(`${text}\n`)));
