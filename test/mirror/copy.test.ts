@@ -114,7 +114,7 @@ test("records that reach the source after the finish are reported", () =>
     await send(source, ["late"]);
     await untilStatus(both, { topics: [{ state: "finished", lag: 1, problem: expect.stringContaining("beyond the finish") }] });
     await untilNotice(both, "the source has newer records");
-    await expect(both.finish()).rejects.toThrow(/written to after the finish.* that the target lacks/);
+    await expect(both.finish()).rejects.toThrow(/written to after the finish.* that the target lacks/s);
     expect(await placed(target)).toEqual([]);
   }));
 

@@ -1,4 +1,4 @@
-import { failOverStopped, needsOperator, status, verify } from "@ottla/mirror";
+import { failOver, failOverStopped, needsOperator, status, verify } from "@ottla/mirror";
 import { expect, test } from "vitest";
 import {
   COMPACTED,
@@ -12,7 +12,7 @@ import {
   untilStatus,
   withOrders,
 } from "./mirror.test.kit.ts";
-import type { Site } from "./simulated/two-clusters.ts";
+import type { Site, TwoClusters } from "./simulated/two-clusters.ts";
 
 const stopped = (why: string) => ({ topic: "orders", state: "stopped", problem: expect.stringContaining(why) });
 
@@ -233,6 +233,31 @@ test("all commands agree on a source that was truncated and grew again while no 
     await failOverStopped(both.route());
     expect(await placed(target)).toEqual(["0 a", "1 b"]);
   }));
+
+const failovers = {
+  "with the source": (both: TwoClusters) => failOverStopped(both.route()),
+  "without it": (both: TwoClusters) => failOver(both.route().target, () => true),
+};
+
+test.each([
+  ["with the source", ["x", "y"], "without a known end"],
+  ["without it", ["x", "y"], "the records at offset 0 differ"],
+  ["without it", ["x"], "it ends at offset 1, and the copy at 2"],
+] as const)("all commands agree after a failover %s, if the source has %j in place of copied records", (how, values, why) =>
+  withOrders({ configs: { "flush.policy": "os" } }, async (both, source) => {
+    await send(source, ["a", "b"]);
+    await startAndCatchUp(both);
+    both.kill();
+    source.cluster.machine(1).losePower("none");
+    await both.heal();
+    await send(source, values);
+    await failovers[how](both);
+    const { topics } = await status(both.route());
+    expect(topics.filter(needsOperator)).toMatchObject([{ state: "finished", problem: expect.stringContaining(why) }]);
+    expect((await verify(both.route(), () => {}))[0]?.problems[0]).toBe(topics[0]?.problem);
+    await expect(both.finish()).rejects.toMatchObject({ code: "LATE_RECORDS", message: expect.stringContaining(why) });
+  }),
+);
 
 test("a finished topic stays deleted after a restart, until the whole move is repeated", () =>
   withOrders({}, async (both, source, target) => {

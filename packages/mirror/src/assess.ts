@@ -6,11 +6,12 @@ import { type CopiedBack, findCopiedBack } from "./back/copied-back.ts";
 import { truncatedText } from "./copy/locate.ts";
 import { SourceStarts } from "./copy/source-start.ts";
 import type { GroupStatus } from "./groups.ts";
-import { requireSameTail } from "./records/compare-tail.ts";
+import { requireSameEnd, requireSameTail } from "./records/compare-tail.ts";
 import { DivergedError } from "./records/plan-import.ts";
 import type { Route } from "./route.ts";
 import { keyOf, offsetIn, type Offsets, partitionsOf, type Topic } from "./side.ts";
 import { DELETED, findDeleted } from "./topics/finished.ts";
+import { canRecord } from "./topics/make-writable.ts";
 import { COPY_AGAIN, finishOffsets, isMirrored, type MirroredPair, type Pair } from "./topics/pairs.ts";
 import { differingSettings, isVital } from "./topics/settings.ts";
 
@@ -32,7 +33,9 @@ type Bounds = Readonly<Record<"copyStarts" | "copied" | "starts" | "stable" | "e
 export const NO_MIRROR = "its mirror is not created yet; run `ottla mirror start`";
 const AFTER_FINISH =
   "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude";
-export const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}. Send them only once: they are still reported afterwards, unless --exclude names the topic`;
+const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}. Send them only once: they are still reported afterwards, unless --exclude names the topic`;
+const SAVE_SOURCE =
+  "the source may have records that the target lacks; save those that you need, and then leave the topic out with --exclude";
 export const MOVE_AGAIN =
   "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` has nothing more to copy";
 
@@ -40,8 +43,8 @@ export const MOVE_AGAIN =
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   const bounds = await boundsOf(route, pairs);
   const statuses = await assessOffsets(route, pairs, bounds);
-  const copying = pairs.filter((_, at) => statuses[at]?.state === "copying" && statuses[at].lag !== null).filter(isMirrored);
-  const findings = await assessTails(route, copying, bounds);
+  const comparable = pairs.filter(({ state }, at) => statuses[at]?.state === state && statuses[at].lag !== null).filter(isMirrored);
+  const findings = await assessTails(route, comparable, bounds);
   return statuses.map((each) => ({ ...each, ...findings.get(each.topic) }));
 }
 
@@ -113,7 +116,7 @@ function whyBlocking(status: TopicStatus): string | null {
 
 async function boundsOf({ source, target }: Route, pairs: readonly Pair[]): Promise<Bounds> {
   const partitions = pairs.flatMap((pair) => ("source" in pair ? partitionsOf(pair.source) : []));
-  const copies = pairs.flatMap((pair) => (pair.state === "copying" ? partitionsOf(pair.target) : []));
+  const copies = pairs.flatMap((pair) => (isMirrored(pair) ? partitionsOf(pair.target) : []));
   // In this order, so that a running mirror cannot make the copy seem to be outside the source's log.
   const [starts, copyStarts] = await Promise.all([source.offsets(partitions, "start"), target.offsets(copies, "start")]);
   const copied = await target.offsets(copies, "end");
@@ -140,22 +143,25 @@ async function assessCopy(pair: MirroredPair, bounds: Bounds, starts: SourceStar
 
 /** Offsets do not show a source that was truncated and has grown again.
  * @returns by topic, for those with a problem */
-async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds: Bounds): Promise<Map<string, Finding>> {
-  const findings = new Map<string, Finding>();
-  const partitions = pairs.flatMap(({ source: topic }) => topic.partitions.map(({ partition }) => ({ topic, partition })));
-  await forEachConcurrently(partitions, CONCURRENT_TAILS, async (each) => {
-    const { topic } = each;
-    const { start, copied } = positionOf(each, bounds);
-    if (copied <= start || findings.has(topic.name)) return;
+async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds: Bounds): Promise<Map<string, Partial<Finding>>> {
+  const findings = new Map<string, Partial<Finding>>();
+  const partitions = pairs.flatMap((pair) => {
+    const finished = pair.state === "finished" ? finishOffsets(pair.target) : null;
+    return partitionsOf(pair.source).map((each) => ({ each, pair, finishedAt: finished && (finished[each.partition] ?? 0) }));
+  });
+  await forEachConcurrently(partitions, CONCURRENT_TAILS, async ({ each, pair: { name, source }, finishedAt }) => {
     try {
-      const from = Math.max(start, offsetIn(bounds.copyStarts, each));
-      await requireSameTail(route, topic, { ...each, from, until: copied, maxBytes: TAIL_FETCH_BYTES });
+      const { start, end, copied } = positionOf(each, bounds);
+      const until = finishedAt ?? copied;
+      if (until <= start || findings.has(name)) return;
+      if (end < until) throw new DivergedError(truncatedText(end, until));
+      const range = { ...each, from: Math.max(start, offsetIn(bounds.copyStarts, each)), until, maxBytes: TAIL_FETCH_BYTES };
+      await (finishedAt === null ? requireSameTail(route, source, range) : requireSameEnd(route, range));
     } catch (error) {
-      if (error instanceof DivergedError) findings.set(topic.name, stopped(each, error.message));
+      if (error instanceof DivergedError) findings.set(name, (finishedAt === null ? stopped : parted)(each, error.message));
       else if (!(error instanceof ProtocolError)) throw error;
       // Retention may delete what is being read.
-      else if (error.error !== "OFFSET_OUT_OF_RANGE" && !findings.has(topic.name))
-        findings.set(topic.name, { state: "copying", lag: lagOf(topic, bounds), problem: error.message });
+      else if (error.error !== "OFFSET_OUT_OF_RANGE" && !findings.has(name)) findings.set(name, { problem: error.message });
     }
   });
   return findings;
@@ -165,10 +171,19 @@ function stopped({ partition }: PartitionRequest, why: string): Finding {
   return { state: "stopped", lag: null, problem: `partition ${partition}: ${why}; ${COPY_AGAIN}` };
 }
 
+/** A finished topic has records of its own, so it cannot be copied again. */
+function parted({ partition }: PartitionRequest, why: string): Partial<Finding> {
+  return { problem: `partition ${partition}: ${why}, so ${SAVE_SOURCE}` };
+}
+
 function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: CopiedBack | undefined): Finding {
   const state = back === undefined ? "finished" : "copied back";
   const finished = finishOffsets(target);
-  if (finished === null) return { state, lag: null, problem: null };
+  if (finished === null) {
+    // An end is also unknown if there are too many partitions to record it, of which the finish has warned.
+    const isGivenUp = state === "finished" && canRecord({ offsets: partitionsOf(source).map((each) => offsetIn(ends, each)) });
+    return { state, lag: null, problem: isGivenUp ? `it was made writable without a known end, so ${SAVE_SOURCE}` : null };
+  }
   const explained = (partition: number): number => back?.get(partition) ?? finished[partition] ?? 0;
   const lag = partitionsOf(source).reduce((sum, each) => sum + Math.max(0, offsetIn(ends, each) - explained(each.partition)), 0);
   const late = `the source has ${lag} offsets beyond the finish, which are not copied; ${SEND_AGAIN}`;

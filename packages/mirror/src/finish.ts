@@ -5,7 +5,6 @@ import {
   hasMovedBack,
   MOVE_AGAIN,
   needsOperator,
-  SEND_AGAIN,
   statusesByOffsets,
   type TopicStatus,
   topicStatuses,
@@ -145,10 +144,10 @@ function requireNoneStopped(statuses: readonly TopicStatus[]): void {
 
 /** The source is only read, so nothing keeps a forgotten producer from writing to it. */
 async function requireNoLateRecords(route: Route): Promise<void> {
-  const late = (await statusesByOffsets(route, await findPairs(route))).filter(({ lag }) => lag !== null && lag > 0);
+  const late = (await topicStatuses(route, await findPairs(route))).filter((each) => needsOperator(each) || (each.lag ?? 0) > 0);
   if (late.length > 0)
     throw new MirrorError(
       "LATE_RECORDS",
-      `The topics are writable, but the source was written to after the finish: ${late.map(({ topic, lag }) => `"${topic}" (${lag} offsets)`).join(", ")}. To repair this, ${SEND_AGAIN}`,
+      `The topics are writable, but the source may have been written to after the finish:${late.map(({ topic, lag, problem }) => `\n  "${topic}": ${problem ?? `${lag} offsets are not copied`}`).join("")}`,
     );
 }

@@ -1,6 +1,6 @@
 import { delay, messageOf } from "@ottla/runtime";
 import { followAccess } from "./access.ts";
-import { topicStatuses } from "./assess.ts";
+import { statusesByOffsets } from "./assess.ts";
 import { Copier } from "./copy/copier.ts";
 import { GroupCopier } from "./copy/group-copier.ts";
 import { TopicFollower } from "./copy/topic-follower.ts";
@@ -106,7 +106,7 @@ export class Mirror {
   async followTopics(): Promise<void> {
     await this.topics.runRound();
     const { pairs, notes } = this.topics;
-    const finished = await topicStatuses(
+    const finished = await statusesByOffsets(
       this.route,
       pairs.filter(({ state }) => state === "finished"),
     );

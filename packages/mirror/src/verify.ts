@@ -33,7 +33,8 @@ export async function verify(route: Route, onRead: OnRecords): Promise<Verdict[]
     const verdict: Verdict = { topic, equalRecords: 0, lag: lag ?? 0, problems: [] };
     verdicts.push(verdict);
     if (needsOperator(status) || (pair === undefined && state !== "copied back")) verdict.problems.push(problem ?? NO_MIRROR);
-    if (pair !== undefined && state !== "stopped")
+    // Without a lag, a topic with a problem has no range that must be the same.
+    if (pair !== undefined && !(needsOperator(status) && lag === null))
       await forEachConcurrently(partitionsOf(pair.source), isCompacted(pair.source) ? 1 : CONCURRENCY, async (each) => {
         const { equalRecords, difference } = await verifyPartition(route, pair, each, onRead);
         verdict.equalRecords += equalRecords;

@@ -23,7 +23,10 @@ export function mirrorCommand(context: CommandContext): Command {
     .action(async (flags: StartFlags) => (await import("../mirror/copy.ts")).startMirror(flags, context));
   withJson(add("status", "show the lag of each topic, which groups can move, and what blocks the finish"))
     .option("--no-acls", "do not compare ACLs and quotas")
-    .addHelpText("after", "\nIt exits with 1 if a topic has stopped, or the source has new records or topics after the finish.")
+    .addHelpText(
+      "after",
+      "\nIt exits with 1 if a topic has stopped, or the source may have records or topics that the finish has not copied.",
+    )
     .action(async (flags: StatusFlags) => (await import("../mirror/reports.ts")).showStatus(flags, context));
   withJson(add("verify", "compare every copied record on both sides"))
     .addHelpText("after", "\nIt exits with 1 if records differ or cannot be compared.")

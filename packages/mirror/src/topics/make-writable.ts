@@ -13,7 +13,7 @@ export interface End {
   readonly syncedMs: number;
 }
 
-export function canRecord({ offsets }: End): boolean {
+export function canRecord({ offsets }: Pick<End, "offsets">): boolean {
   return offsets !== null && offsets.join().length <= MAX_SETTING_LENGTH;
 }
 
