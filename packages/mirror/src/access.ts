@@ -76,7 +76,7 @@ async function followQuotas({ source, target }: Route, mode: Mode): Promise<stri
 async function compareUsers({ source, target }: Route): Promise<string[]> {
   const missing = without(await source.admin.listUsers(source.limits), await target.admin.listUsers(target.limits), ({ name }) => name);
   const names = missing.map(({ name }) => JSON.stringify(name)).join(", ");
-  return names === "" ? [] : [`Passwords cannot be read, so create these users in the target with \`ottla user\`: ${names}`];
+  return names === "" ? [] : [`Passwords cannot be read, so create these users in the target with \`ottla user set\`: ${names}`];
 }
 
 function aclText({ deny, principal, operation, resourceType, resource, prefixed, host }: Required<Acl>): string {
