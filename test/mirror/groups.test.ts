@@ -187,3 +187,19 @@ test("the group with the empty id is named over either protocol, until it is lef
       expect((await status({ ...each, includesGroup: (group) => group !== "" })).blockers).toEqual([]);
     }
   }));
+
+test("a group that the mirror may not read fails it, until the permission is granted", () =>
+  withOrders(
+    { source: { settings: { "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true" } } },
+    async (both, source, target) => {
+      const rule = { principal: "User:ANONYMOUS", operation: "describe", resourceType: "group", resource: "billing" } as const;
+      await source.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 0 }]);
+      await source.admin.createAcls([{ ...rule, principal: "User:other" }]);
+      const mirror = both.start();
+      await untilStatus(both, { blockers: [expect.stringContaining("grant the permission, or leave it out")] });
+      await both.until(() => expect(mirror.failing).toContain("groups"));
+      expect(both.notices).toContainEqual(expect.stringContaining("grant the permission"));
+      await source.admin.createAcls([rule]);
+      await both.until(async () => expect([mirror.failing.size, await committed(target, "billing")]).toEqual([0, [0]]));
+    },
+  ));

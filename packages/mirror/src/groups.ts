@@ -3,7 +3,7 @@ import assert from "node:assert";
 import type { GroupListing } from "@ottla/client";
 import { ottlaCommand, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
-import { leaveOut, type Route } from "./route.ts";
+import { leaveOut, type Route, whyUnreadable } from "./route.ts";
 import { compareShareGroup } from "./share-groups/compare.ts";
 import type { ShareChanges } from "./share-groups/copy.ts";
 import { keyOfResponse, partitionsOf, type Side } from "./side.ts";
@@ -26,6 +26,8 @@ export interface GroupPair extends GroupStatus {
   readonly missing: readonly pb.FetchedOffset[];
   /** The target's. */
   readonly present: readonly pb.FetchedOffset[];
+  /** Whether a cluster has rejected a request for its offsets, which lasts until somebody acts. */
+  readonly isRejected?: boolean;
   /** Of a share group; an error if it could not be compared. */
   readonly share?: ShareChanges | ProtocolError;
 }
@@ -89,8 +91,7 @@ export async function compareGroups(
       else if (compared !== null) groups.push(compared);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      if (names.has(group))
-        groups.push({ ...unread, state: "waiting", detail: error.retriable ? error.message : `${error.message}; ${leaveOut(group)}` });
+      if (names.has(group)) groups.push({ ...unread, state: "waiting", detail: whyUnreadable(group, error), isRejected: !error.retriable });
     }
   });
   return groups.sort((one, other) => (one.group < other.group ? -1 : 1));

@@ -89,7 +89,7 @@ export class Mirror {
     await this.attempt("topics", () => this.followTopics());
     await Promise.all([
       this.#repeat("topics", 3_000, () => this.followTopics()),
-      this.#repeat("groups", 1_000, () => this.followGroups()),
+      this.#repeat("groups", 1_000, async () => requireNoneRejected(await this.followGroups())),
       this.#repeat(
         "schemas",
         10_000,
@@ -189,4 +189,12 @@ export class Mirror {
     for (const notice of notices) if (this.#notices.get(subject)?.has(notice) !== true) this.#options.onNotice(notice);
     this.#notices.set(subject, new Set(notices));
   }
+}
+
+/** Nobody reads the status of a standby, so these must fail the mirror. The finish lists them among its blockers instead. */
+function requireNoneRejected(groups: readonly GroupPair[]): void {
+  const rejected = groups.flatMap(({ group, detail, isRejected }) =>
+    isRejected === true ? `Group ${JSON.stringify(group)}: ${detail}` : [],
+  );
+  if (rejected.length > 0) throw new MirrorError("INCOMPLETE", rejected.join("; "));
 }

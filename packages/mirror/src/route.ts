@@ -1,4 +1,4 @@
-import { shellQuote } from "@ottla/protocol";
+import { type ProtocolError, shellQuote } from "@ottla/protocol";
 import type { Side } from "./side.ts";
 
 /** What is copied, and between which clusters. */
@@ -29,6 +29,12 @@ export function topicFilter(patterns: readonly string[], excluded: readonly stri
 }
 
 export const NO_TOPICS = "The source has no topic that matches --topics and that this user may describe";
+
+/** Leaving a group out loses its position, so that is never the only advice for what a permission would fix. */
+export function whyUnreadable(group: string, { message, error, retriable }: ProtocolError): string {
+  if (retriable) return message;
+  return `${message}; ${error.endsWith("_AUTHORIZATION_FAILED") ? "grant the permission, or " : ""}${leaveOut(group)}`;
+}
 
 export function leaveOut(group: string): string {
   return `leave it out with --exclude-groups ${shellQuote(group.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))}`;

@@ -4,7 +4,7 @@ import type { GroupListing } from "@ottla/client";
 import { survivingHistory } from "@ottla/client/internal";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { GroupPair, GroupStatus } from "../groups.ts";
-import { leaveOut, type Route } from "../route.ts";
+import { leaveOut, type Route, whyUnreadable } from "../route.ts";
 import type { Side } from "../side.ts";
 import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
@@ -25,7 +25,7 @@ export async function compareShareGroup(route: Route, listings: Listings, pairs:
   const compared = await compare(route, listings, pairs).catch((error: unknown): Compared => {
     if (!(error instanceof ProtocolError)) throw error;
     if (error.error === "UNSUPPORTED_VERSION") return { state: "not copied", detail: `the source does not tell its progress; ${BY_HAND}` };
-    return { state: "waiting", detail: error.retriable ? error.message : `${error.message}; ${leaveOut(group)}`, share: error };
+    return { state: "waiting", detail: whyUnreadable(group, error), share: error };
   });
   return compared === null ? [] : [{ group, missing: [], present: [], ...compared }];
 }
@@ -42,7 +42,10 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   if (!inTarget.supportsCopies)
     return { state: "not copied", detail: `the target is too old to take its progress; upgrade it, or ${BY_HAND}` };
   if (copy !== undefined && copy.type !== "share")
-    throw new ProtocolError("GROUP_ID_NOT_FOUND", "the target has a consumer group of this name, which would have to be deleted first");
+    throw new ProtocolError(
+      "GROUP_ID_NOT_FOUND",
+      "the target has a consumer group of this name, whose offsets would have to be saved, and the group deleted",
+    );
 
   const all = [];
   for (const [key, each] of inSource.partitions)
