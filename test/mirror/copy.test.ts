@@ -1,5 +1,5 @@
 import { listOffsets } from "@ottla/client/internal";
-import { failOver, mirrorMetrics, verify } from "@ottla/mirror";
+import { failOver, finish, Mirror, mirrorMetrics, verify } from "@ottla/mirror";
 import { expect, test, vi } from "vitest";
 import {
   caughtUp,
@@ -362,4 +362,24 @@ test("the largest timestamp is found at the same offset on both sides, if it is 
       const wanted = { topic: side.cluster.metadata.topic("orders")!, partition: 0, timestamp: MAX_TIMESTAMP };
       expect((await listOffsets(side.cluster, [wanted], 0, {})).get(wanted)).toMatchObject({ offset: 1 });
     }
+  }));
+
+test("a mirror of a mirror keeps the time of a marker within the log", () =>
+  withOrders({ configs: { "retention.ms": "3600000" } }, async (both, source, target) => {
+    await source.ottla
+      .producer({ transactionalId: "backfill" })
+      .transaction((transaction) => transaction.send("orders", { value: "a", timestamp: 1_000 }));
+    await source.ottla.producer().send("orders", { value: "b", timestamp: 2_000 });
+    await startAndCatchUp(both);
+    await both.finish();
+    both.kill();
+    await source.admin.deleteTopics(["orders"]);
+    // Recent batches are served from memory, with the empty ones.
+    await target.cluster.machine(1).stop();
+    await both.heal();
+    const mirror = new Mirror(both.routeBack(), { bytesPerSecond: Infinity, copiesAccess: false, copySchemas: null, onNotice() {} });
+    await mirror.followTopics();
+    await finish(mirror, { quietMs: 0, waitMs: 60_000, onWaiting() {} });
+    await both.pause(10_000);
+    expect(await placed(source)).toEqual(["0 a", "2 b"]);
   }));

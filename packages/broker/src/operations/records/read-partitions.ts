@@ -4,7 +4,7 @@ import type { Components } from "../components.ts";
 import type { FetchedPartition, FetchPartition } from "./fetch.ts";
 import { asProtocolError, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import type { PartitionView } from "./partition-view.ts";
-import { readRecords } from "../../partition/reading/read-records.ts";
+import { hasRecordsOrTime, readRecords } from "../../partition/reading/read-records.ts";
 import { DownloadPendingError } from "../../partition/reading/download-errors.ts";
 import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 
@@ -63,7 +63,7 @@ function readOne(
     // Cached records are copied, because the log may reuse their memory before the response is sent.
     return successResult(view, wanted.fetchOffset, read && copyReadResult(read));
   }
-  return readRecords(partition, options.from, options.until, options.maxBytes).then(
+  return readRecords(partition, options.from, options.until, options.maxBytes, hasRecordsOrTime).then(
     (stored) => successResult(view, wanted.fetchOffset, ifWithinLimit(stored, limit, mayExceedLimit)),
     (error: unknown) =>
       error instanceof DownloadPendingError

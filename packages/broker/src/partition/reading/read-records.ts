@@ -8,8 +8,15 @@ import type { Partition } from "../partition.ts";
  * Reads records for a client, skipping the batches that compaction has emptied. If the log ends in empty batches, the client gets the last of
  * them: some clients wait until they have reached the end of the partition, and without that batch they never would. For
  * the same reason they get an empty batch for offsets at the end whose records an operator has given up.
+ * @param isWanted the batches that are not skipped
  */
-export async function readRecords(partition: Partition, from: number, until: number, maxBytes: number): Promise<PartitionRead> {
+export async function readRecords(
+  partition: Partition,
+  from: number,
+  until: number,
+  maxBytes: number,
+  isWanted = hasRecords,
+): Promise<PartitionRead> {
   let lastEmptyBatch: ReadResult | null = null;
   for (let at = from; ;) {
     let read: PartitionRead;
@@ -23,8 +30,8 @@ export async function readRecords(partition: Partition, from: number, until: num
     if (read.bytes === 0 && read.nextOffset > at) read = gapAsBatch(partition, at, read);
     // Compaction has emptied no local batch at or above `sparseTo`, so nothing needs filtering there.
     if (read.aborted === undefined && at >= partition.log.sparseTo && lastEmptyBatch === null) return read;
-    const found = withoutEmpty(read);
-    if (found.bytes > 0) return read.nextOffset >= until ? withEmptyEnd(found, read) : found;
+    const found = onlyWanted(read, isWanted);
+    if (found.bytes > 0) return read.nextOffset >= until ? withEmptyEnd(found, read, isWanted) : found;
     lastEmptyBatch = lastBatch(read) ?? lastEmptyBatch;
     if (read.nextOffset === at || read.nextOffset >= until) return lastEmptyBatch ?? read;
     at = read.nextOffset;
@@ -39,15 +46,23 @@ export function isAborted(partition: Partition, { aborted }: PartitionRead, head
   return aborted.some((each) => each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset <= each.endOffset);
 }
 
-/** Removes the batches without records from the result of a read. */
-function withoutEmpty(read: PartitionRead): PartitionRead {
+function hasRecords({ recordCount }: BatchHeader): boolean {
+  return recordCount > 0;
+}
+
+/** An empty batch with a time stands for a marker, which counts for the age of its segment. So a mirror of this log needs it too. */
+export function hasRecordsOrTime({ recordCount, maxTimestamp }: BatchHeader): boolean {
+  return recordCount > 0 || maxTimestamp >= 0;
+}
+
+function onlyWanted(read: PartitionRead, isWanted: typeof hasRecords): PartitionRead {
   const parts: Uint8Array[] = [];
   for (const part of read.parts) {
     let start = 0;
     let at = 0;
     for (const { header } of batches(part)) {
       const end = at + header.sizeBytes;
-      if (header.recordCount === 0) {
+      if (!isWanted(header)) {
         if (at > start) parts.push(part.subarray(start, at));
         start = end;
       }
@@ -59,12 +74,14 @@ function withoutEmpty(read: PartitionRead): PartitionRead {
 }
 
 /** kafkajs commits its position only after a response with records, so that response has to lead to the end. */
-function withEmptyEnd(found: PartitionRead, { parts }: ReadResult): PartitionRead {
+function withEmptyEnd(found: PartitionRead, { parts }: ReadResult, isWanted: typeof hasRecords): PartitionRead {
   const last = parts
     .slice(-1)
     .flatMap((part) => [...batches(part)])
     .at(-1);
-  return last?.header.recordCount === 0 ? { ...found, parts: [...found.parts, last.bytes], bytes: found.bytes + last.bytes.length } : found;
+  return last !== undefined && !isWanted(last.header)
+    ? { ...found, parts: [...found.parts, last.bytes], bytes: found.bytes + last.bytes.length }
+    : found;
 }
 
 function lastBatch({ parts, nextOffset }: ReadResult): ReadResult | null {
