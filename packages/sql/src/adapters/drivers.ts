@@ -90,7 +90,8 @@ function watchConnection(connection: object): object {
   });
   for (const method of ["commit", "rollback", "query", "execute"])
     intercept(connection, method, (call, args) => {
-      const sends = /^\s*(commit\b|rollback\W*$)/i.test(String(args[0] ?? method)) ? sendsSettled(connection) : null;
+      const { sql = args[0] ?? method } = Object(args[0]);
+      const sends = /^\s*(commit\b|rollback\W*$)/i.test(String(sql)) ? sendsSettled(connection) : null;
       return sends === null ? call(args) : sends.then(() => call(args));
     });
   return connection;
