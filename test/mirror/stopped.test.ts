@@ -126,14 +126,28 @@ test("a mirror that may have missed a tombstone stops, and verify finds the key 
       await send(source, numbered(20, "other="));
       expect((await source.read("orders")).map(({ key }) => key)).not.toContain("gone");
     });
+    const { topics } = await status(both.route());
+    expect(topics).toMatchObject([stopped("delete.retention.ms=5000")]);
+    expect((await verify(both.route(), () => {}))[0]?.problems).toEqual([expect.stringContaining("delete.retention.ms=5000")]);
+    await expect(both.finish()).rejects.toMatchObject({ code: "TOPIC_STOPPED" });
     both.start();
-    await untilStatus(both, { topics: [stopped("delete.retention.ms=5000")] });
+    await untilNotice(both, "delete.retention.ms=5000");
     both.kill();
     await both
       .route()
       .target.setTopic("orders", { "mirror.error": null, "mirror.synced.ms": String(Math.floor(both.driver.clock.wallMs())) });
     await startAndCatchUp(both);
     expect((await verify(both.route(), () => {}))[0]?.problems).toEqual([expect.stringContaining("offset 0 has another latest value")]);
+  }));
+
+test("a compacted topic that lags for longer than delete.retention.ms is only idle while nothing uncopied is compacted", () =>
+  withOrders({ configs: { ...COMPACTED, "delete.retention.ms": "5000" } }, async (both, source) => {
+    await send(source, ["a=1"]);
+    await startAndCatchUp(both);
+    both.kill();
+    await send(source, ["b=1"]);
+    await both.pause(10_000);
+    expect((await status(both.route())).topics).toMatchObject([{ state: "idle", lag: 1 }]);
   }));
 
 test("a mirror that has run for longer than delete.retention.ms survives a short stop with a compaction", () =>
@@ -187,6 +201,43 @@ test("all commands agree on records that were deleted while no mirror ran", () =
     await failOverStopped(both.route());
     await send(target, ["d"]);
     expect(await placed(target)).toEqual(["0 a", "1 d"]);
+  }));
+
+/** As if the last sign of life were that old, or came from a clock that is that far behind. */
+function ageSyncedTime(both: TwoClusters, minutes: number): Promise<void> {
+  const syncedMs = Math.floor(both.driver.clock.wallMs()) - minutes * 60_000;
+  return both.route().target.setTopic("orders", { "mirror.synced.ms": String(syncedMs) });
+}
+
+test("a topic without lag is idle once its mirror is overdue, which does not block the finish", () =>
+  withOrders({}, async (both, source) => {
+    await send(source, ["a"]);
+    await startAndCatchUp(both);
+    both.kill();
+    for (const minutes of [-600, 70]) {
+      await ageSyncedTime(both, minutes);
+      expect((await status(both.route())).topics).toMatchObject([{ state: "copying", problem: null }]);
+    }
+    await ageSyncedTime(both, 80);
+    const { topics, blockers } = await status(both.route());
+    expect(topics).toMatchObject([{ state: "idle", lag: 0, problem: expect.stringContaining("mirror start") }]);
+    expect([...blockers, ...topics.filter(needsOperator)]).toEqual([]);
+    both.start();
+    expect((await status(both.route())).topics).toMatchObject([{ state: "copying", problem: null }]);
+  }));
+
+test("a topic behind an open transaction is idle only without a mirror", () =>
+  withOrders({}, async (both, source) => {
+    const waiting = (state: string) => [{ state, problem: expect.stringContaining("open transaction") }];
+    await startAndCatchUp(both);
+    await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
+      await transaction.send("orders", { value: "open" });
+      await ageSyncedTime(both, 80);
+      expect((await status(both.route())).topics).toMatchObject(waiting("copying"));
+      both.kill();
+      await ageSyncedTime(both, 80);
+      expect(await status(both.route())).toMatchObject({ topics: waiting("idle"), blockers: [expect.any(String)] });
+    });
   }));
 
 test("a topic that appears after the finish fails the status until another finish", () =>

@@ -8,15 +8,19 @@ import { SourceStarts } from "./copy/source-start.ts";
 import type { GroupStatus } from "./groups.ts";
 import { requireSameEnd, requireSameTail } from "./records/compare-tail.ts";
 import { DivergedError } from "./records/plan-import.ts";
+import { hasCompactedRecords } from "./records/read.ts";
 import type { Route } from "./route.ts";
 import { keyOf, offsetIn, type Offsets, partitionsOf, type Topic } from "./side.ts";
 import { DELETED, findDeleted } from "./topics/finished.ts";
 import { canRecord } from "./topics/make-writable.ts";
-import { COPY_AGAIN, finishOffsets, isMirrored, type MirroredPair, type Pair } from "./topics/pairs.ts";
+import { COPY_AGAIN, finishOffsets, isMirrored, type MirroredPair, type Pair, syncedMs } from "./topics/pairs.ts";
 import { differingSettings, isVital } from "./topics/settings.ts";
+import { tombstoneRisk, trusted } from "./topics/synced.ts";
 
 const CONCURRENT_TAILS = 8;
 const TAIL_FETCH_BYTES = 64 * 1024;
+/** Compaction begins with the oldest records, and a backlog may be too large to read. */
+const BACKLOG_SCAN_BYTES = 16 << 20;
 
 export interface TopicStatus {
   readonly topic: string;
@@ -141,7 +145,7 @@ async function assessCopy(pair: MirroredPair, bounds: Bounds, starts: SourceStar
   return { state: "copying", lag: lagOf(pair.source, bounds), problem };
 }
 
-/** Offsets do not show a source that was truncated and has grown again.
+/** Offsets do not show a source that was truncated and has grown again, or that has compacted uncopied records.
  * @returns by topic, for those with a problem */
 async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds: Bounds): Promise<Map<string, Partial<Finding>>> {
   const findings = new Map<string, Partial<Finding>>();
@@ -149,11 +153,14 @@ async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds:
     const finished = pair.state === "finished" ? finishOffsets(pair.target) : null;
     return partitionsOf(pair.source).map((each) => ({ each, pair, finishedAt: finished && (finished[each.partition] ?? 0) }));
   });
-  await forEachConcurrently(partitions, CONCURRENT_TAILS, async ({ each, pair: { name, source }, finishedAt }) => {
+  await forEachConcurrently(partitions, CONCURRENT_TAILS, async ({ each, pair, finishedAt }) => {
+    const { name, source } = pair;
     try {
+      if (findings.has(name)) return;
+      if (finishedAt === null) await requireTombstones(route, pair, each, bounds);
       const { start, end, copied } = positionOf(each, bounds);
       const until = finishedAt ?? copied;
-      if (until <= start || findings.has(name)) return;
+      if (until <= start) return;
       if (end < until) throw new DivergedError(truncatedText(end, until));
       const range = { ...each, from: Math.max(start, offsetIn(bounds.copyStarts, each)), until, maxBytes: TAIL_FETCH_BYTES };
       await (finishedAt === null ? requireSameTail(route, source, range) : requireSameEnd(route, range));
@@ -165,6 +172,20 @@ async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds:
     }
   });
   return findings;
+}
+
+/** The rule by which a mirror would stop at the backlog.
+ * @throws DivergedError */
+async function requireTombstones({ source, target }: Route, pair: MirroredPair, each: PartitionRequest, bounds: Bounds): Promise<void> {
+  const nowMs = source.clock.wallMs();
+  const risk = tombstoneRisk(pair.source, nowMs - trusted(syncedMs(pair.target), nowMs));
+  if (risk === null) return;
+  const { start, copied } = positionOf(each, bounds);
+  // Such a copy has no keys, or drops them before it continues.
+  if (copied === 0 || copied < start) return;
+  const backlog = { ...each, from: copied, until: offsetIn(bounds.stable, each) };
+  // A mirror that advances applies the rule itself, with a later time than it has saved.
+  if ((await hasCompactedRecords(source, backlog, BACKLOG_SCAN_BYTES)) && (await target.offset(each, "end")) === copied) throw risk;
 }
 
 function stopped({ partition }: PartitionRequest, why: string): Finding {

@@ -8,14 +8,16 @@ import { assessGroups, type GroupStatus, warnOfHiddenGroups } from "./groups.ts"
 import { batchesOf, fetchAt } from "./records/read.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { offsetIn, type Offsets, partitionsOf } from "./side.ts";
-import { findPairs, isMirrored } from "./topics/pairs.ts";
+import { findPairs, isMirrored, type MirroredPair, syncedMs } from "./topics/pairs.ts";
 import { differingSettings, leftOutDefaults, leftOutText } from "./topics/settings.ts";
+import { isOverdue } from "./topics/synced.ts";
 
 const CONCURRENT_FETCHES = 4;
 /** Longer than a mirror's backoff, and than its pause between two searches for new partitions. */
 const IDLE_MS = 4_000;
 const POLL_MS = 250;
-const IDLE = `nothing was copied for ${IDLE_MS / 1_000} seconds; run \`ottla mirror start\`, or see its output if it runs`;
+const START = "run `ottla mirror start`, or see its output if it runs";
+const IDLE = `nothing was copied for ${IDLE_MS / 1_000} seconds; ${START}`;
 
 export interface Status {
   readonly topics: readonly TopicStatus[];
@@ -32,9 +34,16 @@ export async function status(route: Route, { copiesAccess } = { copiesAccess: tr
   const copies = copying.flatMap(({ target }) => partitionsOf(target));
   const copiedEnds = (): Promise<Offsets> => route.target.offsets(copies, "end");
   const before = await copiedEnds();
-  let topics = await withFetchErrors(route, await topicStatuses(route, pairs));
-  if (topics.some(couldAdvance) && !(await advances(route, before, copiedEnds)))
-    topics = topics.map((each) => (couldAdvance(each) ? { ...each, state: "idle", problem: IDLE } : each));
+  const assessed = await withFetchErrors(route, await topicStatuses(route, pairs));
+  const overdue = new Map(copying.filter((pair) => isOverdue(pair, route.source.clock.wallMs())).map((pair) => [pair.name, pair]));
+  const ifUnattended = assessed.map((each) => withoutMirror(each, overdue.get(each.topic)));
+  const isUnattended =
+    ifUnattended.some(({ state }) => state === "idle") &&
+    !(await advances(route, before, copiedEnds)) &&
+    !(await isAnyRefreshed(route, [...overdue.values()]));
+  const topics = isUnattended ? ifUnattended : assessed;
+  // The finish runs a mirror of its own, so the absence of one blocks nothing by itself.
+  const blocking = assessed.map((each, at) => (each.lag === 0 ? each : (topics[at] ?? each)));
   const groups = await assessGroups(route, withoutCopiedBack(pairs, topics));
   const defaults = new Set(copying.flatMap(({ source, target }) => leftOutDefaults(source, target)));
   const leftOut = route.source.topicNames.filter((name) => !route.includes(name)).sort();
@@ -49,14 +58,32 @@ export async function status(route: Route, { copiesAccess } = { copiesAccess: tr
     ...access.notes,
     ...(await warnOfHiddenGroups(route.source)),
   ];
-  return { topics, groups, blockers: pairs.length === 0 ? [NO_TOPICS] : [...blockersOf(topics, groups), ...access.failures], notes };
+  return { topics, groups, blockers: pairs.length === 0 ? [NO_TOPICS] : [...blockersOf(blocking, groups), ...access.failures], notes };
 }
 
 function couldAdvance({ state, lag, problem }: TopicStatus): boolean {
   return state === "copying" && lag !== 0 && problem === null;
 }
 
-/** A mirror leaves no sign of life but its work. Any topic counts, because one may wait long for its turn. */
+/** The state of a topic if no mirror shows a sign of life. */
+function withoutMirror(each: TopicStatus, overdue: MirroredPair | undefined): TopicStatus {
+  if (couldAdvance(each)) return { ...each, state: "idle", problem: IDLE };
+  if (each.state !== "copying" || overdue === undefined) return each;
+  const since = new Date(Math.max(0, syncedMs(overdue.target))).toISOString();
+  return { ...each, state: "idle", problem: each.problem ?? `the last sign of a mirror is from ${since}, by its clock; ${START}` };
+}
+
+/** A mirror that has just started, or just caught up, saves the time in its next round. */
+async function isAnyRefreshed({ target, includes }: Route, overdue: readonly MirroredPair[]): Promise<boolean> {
+  if (overdue.length === 0) return false;
+  const topics = await target.topics(includes);
+  return overdue.some((pair) => {
+    const topic = topics.get(pair.name);
+    return topic !== undefined && !(topic instanceof ProtocolError) && syncedMs(topic) !== syncedMs(pair.target);
+  });
+}
+
+/** Any topic counts, because one may wait long for its turn. */
 async function advances({ target: { clock, limits } }: Route, before: Offsets, copiedEnds: () => Promise<Offsets>): Promise<boolean> {
   for (const untilMs = clock.monotonicMs() + IDLE_MS; ; await delay(clock, POLL_MS, limits.signal)) {
     for (const [key, end] of await copiedEnds()) if (typeof end === "number" && end !== before.get(key)) return true;

@@ -1,11 +1,9 @@
 // What a running mirror knows of a topic. A restart finds all of it in the two clusters again.
-import { DivergedError } from "../records/plan-import.ts";
-import { offsetIn, type Offsets, tombstoneRetentionMs } from "../side.ts";
+import { offsetIn, type Offsets } from "../side.ts";
 import { type MirroredPair, syncedMs } from "../topics/pairs.ts";
+import { tombstoneRisk, trusted } from "../topics/synced.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { PartitionCopy } from "./partition-copy.ts";
-
-const MAX_CLOCK_SKEW_MS = 60_000;
 
 export class TopicCopy {
   pair: MirroredPair;
@@ -28,8 +26,7 @@ export class TopicCopy {
   /** Another mirror may have done the work meanwhile. */
   update(pair: MirroredPair, nowMs: number): void {
     this.pair = pair;
-    // A time from a clock that was ahead would turn off the check of tombstones.
-    this.#toStable.reachedMs = Math.max(0, ...[this.syncedMs, syncedMs(pair.target)].filter((ms) => ms <= nowMs + MAX_CLOCK_SKEW_MS));
+    this.#toStable.reachedMs = Math.max(trusted(this.syncedMs, nowMs), trusted(syncedMs(pair.target), nowMs));
     this.#toEnd.reachedMs = Math.min(this.completeMs, this.syncedMs);
   }
 
@@ -63,18 +60,10 @@ export class TopicCopy {
     this.#toEnd.onOffsets(timeMs, own(ends), partitions);
   }
 
-  /**
-   * Called when compaction has removed records before they were copied.
-   * The source keeps a tombstone for delete.retention.ms after compaction first meets it. For the keys that the copy has, that was after
-   * `syncedMs` (M2).
-   * @throws DivergedError
-   */
+  /** Called when compaction has removed records before they were copied.
+   * @throws DivergedError */
   requireTombstones(nowMs: number): void {
-    const lagMs = Math.round(nowMs - this.syncedMs);
-    const retentionMs = tombstoneRetentionMs(this.pair.source);
-    if (lagMs > retentionMs)
-      throw new DivergedError(
-        `the copy lags by ${lagMs} ms on the mirror's clock, more than the source's delete.retention.ms=${retentionMs}, and may keep keys whose tombstones are gone; raise that setting`,
-      );
+    const risk = tombstoneRisk(this.pair.source, nowMs - this.syncedMs);
+    if (risk !== null) throw risk;
   }
 }

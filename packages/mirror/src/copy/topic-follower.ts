@@ -1,17 +1,17 @@
 import { mirrorSettings, mirrorSource } from "@ottla/protocol";
 import { forEachConcurrently, getOrCreate, messageOf } from "@ottla/runtime";
 import type { Route } from "../route.ts";
-import { isCompacted, keyOf, offsetIn, type Offsets, partitionsOf, tombstoneRetentionMs } from "../side.ts";
+import { isCompacted, keyOf, offsetIn, type Offsets, partitionsOf } from "../side.ts";
 import { DELETED, findDeleted, forgetFinished } from "../topics/finished.ts";
 import { findPairs, type MirroredPair, type Pair, syncedMs } from "../topics/pairs.ts";
 import { copySettings, differingSettings, leftOutText } from "../topics/settings.ts";
+import { maxUnsavedMs } from "../topics/synced.ts";
 import type { Copier } from "./copier.ts";
 import { PartitionCopy } from "./partition-copy.ts";
 import { firstCopySettings } from "./source-start.ts";
 import { TopicCopy } from "./topic-copy.ts";
 
 const CONCURRENCY = 16;
-const MAX_UNSAVED_MS = 3_600_000;
 
 /** Follows everything of the source's topics but their records: new topics, partitions, settings and log starts. */
 export class TopicFollower {
@@ -137,7 +137,7 @@ export class TopicFollower {
 
   async #saveSyncedTime(copy: TopicCopy): Promise<void> {
     const { name, source, target } = copy.pair;
-    if (Math.abs(copy.syncedMs - syncedMs(target)) > Math.min(MAX_UNSAVED_MS, tombstoneRetentionMs(source) / 10))
+    if (Math.abs(copy.syncedMs - syncedMs(target)) > maxUnsavedMs(source))
       await this.#route.target.setTopic(name, { [mirrorSettings.syncedMs]: String(Math.floor(copy.syncedMs)) });
   }
 

@@ -131,3 +131,16 @@ export async function* readRange(side: Side, { topic, partition, from, until, ma
     else throw new ProtocolError("REQUEST_TIMED_OUT", `${topic.name}-${partition} sends no committed records from offset ${offset} on`);
   }
 }
+
+/** Whether compaction has removed records from the range, as far as its first `maxBytes` tell.
+ * @throws ProtocolError */
+export async function hasCompactedRecords(side: Side, range: Range, maxBytes: number): Promise<boolean> {
+  let [offset, readBytes] = [range.from, 0];
+  for await (const { header, bytes, followsCompaction } of readRange(side, range)) {
+    if (followsCompaction) return true;
+    readBytes += bytes.length;
+    if (readBytes >= maxBytes) return false;
+    offset = header.lastOffset + 1;
+  }
+  return offset < range.until;
+}

@@ -1,0 +1,40 @@
+// What a mirror's `mirror.synced.ms` tells: whether a mirror runs, and whether it may have missed a tombstone.
+import { DivergedError } from "../records/plan-import.ts";
+import { tombstoneRetentionMs, type Topic } from "../side.ts";
+import { type MirroredPair, syncedMs } from "./pairs.ts";
+
+const MAX_CLOCK_SKEW_MS = 60_000;
+/** Mirrors of earlier releases have the same, so `isOverdue` must not expect less. */
+const MAX_UNSAVED_MS = 3_600_000;
+/** For slow rounds, and for a mirror whose clock is behind that of the status. */
+const GRACE_MS = 900_000;
+
+/** How far a running mirror lets the setting fall behind. */
+export function maxUnsavedMs(source: Topic): number {
+  return Math.min(MAX_UNSAVED_MS, tombstoneRetentionMs(source) / 10);
+}
+
+/** Whether a mirror without a backlog would have saved a later time. An open transaction does not hold that time back. */
+export function isOverdue({ source, target }: MirroredPair, nowMs: number): boolean {
+  return nowMs - syncedMs(target) > maxUnsavedMs(source) + GRACE_MS;
+}
+
+/** A time from a clock that was ahead would turn off the check of tombstones, so it counts as 0. */
+export function trusted(timeMs: number, nowMs: number): number {
+  return timeMs <= nowMs + MAX_CLOCK_SKEW_MS ? Math.max(0, timeMs) : 0;
+}
+
+/**
+ * The source keeps a tombstone for delete.retention.ms after compaction first meets it. For the keys that the copy has, that was after the
+ * synced time (M2).
+ * @param lagMs the age of the synced time
+ * @returns the error for a copy whose source has compacted uncopied records; null if that is harmless
+ */
+export function tombstoneRisk(source: Topic, lagMs: number): DivergedError | null {
+  const retentionMs = tombstoneRetentionMs(source);
+  return lagMs > retentionMs
+    ? new DivergedError(
+        `the copy lags by ${Math.round(lagMs)} ms on this machine's clock, more than the source's delete.retention.ms=${retentionMs}, and may keep keys whose tombstones are gone; a higher value protects only a new copy`,
+      )
+    : null;
+}
