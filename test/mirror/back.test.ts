@@ -42,6 +42,43 @@ test("a topic with other new records is rejected, and copied whole after its del
     expect(await source.read("orders")).toEqual((await target.read("orders")).map((record, offset) => ({ ...record, offset })));
   }));
 
+test.each([0, 1])("a producer that writes to the old cluster after %i records of a run is reported with the whole way out", (count) =>
+  withOrders({}, async (both, source, target) => {
+    await moveAndWrite(both);
+    await target.admin.commitGroupOffsets("billing", [{ ...ORDERS, offset: 5 }]);
+    const route = both.routeBack();
+    const producer = route.target.ottla.producer({ transactionalId: "__ottla_mirror_back" });
+    const transaction = producer.transaction.bind(producer);
+    vi.spyOn(route.target.ottla, "producer").mockReturnValueOnce(producer);
+    vi.spyOn(producer, "transaction").mockImplementation((write) =>
+      transaction((open) => {
+        const sendAll = open.sendAll.bind(open);
+        vi.spyOn(open, "sendAll").mockImplementation(async (topic, records) => {
+          const before = await sendAll(topic, [...records].slice(0, count));
+          await send(source, ["straggler"]);
+          return [...before, ...(await sendAll(topic, [...records].slice(count)))];
+        });
+        return write(open);
+      }),
+    );
+    const { topics } = await copyBack(route, { onNotice: () => {}, onRecords: () => {} });
+    expect(topics[0]?.problem).toMatch(/stop its producers .* save the records .* delete the topic/);
+    expect((await source.read("orders")).map(({ value }) => value)).toEqual(["old", "straggler"]);
+    await source.admin.deleteTopics(["orders"]);
+    await back(both);
+    expect(await placed(source)).toEqual(["0 old", "1 a", "2 b"]);
+    expect(await committed(source, "billing")).toEqual([2]);
+  }),
+);
+
+test("a stream application is told to take a new id, because a reset of its offsets would count records twice", () =>
+  withOrders({}, async (both, source, target) => {
+    await source.admin.createTopic({ name: "app-sums-changelog", partitions: 1 });
+    await moveAndWrite(both);
+    await target.admin.commitGroupOffsets("app", [{ ...ORDERS, offset: 5 }]);
+    expect((await back(both)).groups).toMatchObject([{ state: "not copied", detail: expect.stringContaining("with a new id") }]);
+  }));
+
 test("before the finish only the groups go back", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(3));
@@ -79,7 +116,7 @@ test("a record that fits only with its compression goes back, and deleted ones a
   }));
 
 test("a source that has lost copied records and grown again is rejected", () =>
-  withOrders({ target: { settings: { "log.flush.policy": "os" } } }, async (both, _source, target) => {
+  withOrders({ target: { settings: { "log.flush.policy": "os" } } }, async (both, source, target) => {
     await startAndCatchUp(both);
     await both.finish();
     await send(target, numbered(3, "lost"));
@@ -92,6 +129,10 @@ test("a source that has lost copied records and grown again is rejected", () =>
       topics: [{ problem: expect.stringContaining("has lost records below offset 3") }],
       groups: [{ state: "waiting" }],
     });
+    await source.admin.deleteTopics(["orders"]);
+    expect(await back(both)).toMatchObject({ topics: [{ lag: 0, problem: null }], groups: [{ state: "ready" }] });
+    expect(await placed(source)).toEqual(await placed(target));
+    expect(await committed(source, "billing")).toEqual([2]);
   }));
 
 test("a run that finds nothing new counts as proof that no tombstone is missed", () =>
@@ -138,6 +179,16 @@ test("a limit on timestamps is named instead of copied, and the target's own is 
       { problem: expect.stringContaining("raise the topic's") },
     ]);
     expect(both.notices).toContainEqual(expect.stringContaining("before.max.ms=2000 is not copied"));
+  }));
+
+test("the settings that an empty topic loses are named", () =>
+  withOrders({ configs: { "message.timestamp.before.max.ms": "2000", "retention.ms": "60000" } }, async (both, _source, target) => {
+    await target.admin.createTopic({ name: "orders", partitions: 1, configs: { "retention.ms": "90000", "segment.ms": "90000" } });
+    await back(both);
+    expect(both.notices.filter((text) => text.includes("replaced")).sort()).toEqual([
+      expect.stringMatching(/before.max.ms=2000 is replaced .* set it again after the last run/),
+      expect.stringMatching(/retention.ms=60000 is replaced by the source's 90000$/),
+    ]);
   }));
 
 test("only a share group that has moved is told to skip the jobs in the old cluster", () =>

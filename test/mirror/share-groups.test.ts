@@ -1,8 +1,8 @@
 import { Ottla } from "@ottla/client";
-import { failOver } from "@ottla/mirror";
-import { pb } from "@ottla/protocol";
+import { failOver, failOverStopped, status } from "@ottla/mirror";
+import { pb, ProtocolError } from "@ottla/protocol";
 import { TestNode } from "@ottla/testbed";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { caughtUp, numbered, ORDERS, send, startAndCatchUp, untilNotice, untilStatus, withOrders } from "./mirror.test.kit.ts";
 import { untilJobsLeft, work, WORKERS } from "./simulated/jobs.ts";
 import type { Site, TwoClusters } from "./simulated/two-clusters.ts";
@@ -117,6 +117,26 @@ test("jobs that the source runs after the finish do not hide those of the target
     expect(await drain(both, target)).toEqual(["new"]);
   }));
 
+test.each([
+  ["known", "are missing in the target"],
+  ["unknown", "are missing otherwise"],
+])("jobs that were never copied are not said to run again after a failover whose end is %s", (end, detail) =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["copied"]);
+    await startAndCatchUp(both);
+    both.kill();
+    await send(source, numbered(3));
+    await drain(both, source);
+    if (end === "known") await giveUpSource(both);
+    else {
+      await source.admin.deleteRecords([{ ...ORDERS, before: 3 }]);
+      await failOverStopped(both.route());
+    }
+    expect(await drain(both, target)).toEqual(["copied"]);
+    expect((await status(both.route())).groups).toMatchObject([{ state: "moved", detail: expect.stringContaining(detail) }]);
+  }),
+);
+
 test("a rewind in the source is copied, and one in the target stays", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(3));
@@ -128,6 +148,20 @@ test("a rewind in the source is copied, and one in the target stays", () =>
     await target.admin.resetShareGroup(WORKERS, [{ ...ORDERS, offset: 0 }]);
     await untilNotice(both, "finished more jobs in the source");
     expect(await starts(target)).toEqual([0]);
+  }));
+
+test("a group whose progress the source does not tell is told how to become a share group of the target", () =>
+  withOrders({}, async (both, source) => {
+    await send(source, ["done"]);
+    await drain(both, source);
+    const route = both.route();
+    const call = route.source.cluster.call.bind(route.source.cluster);
+    vi.spyOn(route.source.cluster, "call").mockImplementation((name, ...args) =>
+      name === "describeShareOffsets" ? Promise.reject(new ProtocolError("UNSUPPORTED_VERSION", "as Kafka 4.0")) : call(name, ...args),
+    );
+    expect((await status(route)).groups).toMatchObject([
+      { state: "not copied", detail: expect.stringMatching(/ottla group config.*kafka-share-groups.sh/) },
+    ]);
   }));
 
 test("a consumer group of the same name in the target is reported", () =>

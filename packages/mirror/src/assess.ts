@@ -41,7 +41,7 @@ const SEND_AGAIN = `stop the source's producers, and send the records again that
 const SAVE_SOURCE =
   "the source may have records that the target lacks; save those that you need, and then leave the topic out with --exclude";
 export const MOVE_AGAIN =
-  "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` shows the lag 0 and no problem for it";
+  "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` shows the lag 0 and no problem for it, and none of its groups as active or waiting";
 
 /** In the order of the pairs. */
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {

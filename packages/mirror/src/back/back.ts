@@ -132,15 +132,32 @@ async function prepareSettings({ route: { target }, onNotice }: BackOptions, top
   const settings = differingSettings(topic, copy)
     .filter(({ name, value }) => isNew || !isSameValue(value, copy.settings.get(name)))
     .map((each) => (isNew ? withoutStricterLimit(each, copy) : { ...each, whyLeftOut: "the target's topic keeps its settings" }));
-  for (const setting of await copySettings(target, topic.name, settings)) onNotice(leftOutText(topic.name, setting));
+  const leftOut = await copySettings(target, topic.name, settings);
+  for (const setting of leftOut) onNotice(leftOutText(topic.name, setting));
+  for (const setting of settings)
+    if (replacesOwn(setting, copy) && !leftOut.some(({ name }) => name === setting.name)) onNotice(replacedText(setting, copy));
   if ((isNew ? topic : copy).settings.get("message.timestamp.type") === "LogAppendTime")
     onNotice(`Topic "${topic.name}" has message.timestamp.type=LogAppendTime, so the target gives its records new timestamps`);
+}
+
+function replacesOwn({ name, value }: Setting, { explicit, settings }: Topic): boolean {
+  const isOwn = explicit.includes(name) || (isTimestampLimit(name) && explicit.includes(TIMESTAMP_LIMITS.both));
+  return isOwn && !isSameValue(value, settings.get(name));
+}
+
+function replacedText({ name, value }: Setting, copy: Topic): string {
+  const advice = isTimestampLimit(name) ? "; it could reject copied records, so set it again after the last run" : "";
+  return `Topic "${copy.name}" is empty in the target, where ${name}=${copy.settings.get(name)} is replaced by the source's ${value}${advice}`;
+}
+
+function isTimestampLimit(name: string): boolean {
+  return Object.values<string>(TIMESTAMP_LIMITS).includes(name);
 }
 
 /** A limit is measured from the time of the write, so it could reject records in this run or a later one that it once accepted. */
 function withoutStricterLimit(setting: Setting, copy: Topic): Setting {
   const { name, value } = setting;
-  return Object.values<string>(TIMESTAMP_LIMITS).includes(name) && Number(value) < Number(copy.settings.get(name))
+  return isTimestampLimit(name) && Number(value) < Number(copy.settings.get(name))
     ? { ...setting, whyLeftOut: "it could reject copied records; set it in the target after the last run" }
     : setting;
 }

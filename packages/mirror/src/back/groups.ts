@@ -10,7 +10,10 @@ import { isRestart, type OffsetMap, translate } from "./offset-map.ts";
 import type { PartitionBack } from "./partition.ts";
 
 const SHARE_GROUP =
-  "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there, with kafka-share-groups.sh or, over gRPC, `ottla group reset-offsets`";
+  "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there, with kafka-share-groups.sh";
+/** Its changelogs and repartition topics are copied like all others. */
+const STREAM_APPLICATION =
+  "a stream application: start it in the target with a new id, so that it computes its state and writes its results again from the input that is left; a reset of its offsets would count records twice";
 
 interface Translation {
   readonly back: PartitionBack;
@@ -47,7 +50,7 @@ export async function translateGroups(
     const failed = names.find((name) => failedTopics.has(name));
     if (failed !== undefined) statuses.push({ group, state: "waiting", detail: `topic "${failed}" has a problem` });
     else if (offsets.length > 0 && hasMoved && isStreamApplication(group, source.topicNames))
-      statuses.push({ group, state: "not copied", detail: "a stream application: reset it before it starts in the target" });
+      statuses.push({ group, state: "not copied", detail: STREAM_APPLICATION });
     else if (offsets.length > 0)
       groups.push({ group, offsets, isActive: hasMembers(listing) || [...fetched.values()].some(({ pending }) => pending) });
   }

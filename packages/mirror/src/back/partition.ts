@@ -5,7 +5,8 @@ import { type Side, type Topic, tombstoneRetentionMs } from "../side.ts";
 import { finishOffsets, isMirror, syncedMs } from "../topics/pairs.ts";
 import { type Checkpoint, isRestart, topicKey } from "./offset-map.ts";
 
-export const COPY_WHOLE = "save the records and group offsets that only the target has, and delete the topic there to copy it whole";
+export const COPY_WHOLE =
+  "stop its producers and consumers in the target, save the records and group offsets that only the target has, and delete the topic there to copy it whole";
 
 /** How far one partition of the source has come on its way back. */
 export class PartitionBack implements PartitionRequest {

@@ -4,7 +4,7 @@ import { getOrCreate } from "@ottla/runtime";
 import type { OnRecords } from "../records/compare.ts";
 import type { Route } from "../route.ts";
 import type { Checkpoint, OffsetMap, Run } from "./offset-map.ts";
-import type { PartitionBack } from "./partition.ts";
+import { COPY_WHOLE, type PartitionBack } from "./partition.ts";
 
 const TRANSACTION_BYTES = 8 << 20;
 /** Even with a run for each, an entry stays below Kafka's 1 MB. */
@@ -95,8 +95,7 @@ export class BackWriter {
     });
     const first = stored[0]?.offset ?? back.checkpoint.targetOffset;
     await back.requireNoOthersBefore(route.target, first);
-    if (stored.some(({ offset }, at) => offset !== first + at))
-      throw back.error("another producer writes to the target; stop it until the copy is complete");
+    if (stored.some(({ offset }, at) => offset !== first + at)) throw back.error(`another producer writes to the target; ${COPY_WHOLE}`);
     const checkpoint = { sourceOffset, sourceEpoch, targetOffset: first + records.length, syncedMs };
     await map.add(transaction, back.key, { ...checkpoint, runs: runsOf(records, first) });
     return checkpoint;

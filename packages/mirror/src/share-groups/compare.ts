@@ -10,14 +10,24 @@ import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
 import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProgress, readProgress, startOf } from "./progress.ts";
 
+/** Workers bring no settings to a group that a reset has created. */
 const BY_HAND =
-  "stop its producers, let it finish its jobs in the source, wait until the lag is 0, and reset it to the latest offsets in the target before the finish";
+  "stop its producers, let it finish its jobs in the source, and wait until the lag is 0; before the finish, copy its settings with `ottla group config`, and reset it to the latest offsets in the target with kafka-share-groups.sh, since `ottla group reset-offsets` would create a consumer group";
 const ONLY_STARTS =
   "the source tells only start offsets, so its last finished jobs may run again; from Kafka 4.2 on, a group without lag repeats none";
 const NO_PROGRESS: GroupProgress = { partitions: new Map(), supportsCopies: true };
 
 type Listings = readonly [source: GroupListing, target: GroupListing | undefined];
 type Compared = Pick<GroupPair, "state" | "detail" | "share">;
+
+interface PartitionPair {
+  /** In the source. */
+  readonly whole: Progress;
+  /** Of the jobs that both sides have or will have; null if it is unknown. */
+  readonly end: number | null;
+  readonly wanted: Progress;
+  readonly present: Progress | undefined;
+}
 
 /** @returns nothing if it reads no included topic */
 export async function compareShareGroup(route: Route, listings: Listings, pairs: readonly Pair[]): Promise<GroupPair[]> {
@@ -47,12 +57,12 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
       "the target has a consumer group of this name, whose offsets would have to be saved, and the group deleted",
     );
 
-  const all = [];
-  for (const [key, each] of inSource.partitions)
-    all.push({
-      wanted: cutAt(await surviving(source, each), sharedEnd(pairOf(each), each.partition)),
-      present: inTarget.partitions.get(key),
-    });
+  const all: PartitionPair[] = [];
+  for (const [key, each] of inSource.partitions) {
+    const whole = await surviving(source, each);
+    const end = sharedEnd(pairOf(each), each.partition);
+    all.push({ whole, end, wanted: cutAt(whole, end ?? Infinity), present: inTarget.partitions.get(key) });
+  }
   const notMoved = copy !== undefined && copy.members !== 0 ? [] : all.filter(({ present }) => present?.own !== true);
   const hasMoved = notMoved.length < all.length;
   const share: ShareChanges = {
@@ -62,8 +72,7 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   const result = (state: GroupStatus["state"], detail: string): Compared => ({ state, detail, share });
   if (hasMoved) {
     if (members !== 0) return result("moved", "it also has members in the source, so jobs run twice");
-    const isBehind = all.some(({ wanted, present }) => startOf(wanted) > (present === undefined ? 0 : startOf(present)));
-    return result("moved", isBehind ? "it has finished more jobs in the source, which run again in the target" : "");
+    return result("moved", [...new Set(all.flatMap(whyAhead))].join("; "));
   }
   if (members !== 0) return result("active", "stop its members in the source to move it");
   const uncopied = all.map(({ wanted }) => pairOf(wanted)).find((pair) => pair !== undefined && !isMirrored(pair));
@@ -73,14 +82,24 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   if (share.settings[0] !== undefined)
     return result(
       "waiting",
-      `the target lacks its setting ${share.settings[0].join("=")}; if that lasts, change it in the source, or ${leaveOut(group)}`,
+      `the target lacks its setting ${share.settings[0].join("=")}; if that lasts, the mirror's output says why: grant a missing permission, change a rejected value in the source, or ${leaveOut(group)}`,
     );
   return result("ready", inSource.supportsCopies || all.every(({ wanted }) => wanted.drained) ? "" : ONLY_STARTS);
 }
 
 /** Beyond the finish, the same offsets hold different jobs. */
-function sharedEnd(pair: Pair | undefined, partition: number): number {
-  return (pair?.state === "finished" ? finishOffsets(pair.target)?.[partition] : undefined) ?? Infinity;
+function sharedEnd(pair: Pair | undefined, partition: number): number | null {
+  if (pair?.state === "finished") return finishOffsets(pair.target)?.[partition] ?? null;
+  return pair?.state === "stopped" ? null : Infinity;
+}
+
+/** What becomes of the jobs that a moved group has finished only in the source. */
+function whyAhead({ whole, end, wanted, present }: PartitionPair): string[] {
+  const isBehind = startOf(wanted) > (present === undefined ? 0 : startOf(present));
+  const again = "it has finished more jobs in the source, which run again in the target";
+  if (end === null) return isBehind ? [`${again} if they were copied, and are missing otherwise`] : [];
+  const missing = "it has finished jobs in the source that were never copied, and are missing in the target";
+  return [...(isBehind ? [again] : []), ...(startOf(whole) > end ? [missing] : [])];
 }
 
 /** After an unclean election, stored progress covers the offsets of new jobs until the group's next fetch corrects it. */
@@ -106,7 +125,7 @@ async function differingSettings({ source, target }: Route, group: string): Prom
 async function whyMissing(source: Side, group: string, { partition, endOffset }: Progress, pair: Pair | undefined): Promise<string> {
   assert(pair !== undefined && isMirrored(pair));
   const subject = `its progress up to offset ${endOffset} of ${pair.name}-${partition}`;
-  if (pair.state === "finished" && sharedEnd(pair, partition) === Infinity)
+  if (pair.state === "finished" && sharedEnd(pair, partition) === null)
     return `${subject} cannot be copied, because the copy's end is unknown; check its position in the target, and ${leaveOut(group)}`;
   const end = await source.offset({ topic: pair.source, partition }, "end");
   return endOffset > end
