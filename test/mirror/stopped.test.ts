@@ -150,6 +150,20 @@ test("a compacted topic that lags for longer than delete.retention.ms is only id
     expect((await status(both.route())).topics).toMatchObject([{ state: "idle", lag: 1 }]);
   }));
 
+test("verify accepts a key that the target has deleted since the finish, also once its tombstone has expired", () =>
+  withOrders({ configs: { ...COMPACTED, "delete.retention.ms": "20000" } }, async (both, source, target) => {
+    await send(source, ["a=1"]);
+    await startAndCatchUp(both);
+    await both.finish();
+    await send(target, ["a="]);
+    await both.until(async () => {
+      await send(target, numbered(20, "k="));
+      await both.pause(10_000);
+      expect((await target.read("orders")).filter(({ offset }) => offset < 2)).toEqual([]);
+    });
+    expect((await verify(both.route(), () => {}))[0]?.problems).toEqual([]);
+  }));
+
 test("a mirror that has run for longer than delete.retention.ms survives a short stop with a compaction", () =>
   withOrders({ configs: { ...COMPACTED, "delete.retention.ms": "20000" } }, async (both, source) => {
     await send(source, ["k=first"]);

@@ -7,8 +7,8 @@ import { MirrorError } from "./errors.ts";
 import { compareKeys } from "./records/compare-keys.ts";
 import { compareRange, type OnRecords } from "./records/compare.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
-import { isCompacted, partitionsOf } from "./side.ts";
-import { COPY_AGAIN, findPairs, finishOffsets, isMirrored, type MirroredPair } from "./topics/pairs.ts";
+import { isCompacted, partitionsOf, tombstoneRetentionMs } from "./side.ts";
+import { COPY_AGAIN, findPairs, finishOffsets, isMirrored, type MirroredPair, syncedMs } from "./topics/pairs.ts";
 
 const CONCURRENCY = 3;
 /** Retention may delete what is being read. */
@@ -76,7 +76,8 @@ async function comparePartition(route: Route, pair: MirroredPair, each: Partitio
   const range = { ...each, from: Math.max(start, copyStart), until };
   const mayLackRecords = isCompacted(pair.source) || isCompacted(pair.target);
   const { equalRecords, difference } = await compareRange(route, range, mayLackRecords, onRead);
-  const found = difference ?? (mayLackRecords ? await compareKeys(route, range, equalRecords) : null);
+  const mayLackKeys = isFinished && source.clock.wallMs() - syncedMs(pair.target) > tombstoneRetentionMs(pair.target);
+  const found = difference ?? (mayLackRecords ? await compareKeys(route, range, equalRecords, { mayLackKeys }) : null);
   return { equalRecords, difference: found === null || isFinished ? found : `${found}; ${COPY_AGAIN}` };
 }
 

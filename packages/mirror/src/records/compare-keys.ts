@@ -13,8 +13,14 @@ const MAX_UNHASHED_KEY_BYTES = 31;
 const LATER_ROUNDS = 3;
 
 /** @param records about how many the range has
+ * @param options.mayLackKeys whether the target may have deleted keys with tombstones of its own that have expired
  * @returns the first difference as a sentence, or null */
-export async function compareKeys({ source, target }: Route, range: Range, records: number): Promise<string | null> {
+export async function compareKeys(
+  { source, target }: Route,
+  range: Range,
+  records: number,
+  { mayLackKeys = false } = {},
+): Promise<string | null> {
   const passes = Math.max(1, Math.ceil(records / KEYS_PER_PASS));
   for (let pass = 0; pass < passes; pass++) {
     const isInPass = (key: Uint8Array): boolean => (murmur2(key) >>> 0) % passes === pass;
@@ -24,7 +30,7 @@ export async function compareKeys({ source, target }: Route, range: Range, recor
       [target, copies],
     ] as const)
       await forEachKey(side, range, isInPass, (key, { offset, value }) => (value === null ? latest.delete(key) : latest.set(key, offset)));
-    const differing = new Map([...originals, ...copies].filter(([key]) => originals.get(key) !== copies.get(key)));
+    const differing = new Map([...(mayLackKeys ? [] : originals), ...copies].filter(([key]) => originals.get(key) !== copies.get(key)));
     // A later record lets compaction remove all that the range had of its key.
     for (const side of [source, target])
       for (let round = 0, from = range.until; round < LATER_ROUNDS && differing.size > 0; round++) {
