@@ -26,6 +26,7 @@ const partition = (number: number, at: number, leaderEpoch = 0): Of => ({
     lastEligible: [],
     addingRate: 0,
     reports: [],
+    completeSinceEpoch: undefined,
   },
 });
 const voter = (nodeId: number): pb.Voter => ({ nodeId, directoryId: id(90 + nodeId), host: "h", port: 9095 });

@@ -5,7 +5,7 @@ export interface MetadataVersions {
 }
 
 /** The levels that this version of the software supports. The constants below say what each level adds. */
-export const metadataVersions: MetadataVersions = { min: 1, max: 15 };
+export const metadataVersions: MetadataVersions = { min: 1, max: 16 };
 
 /** From this level on consumer groups may have members. */
 export const METADATA_VERSION_WITH_GROUPS = 2;
@@ -46,3 +46,5 @@ export const METADATA_VERSION_WITH_STORE_CHECKS = 13;
 export const METADATA_VERSION_WITH_MIRRORS = 14;
 /** From this level on a marker that raises the producer epoch says which transaction of the old epoch it ends. */
 export const METADATA_VERSION_WITH_FENCED_NUMBERS = 15;
+/** From this level on a partition's record has the epoch of its last unclean election. */
+export const METADATA_VERSION_WITH_UNCLEAN_EPOCHS = 16;

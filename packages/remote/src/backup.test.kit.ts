@@ -126,7 +126,7 @@ export class ModelBackup {
         }),
       });
       const extents = this.#folded([...chain.extents.filter(({ endOffset }) => endOffset > topic.start), extent]);
-      const open = Array.from(topic.open, ([producerId, [firstOffset = 0]]) => ({ producerId, firstOffset, lastEnded: undefined }));
+      const open = Array.from(topic.open, ([producerId, [firstOffset = 0]]) => ({ producerId, firstOffset }));
       Object.assign(topic, { unsent: [], aborted: [], chain: { ...chain, extents, endOffset: topic.end, open } });
       const manifest = this.#packed(pb.Manifest.encode({ log: topic.chain, replacement: topic.replacement }));
       topic.upload = { version: 1, manifest, endOffset: topic.end, stableOffset: 0, lastEpoch: 0, sizeBytes: 0 };

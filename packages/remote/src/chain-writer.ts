@@ -126,12 +126,6 @@ export class ChainWriter {
     this.#open = this.#open.filter(({ producerId }) => producerIds.has(producerId));
   }
 
-  /** Records `lastEnded` of open transactions, which their batches do not tell.
-   * @param lastEnded by producer id */
-  numberOpen(lastEnded: ReadonlyMap<number, number>): void {
-    this.#open = this.#open.map((each) => ({ ...each, lastEnded: lastEnded.get(each.producerId) ?? each.lastEnded }));
-  }
-
   /**
    * Replaces a run of small extents at the end by one, so that a quiet partition does not need a request for each minute of its history. An
    * extent takes part only if the later ones are as large together, so a record is uploaded again only a few times.

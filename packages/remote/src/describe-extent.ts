@@ -33,8 +33,7 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
     const firstOffset = open.get(producerId)?.firstOffset;
     if (!header.isControl) {
-      if (header.isTransactional && firstOffset === undefined)
-        open.set(producerId, { producerId, firstOffset: header.baseOffset, lastEnded: undefined });
+      if (header.isTransactional && firstOffset === undefined) open.set(producerId, { producerId, firstOffset: header.baseOffset });
       continue;
     }
     const marker = readEndMarker(header, batch);

@@ -79,7 +79,7 @@ class Mender {
   async run(): Promise<Mended> {
     const extents = await this.#mendAll(this.#chain.extents);
     const replacedTo = this.#replacedTo;
-    const open = replacedTo?.endOffset === this.#chain.endOffset ? replacedTo.open.map((each) => this.#withNumber(each)) : this.#chain.open;
+    const open = replacedTo?.endOffset === this.#chain.endOffset ? replacedTo.open : this.#chain.open;
     return {
       chain: { ...this.#chain, extents, open },
       isChanged: replacedTo !== null,
@@ -88,12 +88,6 @@ class Mender {
       dropped: unionOf(this.#dropped),
       abortedFrom: this.#abortedFrom,
     };
-  }
-
-  /** Only the manifest may have the `lastEnded` of a transaction. */
-  #withNumber(transaction: pb.TransactionStart): pb.TransactionStart {
-    const { producerId, firstOffset } = transaction;
-    return this.#chain.open.find((each) => each.producerId === producerId && each.firstOffset === firstOffset) ?? transaction;
   }
 
   async #mendAll(extents: readonly pb.Extent[]): Promise<pb.Extent[]> {

@@ -106,6 +106,7 @@ export class StandInController {
       lastEligible: [],
       addingRate: 0,
       reports: [],
+      completeSinceEpoch: undefined,
       ...changes,
     };
   }

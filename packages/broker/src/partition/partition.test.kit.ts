@@ -146,6 +146,7 @@ export function recordOf(partial: Partial<pb.PartitionRecord> = {}): pb.Partitio
     lastEligible: [],
     addingRate: 0,
     reports: [],
+    completeSinceEpoch: undefined,
     ...partial,
   };
 }

@@ -12,7 +12,6 @@ import {
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
-import { findLastEnded } from "./last-ended.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
 
@@ -142,7 +141,6 @@ export async function uploadPartition(
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
     }
   }
-  chain.numberOpen(await findLastEnded(leader.replica, chain));
   const next = { log: await chain.finish(), replacement: await replacement?.finish() };
   const blob = await round.objects.writeManifest(next);
   const { endOffset, stableOffset } = chain;

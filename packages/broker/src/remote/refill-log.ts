@@ -3,7 +3,6 @@ import { batches, type pb } from "@ottla/protocol";
 import { type BlobReader, continuesLog, type DownloadedExtent, type Downloads, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
 import type { Replica } from "../partition/replica.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
-import { TransactionNumbers } from "./transaction-numbers.ts";
 
 export interface RefillSource {
   /** That of the remote log, or what is left of it. */
@@ -38,7 +37,6 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const from = keepsLog ? Math.max(differing.baseOffset, startOffset, log.startOffset) : neededFrom;
   if (!keepsLog && log.endOffset > neededFrom) for await (const _ of downloads.inOrder(read, extentsFrom(read, chain.extents, from)));
 
-  const numbers = new TransactionNumbers(replica, read, chain, startOffset);
   let isFirst = true;
   for await (const each of downloads.inOrder(read, extentsFrom(read, chain.extents, from))) {
     signal.throwIfAborted();
@@ -51,10 +49,8 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
       await appender.startAnew(keepsLog ? agreedTo : downloaded.extent.baseOffset);
     else if (agreedTo < log.endOffset) await appender.truncateTo(agreedTo);
     isFirst = false;
-    await numbers.restoreBefore(downloaded);
     await appender.append(downloaded);
   }
-  // Before the next snapshot, which replaces those with the numbers.
   await log.flush();
   // The first batch may begin below the start.
   if (log.startOffset < startOffset) {

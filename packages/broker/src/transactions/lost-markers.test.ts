@@ -1,6 +1,7 @@
 import { silentLogger } from "@ottla/host";
+import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { batches, pb, ProtocolError } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { resetLog } from "../partition/follower/realign.ts";
 import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
@@ -48,23 +49,6 @@ test("a batch that a producer writes while the controllers are asked does not be
   expect([rig.partition.log.endOffset, rig.partition.producers.openSince(transactional.producerId)]).toEqual([2, 0]);
 });
 
-/** A follower whose log begins with transaction 2, and which leads before it has that one's marker.
- * @param goOn what happens at the old leader before the follower begins */
-async function electedFollower(goOn: (leader: Rig) => Promise<Rig>) {
-  const first = await openRig();
-  await beginTransaction(first, 1);
-  await endTransaction(first, 1, true);
-  await beginTransaction(first, 2);
-  await endTransaction(first, 2, false);
-  const leader = await goOn(first);
-  const rig = await openRig();
-  const { replica } = rig.partition.requireLeader();
-  const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
-  await rig.run(resetLog(replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, { leader: 2, epoch: 3, topicId: new Uint8Array(16) }));
-  await replicate(leader, rig, 3);
-  return await elect(rig, () => ABORTED);
-}
-
 async function produceFirstBatch({ partition, host, run }: Rig, transaction: number): Promise<void> {
   const batch = batchOf(host, { ...transactional, isTransactional: true });
   await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction }).acknowledged);
@@ -79,117 +63,119 @@ async function replicate(leader: Rig, follower: Rig, until: number): Promise<voi
   }
 }
 
-async function elect(rig: Rig, outcomeOf: (open: pb.OpenTransaction) => pb.TransactionState, doubtfulProducerIds: number[] = []) {
-  rig.partition.lead(recordOf({ leaderEpoch: 4 }));
+/** Elects the replica in epoch 4, after batches of epoch 3.
+ * @param latest the number of the producer's transaction that is open for the controllers; the one before it was committed */
+async function elect(rig: Rig, latest: number, { isClean = true, doubtfulProducerIds = [] as number[] } = {}) {
+  rig.partition.lead(recordOf({ leaderEpoch: 4, completeSinceEpoch: isClean ? 3 : 4 }));
   await rig.host.clock.runUntil(() => rig.partition.leader !== null);
-  let asked: readonly pb.OpenTransaction[] | undefined;
   const errors: unknown[] = [];
   const markers = new LostMarkers({
     clock: rig.host.clock,
     logger: { ...silentLogger, error: (_: unknown, message?: string) => errors.push(message) },
     partitions: { get: () => rig.partition },
-    findOutcomes: async ({ transactions }) => (
-      (asked ??= transactions),
-      { outcomes: transactions.map(outcomeOf), doubtfulProducerIds, unknownIndexes: [] }
-    ),
+    async findOutcomes({ transactions }) {
+      const lastEnded = transactions[0]?.lastEnded ?? NaN;
+      const outcome = { [latest - 1]: ONGOING, [latest - 2]: COMMITTED }[lastEnded];
+      const guess = lastEnded === UNKNOWN_TRANSACTION_NUMBER ? ONGOING : ABORTED;
+      return { outcomes: [outcome ?? guess], doubtfulProducerIds, unknownIndexes: outcome === undefined ? [0] : [] };
+    },
   });
-  await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
+  const leader = rig.partition.requireLeader(4);
+  await rig.run(markers.writeMissing(leader));
   await rig.host.clock.advance(1_000);
-  return { asked, errors };
+  const isOpen = rig.partition.producers.openSince(transactional.producerId) >= 0;
+  const ended = rig.partition.producers.abortedWithin(rig.partition.log.endOffset - 2, 99).length > 0 ? "aborted" : "committed";
+  return { state: leader.inheritedTransactions.hasInDoubt ? "in doubt" : isOpen ? "open" : ended, errors };
 }
 
-test("a follower that began after the previous marker asks about the right transaction", async () => {
-  expect(await electedFollower(async (leader) => leader)).toMatchObject({ asked: [{ lastEnded: 1 }] });
-});
-
-async function restarted(leader: Rig): Promise<Rig> {
-  await leader.run(leader.partition.requireLeader().replica.producers.save());
-  await leader.close();
-  return await openRig(leader.host.restart());
-}
-
-test("so does one whose leader had restarted while the transaction was undecided", async () => {
-  expect(await electedFollower(restarted)).toMatchObject({ asked: [{ lastEnded: 1 }] });
-});
-
-test("a follower that was too far behind to learn the number reports the transaction", async () => {
-  const { errors } = await electedFollower(async (leader) => {
-    await beginTransaction(leader, 3);
-    await endTransaction(leader, 3, true);
-    return leader;
-  });
-  expect(errors).toEqual([expect.stringContaining("producer 5 at offset 2 of partition 0 of topic orders may get another outcome")]);
-});
-
-test("a restarted leader does not give a later transaction's number to the follower's first", async () => {
-  const { asked, errors } = await electedFollower(async (leader) => {
-    const { partition, host, run } = leader;
-    for (let sequence = 2; sequence < 7; sequence++) {
-      const batch = batchOf(host, { producerId: transactional.producerId, sequence, isTransactional: true });
-      await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction: 3 }).acknowledged);
-    }
-    await endTransaction(leader, 3, true);
-    return await restarted(leader);
-  });
-  expect(asked?.[0]).toMatchObject({ lastEnded: 0 });
-  expect(errors).toHaveLength(1);
-});
-
-test.each([COMMITTED, ABORTED])(
-  "a lost marker is an error, even if nothing shows that the number is wrong (outcome %i)",
-  async (outcome) => {
-    const [leader, follower] = [await openRig(), await openRig()];
-    // The producer's first batch in this partition, which follows an empty marker of transaction 6.
-    await produceFirstBatch(leader, 7);
-    await follower.run(follower.partition.requireLeader().replica.log.resetTo(1));
-    await replicate(leader, follower, 2);
-    const { errors } = await elect(follower, () => outcome);
-    expect(errors).toEqual([expect.stringContaining("producer 5 at offset 1 of partition 0 of topic orders may get another outcome")]);
-  },
-);
-
-test("a transaction that is still open is no error", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
-  expect((await elect(rig, () => ONGOING)).errors).toEqual([]);
-});
-
-test("but it is one if the controllers cannot tell it from a later transaction that they abort", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
-  const { errors } = await elect(rig, () => ONGOING, [transactional.producerId]);
-  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*metadata.version/)]);
-});
-
-test("the error names the first offset, even if the transaction ends before the response arrives", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
-  const endMeanwhile = () => {
-    void rig.partition.requireLeader(4).endTransaction({ ...transactional, number: 1, committed: false }, 1_000, rig.host.clock.wallMs());
-    return ONGOING;
-  };
-  expect((await elect(rig, endMeanwhile, [transactional.producerId])).errors).toEqual([expect.stringContaining("at offset 0 of")]);
-});
-
-test.each([false, true])("a follower that had forgotten an idle producer lets it commit (first batch deleted: %s)", async (isDeleted) => {
-  const [leader, follower] = [await openRig(), await openRig()];
+/** Two rigs, of which the leader has aborted transaction 1 and begun transaction 2 at offset 2. */
+async function secondTransaction(): Promise<[leader: Rig, follower: Rig]> {
+  const leader = await openRig();
   await beginTransaction(leader, 1);
   await endTransaction(leader, 1, false);
   await beginTransaction(leader, 2);
+  return [leader, await openRig()];
+}
+
+/** Each returns a replica in which transaction 2 is open. */
+const withoutNumber: Record<string, () => Promise<Rig>> = {
+  async "began in the middle of it"() {
+    const [leader, follower] = await secondTransaction();
+    await endTransaction(leader, 2, false);
+    const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
+    const following = { leader: 2, epoch: 3, topicId: new Uint8Array(16) };
+    await follower.run(resetLog(follower.partition.requireLeader().replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, following));
+    await replicate(leader, follower, 3);
+    return follower;
+  },
+  async "began with the producer's first batch, after the marker of a transaction without records"() {
+    const [leader, follower] = [await openRig(), await openRig()];
+    await produceFirstBatch(leader, 2);
+    await follower.run(follower.partition.requireLeader().replica.log.resetTo(1));
+    await replicate(leader, follower, 2);
+    return follower;
+  },
+  async "had forgotten the idle producer"() {
+    const [leader, follower] = await secondTransaction();
+    await replicate(leader, follower, 2);
+    follower.partition.requireLeader().replica.producers.expire(1);
+    await replicate(leader, follower, 3);
+    return follower;
+  },
+  async "has deleted the previous marker"() {
+    const [leader] = await secondTransaction();
+    await leader.run(leader.partition.deleteRecords(2, 1_000));
+    return leader;
+  },
+};
+
+describe.each(Object.entries(withoutNumber))("a replica that cannot tell a transaction's number, because it %s", (_, replica) => {
+  test("lets it commit after a clean election", async () => {
+    const rig = await replica();
+    expect(await elect(rig, 2)).toEqual({ state: "open", errors: [] });
+    await endTransaction(rig, 2, true);
+    expect([rig.partition.lastStableOffset, rig.partition.producers.abortedWithin(2, 9)]).toEqual([rig.partition.log.endOffset, []]);
+  });
+
+  test("does not take it for a later one after an unclean election", async () => {
+    expect(await elect(await replica(), 3, { isClean: false })).toEqual({
+      state: "in doubt",
+      errors: [expect.stringContaining("in doubt")],
+    });
+  });
+});
+
+describe.each([true, false])("a transaction whose number the log shows (clean election: %s)", (isClean) => {
+  test.each([
+    [0, "open"],
+    [1, "committed"],
+    [2, "in doubt"],
+  ])("and after which %i have begun is %s", async (later, state) => {
+    const [first, [second]] = [await openRig(), await secondTransaction()];
+    await beginTransaction(first, 1);
+    const expected = { state, errors: later === 0 ? [] : [expect.stringContaining(state)] };
+    expect([await elect(first, 1 + later, { isClean }), await elect(second, 2 + later, { isClean })]).toEqual([expected, expected]);
+  });
+});
+
+test.each([
+  ["is in the log", false],
+  ["is deleted", true],
+])("a transaction does not get the outcome of one in a gap that %s", async (_, isDeleted) => {
+  const [leader, follower] = await secondTransaction();
+  await endTransaction(leader, 2, true);
+  await beginTransaction(leader, 3);
   await replicate(leader, follower, 2);
-  const { producers } = follower.partition.requireLeader().replica;
-  producers.expire(1);
-  await replicate(leader, follower, 3);
-  if (isDeleted) {
-    await follower.run(
-      follower.partition.produce(batchOf(follower.host), { acks: -1, timeoutMs: 1_000, nowMs: follower.host.clock.wallMs() }).acknowledged,
-    );
-    await follower.run(follower.partition.deleteRecords(3, 1_000));
-  }
-  const { errors } = await elect(follower, ({ lastEnded }) => (lastEnded === 0 ? ABORTED : ONGOING));
-  await endTransaction(follower, 2, true);
-  expect(producers.abortedWithin(2, 9)).toEqual([]);
-  expect(errors).toHaveLength(1);
+  await follower.run(follower.partition.requireLeader().replica.log.skipTo({ from: 2, until: 4, epochs: [], accepted: true }));
+  await replicate(leader, follower, 5);
+  if (isDeleted) await follower.run(follower.partition.requireLeader().replica.log.deleteRecordsTo(4));
+  expect(await elect(follower, 3, { isClean: false })).toMatchObject({ state: "in doubt" });
+});
+
+test("a gap after a transaction without a number may have its marker, even if the election was clean", async () => {
+  const rig = await withoutNumber["had forgotten the idle producer"]!();
+  await rig.run(rig.partition.requireLeader().replica.log.skipTo({ from: 3, until: 4, epochs: [], accepted: true }));
+  expect(await elect(rig, 3)).toMatchObject({ state: "in doubt" });
 });
 
 test("a follower that had forgotten a producer without records learns its number again", async () => {
@@ -199,25 +185,12 @@ test("a follower that had forgotten a producer without records learns its number
   follower.partition.requireLeader().replica.producers.expire(1);
   await produceFirstBatch(leader, 2);
   await replicate(leader, follower, leader.partition.highWatermark);
-  expect(await elect(follower, () => ONGOING)).toMatchObject({ asked: [{ lastEnded: 1 }], errors: [] });
+  expect(await elect(follower, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
 });
 
-test("a transaction without a number does not get the commit of the epoch's first", async () => {
-  const [leader, follower] = [await openRig(), await openRig()];
-  await beginTransaction(leader, 1);
-  await endTransaction(leader, 1, true);
-  await beginTransaction(leader, 2);
-  await follower.run(follower.partition.requireLeader().replica.log.resetTo(2));
-  await replicate(leader, follower, 3);
-  const { errors } = await elect(follower, ({ lastEnded }) => (lastEnded === 0 ? COMMITTED : ABORTED));
-  expect(follower.partition.producers.abortedWithin(2, 3)).toHaveLength(1);
-  expect(errors).toHaveLength(1);
-});
-
-test("a first transaction keeps its outcome when its first batch is deleted", async () => {
+test("a transaction that a low metadata.version cannot tell from a later one is reported", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
-  await rig.run(rig.partition.deleteRecords(1, 1_000));
-  await elect(rig, ({ lastEnded }) => (lastEnded === 0 ? ABORTED : ONGOING));
-  expect(rig.partition.producers.abortedWithin(0, 2)).toHaveLength(1);
+  const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
+  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*metadata.version/)]);
 });

@@ -1,28 +1,21 @@
 import { type Clock, delay, type Logger } from "@ottla/host";
-import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
-import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { assert, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { inDoubtError } from "../partition/errors.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
-import type { Replica } from "../partition/replica.ts";
-import { isNumberUnknown } from "./unknown-number.ts";
+import { isLogCompleteFor, provenLastEnded } from "./identify.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
-/**
- * The timeout for replicating a marker. Its value does not matter, because no caller waits for these markers. If a marker is lost before it
- * is replicated, the next leader writes it again.
- */
+/** No caller waits for these markers. If one is lost before it is replicated, the next leader writes it again. */
 const COMMIT_WITHIN_MS = 10_000;
-const NUMBER_UNKNOWN = "its number is unknown, so it counts as the producer's latest, which is right unless the partition has lost records";
-const LEVEL_TOO_LOW =
-  "it counts as the producer's latest, because metadata.version was too low to tell them apart; that is right unless the partition has lost records";
+const LEVEL_TOO_LOW = "it counts as the producer's latest, which metadata.version is too low to prove";
 
-const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const { ONGOING, COMMITTED } = pb.TransactionState;
 
-type Outcome = pb.TransactionState | "in doubt";
+type Outcome = "ongoing" | "committed" | "aborted" | "unknown";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -65,15 +58,22 @@ export class LostMarkers {
     this.#stop.abort();
   }
 
-  /** Asks the controllers how the open transactions have ended, and writes the missing end markers.
-   * @returns false if the controllers must be asked again */
+  /** @returns false if the controllers must be asked again */
   async #askAndWrite(leader: Leader): Promise<boolean> {
-    const { logger } = this.#options;
-    const { name } = leader.replica;
-    const open = this.#openTransactions(leader);
-    if (open.length === 0) return true;
+    const { logger, partitions } = this.#options;
+    const { topicId, index, name } = leader.replica;
+    const asked = this.#openTransactions(leader);
+    if (asked.length === 0) return true;
     try {
-      return this.#write(leader, open, await this.#findOutcomes(leader, open));
+      const outcomes = await this.#findOutcomes(leader, asked);
+      partitions.get(topicId, index)?.requireLeader(leader.epoch);
+      let isAnswered = true;
+      for (const open of this.#openTransactions(leader)) {
+        const outcome = outcomes.get(keyOf(open));
+        if (outcome === undefined) isAnswered = false;
+        else if (outcome !== "ongoing") this.#end(leader, open, outcome);
+      }
+      return isAnswered;
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       logger.debug({ err: error }, `Cannot find out yet whether ${name} has lost end markers of transactions; trying again`);
@@ -83,31 +83,22 @@ export class LostMarkers {
     }
   }
 
-  /** @returns the outcome of each transaction, in the same order */
-  async #findOutcomes({ replica }: Leader, open: OpenTransaction[]): Promise<Outcome[]> {
+  /** @returns by {@link keyOf} */
+  async #findOutcomes(leader: Leader, open: readonly OpenTransaction[]): Promise<Map<string, Outcome>> {
     const { logger, findOutcomes } = this.#options;
-    // A transaction may end before the response arrives.
-    const starts = open.map((each) => ({ ...each, firstOffset: replica.producers.openSince(each.producerId) }));
-    // Without its number a transaction would count as the first of its epoch. But replicas forget idle producers at different times, so one
-    // that has lost nothing can lack the number, and then its transaction is the latest. So ask again without a number.
-    const isUnknown = await Promise.all(open.map(({ producerId }) => isNumberUnknown(replica, producerId)));
-    const unnumbered = open.flatMap((transaction, at) =>
-      isUnknown[at] === true ? { ...transaction, lastEnded: UNKNOWN_TRANSACTION_NUMBER } : [],
-    );
-    const transactions = [...open, ...unnumbered];
-    const place = { topicId: uuidToBytes(replica.topicId), partition: replica.index };
-    const reply = await findOutcomes({ ...place, transactions });
-    const guesses = new Set(reply.unknownIndexes);
-    const secondIndexes = new Map(unnumbered.map(({ producerId }, at) => [producerId, open.length + at]));
-    return starts.map((start, at) => {
-      const { producerId } = start;
-      if (reply.doubtfulProducerIds.includes(producerId)) reportDoubtfulOutcome(logger, replica.name, start, LEVEL_TOO_LOW);
-      const index = reply.outcomes[at] === ONGOING ? at : (secondIndexes.get(producerId) ?? at);
-      if (guesses.has(index) && needsOperator(replica, start)) return "in doubt";
-      const outcome = reply.outcomes[index] ?? ABORTED;
-      if (index !== at && outcome === ONGOING) reportDoubtfulOutcome(logger, replica.name, start, NUMBER_UNKNOWN);
-      return outcome;
-    });
+    const { replica } = leader;
+    const transactions = await Promise.all(open.map(async (each) => ({ ...each, lastEnded: await provenLastEnded(replica, each) })));
+    const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
+    assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
+    const unproven = new Set(reply.unknownIndexes);
+    const outcomes = new Map<string, Outcome>();
+    for (const [at, each] of transactions.entries()) {
+      const state = reply.outcomes[at];
+      if (reply.doubtfulProducerIds.includes(each.producerId)) reportDoubtfulOutcome(logger, replica.name, each, LEVEL_TOO_LOW);
+      const isKnown = !unproven.has(at) || (state === ONGOING && isLogCompleteFor(leader, each));
+      outcomes.set(keyOf(each), !isKnown ? "unknown" : state === ONGOING ? "ongoing" : state === COMMITTED ? "committed" : "aborted");
+    }
+    return outcomes;
   }
 
   /** The transactions that a leader has found open in its log, except those in doubt; none when it no longer leads. */
@@ -121,50 +112,30 @@ export class LostMarkers {
       .filter(({ producerId }) => leader.inheritedTransactions.inDoubtOf(producerId) === undefined);
   }
 
-  /** Writes the end markers of the transactions that have ended.
-   * @param outcomes the outcome of each transaction in `asked`, in the same order
-   * @returns false if the controllers must be asked again
-   * @throws ProtocolError as `Partition.requireLeader` and {@link Leader.endTransaction} */
-  #write(leader: Leader, asked: readonly OpenTransaction[], outcomes: readonly Outcome[]): boolean {
-    const { partitions, clock, logger } = this.#options;
-    const { topicId, index, name, producers } = leader.replica;
-    partitions.get(topicId, index)?.requireLeader(leader.epoch);
-    const open = new Map(this.#openTransactions(leader).map((transaction) => [transaction.producerId, transaction]));
-    // A failure of the log may have reopened a transaction since the controllers were asked.
-    let isComplete = asked.filter(({ producerId }) => open.has(producerId)).length === open.size;
-    for (const [at, { producerId, producerEpoch, lastEnded, lastOffset }] of asked.entries()) {
-      const stillOpen = open.get(producerId);
-      // No marker is missing if one was written meanwhile, or if the transaction has not ended.
-      if (stillOpen === undefined || outcomes[at] === ONGOING) continue;
-      // The producer has appended a batch since the controllers were asked. That batch may belong to its next transaction, so ask again.
-      if (stillOpen.lastOffset !== lastOffset) {
-        isComplete = false;
-        continue;
-      }
-      const committed = outcomes[at] === COMMITTED;
-      const firstOffset = producers.openSince(producerId);
-      if (outcomes[at] === "in doubt") {
-        const inDoubt = { producerId, firstOffset, lastOffset };
-        leader.inheritedTransactions.markInDoubt(inDoubt);
-        logger.error({ partition: name, producerId, firstOffset }, inDoubtError(leader.replica, inDoubt).message);
-        leader.replica.wakeReaders();
-        continue;
-      }
-      // A producer's transactions are numbered within its epoch, so the open one follows the last one that ended in this log.
-      void leader.endTransaction({ producerId, producerEpoch, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-      // Always an error: the log may have lost the number or records too, and controllers of earlier builds report a forgotten commit as an abort.
-      const why = `the log had lost its end marker, and perhaps some of its records; it is ${committed ? "committed" : "aborted"} here`;
-      reportDoubtfulOutcome(logger, name, { producerId, firstOffset }, why);
+  /** @throws ProtocolError as {@link Leader.endTransaction} */
+  #end(leader: Leader, open: OpenTransaction, outcome: Exclude<Outcome, "ongoing">): void {
+    const { clock, logger } = this.#options;
+    const { replica } = leader;
+    const { producerId, firstOffset, lastOffset, lastEnded } = open;
+    const about = { partition: replica.name, producerId, firstOffset };
+    const isDeleted = lastOffset !== -1 && lastOffset < replica.startOffset;
+    // A topic with unclean elections gives up committed records to stay available.
+    if (outcome === "unknown" && !isDeleted && !replica.settings.uncleanLeaderElectionEnable) {
+      leader.inheritedTransactions.markInDoubt({ producerId, firstOffset, lastOffset });
+      logger.error(about, inDoubtError(replica, open).message);
+      return replica.wakeReaders();
     }
-    return isComplete;
+    const committed = outcome === "committed";
+    void leader.endTransaction({ ...open, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
+    const result = `it is ${committed ? "committed" : "aborted"} here${outcome === "unknown" ? ", although its outcome is unknown" : ""}`;
+    logger.error(
+      about,
+      `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
+    );
   }
 }
 
-/**
- * Whether an operator must decide instead of the controllers' guess. The guess will do if none of the transaction's records is left, or if
- * its topic gives up committed records to stay available.
- */
-function needsOperator({ startOffset, settings }: Replica, { lastOffset }: OpenTransaction): boolean {
-  const isDeleted = lastOffset !== -1 && lastOffset < startOffset;
-  return !isDeleted && !settings.uncleanLeaderElectionEnable;
+/** An outcome holds only for the batches that the log had. A later one may belong to the producer's next transaction. */
+function keyOf({ producerId, lastOffset }: OpenTransaction): string {
+  return `${producerId} ${lastOffset}`;
 }

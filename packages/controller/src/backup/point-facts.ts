@@ -34,6 +34,7 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
     lastEligible: [],
     addingRate: 0,
     reports: [],
+    completeSinceEpoch: undefined,
   }),
   config: "essential",
   deletedTopic: "omitted",

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { Decisions, idOf, registration } from "../commands/decisions.test.kit.ts";
 import { fence, unfence } from "./fencing.ts";
 import { canMoveLeaders, moveLeadersAway, electPreferredLeaders } from "../partitions/elections.ts";
+import { changePartition } from "../partitions/partition-change.ts";
 import { electLongestLog } from "../partitions/unclean-election.ts";
 import { beforeRegistration, registerBroker } from "./registration.ts";
 
@@ -135,6 +136,21 @@ test("when all candidates may lack records, the longest log is elected after eno
   expect(events(decisions, "unclean")).toEqual([
     `Broker ${b} leads t-0 in leader epoch 1: the logs of all candidates were cut, damaged or replaced; that of broker ${b} has the most; its log ends at offset 700 of epoch 2. Acknowledged records that it lacks may be lost; candidates were [${a}, ${b}, ${c}]`,
   ]);
+});
+
+test.each([15, 16])("a partition remembers its last unclean election from metadata.version 16 on (level %i)", (level) => {
+  const decisions = new Decisions({}, level);
+  for (const nodeId of [1, 2]) decisions.broker(nodeId, nodeId);
+  decisions.create({ name: "t", partitions: 1 });
+  const since = (epoch: number) => ({ completeSinceEpoch: level < 16 ? undefined : epoch });
+  const [a = 0, b = 0] = only(decisions).replicas;
+  fenceNode(decisions, a);
+  expect(only(decisions)).toMatchObject({ leader: b, leaderEpoch: 1, ...since(0) });
+  unfenceNode(decisions, a);
+  decisions.entry((entry) => void changePartition(entry, decisions.environment, only(decisions), { forced: a }));
+  fenceNode(decisions, a);
+  unfenceNode(decisions, a);
+  expect(only(decisions)).toMatchObject({ leader: a, leaderEpoch: 4, ...since(2) });
 });
 
 test("a leader that was dead when it was elected, and has a damaged log, is not preferred to a replica with a longer log that was torn earlier", () => {

@@ -1,6 +1,7 @@
-import { minInSync, isActive } from "@ottla/metadata";
+import { minInSync, isActive, METADATA_VERSION_WITH_UNCLEAN_EPOCHS } from "@ottla/metadata";
 import { assert, uuidFromBytes, type pb } from "@ottla/protocol";
 import { unusedLeaderEpoch } from "../cluster/clock-counters.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
@@ -58,11 +59,10 @@ export function changePartition(
   // After a restore every broker registers again, which takes it out of sync. So an election among the in-sync replicas need not skip
   // epochs.
   const resumes = derived.leader !== -1 && !before.isr.includes(derived.leader);
-  const after = {
-    ...derived,
-    leaderEpoch: resumes ? unusedLeaderEpoch(nextEpoch, entry.decidedAtMs) : nextEpoch,
-    partitionEpoch: before.partitionEpoch + 1,
-  };
+  const leaderEpoch = resumes ? unusedLeaderEpoch(nextEpoch, entry.decidedAtMs) : nextEpoch;
+  const after = { ...derived, leaderEpoch, partitionEpoch: before.partitionEpoch + 1 };
+  if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS)
+    after.completeSinceEpoch = wanted.forced === undefined ? (before.completeSinceEpoch ?? before.leaderEpoch) : leaderEpoch;
   assertValidPartition(state, after);
   entry.write({ case: "partition", value: after });
   return { before, after };

@@ -134,5 +134,6 @@ export function newPartition(state: State, topicId: Uint8Array, partition: numbe
     lastEligible: [],
     addingRate: 0,
     reports: [],
+    completeSinceEpoch: undefined,
   };
 }

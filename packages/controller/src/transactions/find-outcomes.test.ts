@@ -284,3 +284,19 @@ test("whatever a producer does, a transaction is never reported with the opposit
   });
   fc.assert(property, { numRuns: 200 });
 });
+
+test.each([
+  { level: 15, begun: 2, reply: { doubtfulProducerIds: [expect.any(Number)], unknownIndexes: [] } },
+  { level: 16, begun: 2, reply: { doubtfulProducerIds: [], unknownIndexes: [0] } },
+  { level: 16, begun: 1, reply: { doubtfulProducerIds: [], unknownIndexes: [] } },
+])("only an epoch's first transaction is proven to be one without a number (level $level, begun: $begun)", ({ level, begun, reply }) => {
+  const rig = new Rig({}, level);
+  const producer = rig.begin();
+  if (begun > 1) transact(rig, producer, true, false);
+  rig.join(producer, 0);
+  const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
+  expect(rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions })).toEqual({
+    outcomes: [ONGOING],
+    ...reply,
+  });
+});

@@ -1,5 +1,6 @@
-import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_UNCLEAN_EPOCHS, UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import { endedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
@@ -27,12 +28,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
-    const seemsEarlier = latest !== undefined && isSameEpoch(latest, open) && open.lastEnded + 1 < latest.number;
-    if (includesPartition(openIn) && !(seemsEarlier && areNumbersInLogs(record))) {
-      if (seemsEarlier || isUnnumberedAbort(pending)) doubtfulProducerIds.push(producerId);
-      // After a loss, a transaction without a number may be an earlier one.
-      if (open.lastEnded === UNKNOWN_TRANSACTION_NUMBER && hasHadUncleanElection(entry.state, topicId, partition))
-        unknownIndexes.push(index);
+    const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
+    if (includesPartition(openIn) && !(open.lastEnded + 1 < latestNumber && areNumbersInLogs(record))) {
+      if (latestNumber === 1 || latestNumber === open.lastEnded + 1) return ONGOING;
+      if (isLeftToLeader(entry.state, topicId, partition)) unknownIndexes.push(index);
+      else doubtfulProducerIds.push(producerId);
       return ONGOING;
     }
     const committed = record && latest && wasCommitted(record, latest, open);
@@ -42,16 +42,15 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
   return { outcomes, doubtfulProducerIds, unknownIndexes };
 }
 
-/** As far as the cluster's events reach back. */
-function hasHadUncleanElection({ events }: Context["entry"]["state"], topicId: Uint8Array, partition: number): boolean {
-  return [...events.after(0)].some(
+/**
+ * Whether the leader is to treat a transaction as unproven, unless it knows that its log is complete. At lower levels it never knows that,
+ * and every failover could put a live transaction in doubt.
+ */
+function isLeftToLeader(state: Context["entry"]["state"], topicId: Uint8Array, partition: number): boolean {
+  if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS) return true;
+  return [...state.events.after(0)].some(
     (event) => event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId),
   );
-}
-
-/** Below metadata.version 15, a marker that fences its producer does not say which of the epoch's transactions it aborts. */
-function isUnnumberedAbort(marker: pb.MarkersRecord | undefined): boolean {
-  return marker?.number === 0 && !marker.committed && marker.fencedNumber === undefined;
 }
 
 /** A marker with the number 0 has raised the epoch. */

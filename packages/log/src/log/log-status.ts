@@ -140,6 +140,12 @@ export class LogStatus {
     return range === undefined ? null : { from: range.from, until: range.until, bytes: range.endPosition - range.startPosition };
   }
 
+  /** Whether some of these offsets are damaged, lost or given up.
+   * @param until exclusive */
+  hasGapWithin(from: number, until: number): boolean {
+    return this.#core.damage.some((range) => range.from < until && from < range.until);
+  }
+
   /** Whether the record at an offset is lost: no replica has it. */
   isLost(offset: number): boolean {
     return this.#core.damage.some(({ from, until, status }) => status !== "damaged" && from <= offset && offset < until);

@@ -26,7 +26,7 @@ interface Learned {
 /**
  * Keeps a request that arrives late, over a connection that its client has abandoned, from acting on the producer's next transaction (T4).
  * With transactions v1 the request does not say which transaction it belongs to, so its connection remembers that.
- * @see docs/internals/adr/0012-transactions-are-decided-by-the-controllers.md
+ * @see docs/internals/adr/0029-a-late-request-is-rejected-once.md
  */
 export class LateRequests {
   readonly #clock: Clock;

@@ -172,25 +172,6 @@ export class ProducerStateManager {
     reportOpenAtGap(this.#logger, `log ${this.#log.name}`, this.#producers.transactions, gap);
   }
 
-  /** Takes note of end markers that the log lacks. No replay could find them, so this resolves once a snapshot has them. */
-  async restoreLastEnded(transactions: readonly pb.OpenTransaction[], nowMs: number): Promise<void> {
-    const log = this.#log;
-    // A marker below the log's start is part of the snapshot that followers get.
-    const offset = Math.max(0, log.startOffset - 1);
-    const raised = transactions.filter(({ producerId, producerEpoch, lastEnded: number }) =>
-      this.#producers.raiseEnded(producerId, producerEpoch, { number, offset }, nowMs),
-    );
-    if (raised.length === 0) return;
-    const snapshot = encodeProducerSnapshot(log.endOffset, this.#producers);
-    try {
-      await this.reloadAfter(nowMs, () => this.installSnapshot(log.endOffset, snapshot));
-    } catch (error) {
-      // Another attempt must not take the number for saved.
-      await this.reloadAfter(nowMs, async () => {});
-      throw error;
-    }
-  }
-
   /** Counts a batch that no snapshot covers, and saves a snapshot once there are enough such batches or bytes. */
   #countUnsaved(header: BatchHeader): void {
     this.#unsavedBatches++;

@@ -39,7 +39,7 @@ export interface EndedTransaction {
    * so ends a transaction of an earlier one.
    */
   readonly number: number;
-  /** The offset of the control batch that ended it. If the log never had that, the offset before the log's start, or 0. */
+  /** The offset of its end marker. It may be below the log's start. */
   readonly offset: number;
 }
 
@@ -47,11 +47,9 @@ export interface EndedTransaction {
 export interface OpenTransaction {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /**
-   * The number of the producer's last transaction in this epoch whose end marker is in the log; 0 for none. The open one has the next
-   * number.
-   */
+  /** The number of the last end marker of this producer epoch that the replica remembers; 0 for none. */
   readonly lastEnded: number;
+  readonly firstOffset: number;
   /** The offset of the producer's newest record. */
   readonly lastOffset: number;
 }
@@ -65,8 +63,6 @@ export class Producers {
   readonly #limit: number;
   /** In order of activity, the least recently active producer first. */
   readonly #states = new Map<number, ProducerState>();
-  /** What each producer's `ended` has replaced. Snapshots do not have it. */
-  readonly #endedBefore = new WeakMap<EndedTransaction, EndedTransaction | null>();
   readonly #earlier = new EarlierBatches();
 
   constructor(limit: number) {
@@ -94,43 +90,15 @@ export class Producers {
     const earlier = new Producers(this.#limit);
     for (const [producerId, state] of this.#states) {
       const batches = state.batches.filter(({ lastOffset }) => lastOffset < offset);
-      const ended = this.#endedBelow(producerId, state, offset);
+      const ended = state.ended !== null && state.ended.offset < offset ? state.ended : null;
       if (batches.length > 0 || ended !== null) earlier.restore(producerId, { ...state, batches, ended });
     }
     return earlier;
   }
 
-  /**
-   * A producer's last end marker below `offset`, if no more than one has followed. The replica may come to lead before it has that one, and
-   * must then know which transaction is open in its log.
-   */
-  #endedBelow(producerId: number, { ended, batches }: ProducerState, offset: number): EndedTransaction | null {
-    if (ended === null || ended.offset < offset) return ended;
-    const before = this.#endedBefore.get(ended);
-    if (before !== undefined) return before !== null && before.offset < offset ? before : null;
-    // After a restart. Only an undecided transaction's marker can be missing in a replica that is in sync.
-    const last = this.transactions.undecided.find((each) => each.producerId === producerId && each.endOffset === ended.offset);
-    if (last === undefined || ended.number < 2) return null;
-    // The number must not be given to an earlier transaction that the replica gets first.
-    const earlier = batches.findLast(({ baseOffset }) => baseOffset < last.firstOffset);
-    const comesFirst = last.firstOffset <= offset || (earlier === undefined ? batches[0]?.baseSequence === 0 : earlier.lastOffset < offset);
-    return comesFirst ? { number: ended.number - 1, offset: offset - 1 } : null;
-  }
-
   /** Sets the state of a producer, for example from a snapshot. */
   restore(producerId: number, state: ProducerState): void {
     this.#states.set(producerId, state);
-  }
-
-  /** Takes note of an end marker that the log lacks, unless a later one of the producer is known.
-   * @returns whether the state has changed */
-  raiseEnded(producerId: number, producerEpoch: number, ended: EndedTransaction, nowMs: number): boolean {
-    const existing = this.#states.get(producerId);
-    const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
-    if (ended.number <= (state.ended?.number ?? -1)) return false;
-    state.ended = ended;
-    this.#store(producerId, state, nowMs);
-    return true;
   }
 
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */
@@ -240,7 +208,7 @@ export class Producers {
       const state = this.#states.get(producerId);
       if (endOffset !== -1 || firstOffset >= offset || state === undefined) return [];
       const { epoch, ended, batches } = state;
-      return { producerId, producerEpoch: epoch, lastEnded: ended?.number ?? 0, lastOffset: batches.at(-1)?.lastOffset ?? -1 };
+      return { producerId, producerEpoch: epoch, lastEnded: ended?.number ?? 0, firstOffset, lastOffset: batches.at(-1)?.lastOffset ?? -1 };
     });
   }
 
@@ -249,10 +217,7 @@ export class Producers {
     this.transactions.end(producerId, offset, committed);
     const existing = this.#states.get(producerId);
     const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
-    const ended = { number, offset };
-    // A copy, or each entry would keep the one before it alive.
-    this.#endedBefore.set(ended, state.ended && { ...state.ended });
-    state.ended = ended;
+    state.ended = { number, offset };
     this.#store(producerId, state, nowMs);
   }
 

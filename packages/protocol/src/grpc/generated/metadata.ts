@@ -771,9 +771,11 @@ export interface PartitionRecord {
   addingRate: number;
   /** Reports about the logs of replicas that may lack acknowledged records. They are kept until a leader is known to work, or the replicas are in sync again. */
   reports: ReplicaReport[];
+  /** No election after this leader epoch was unclean. Set by the first change since metadata.version 16. */
+  completeSinceEpoch: number | undefined;
 }
 export const PartitionRecord: MessageType<PartitionRecord> = messageType<PartitionRecord>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [], completeSinceEpoch: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("PartitionRecord");
@@ -838,12 +840,16 @@ export const PartitionRecord: MessageType<PartitionRecord> = messageType<Partiti
         case 114:
           r.push(m.reports, r.message(ReplicaReport, "PartitionRecord.reports"), "PartitionRecord.reports");
           break;
+        case 120:
+          m.completeSinceEpoch = r.uint32("PartitionRecord.completeSinceEpoch");
+          break;
         default:
           r.skip(tag, "PartitionRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.completeSinceEpoch !== undefined) w.uint32(m.completeSinceEpoch, "PartitionRecord.completeSinceEpoch").tag(120);
     w.messages(m.reports, ReplicaReport, 114, "PartitionRecord.reports");
     if (m.addingRate !== 0) w.uint64(m.addingRate, "PartitionRecord.addingRate").tag(104);
     w.packed(m.lastEligible, (packed, value, item) => packed.int32(value, item), 98, "PartitionRecord.lastEligible");

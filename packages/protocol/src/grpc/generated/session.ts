@@ -2607,9 +2607,9 @@ export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTra
 export interface FindOutcomesReply {
   /** The outcome of each transaction in the command, in the same order: COMMITTED, ABORTED, or ONGOING while the partition has yet to learn it. */
   outcomes: TransactionState[];
-  /** The producers whose ONGOING transaction may be an earlier one than their latest. Below metadata.version 5 or 15, a number is missing. */
+  /** Below metadata.version 16: the producers whose ONGOING transaction is not proven to be their latest, with no unclean election in the events. */
   doubtfulProducerIds: number[];
-  /** The positions in `outcomes` that are only a guess: ABORTED for a forgotten outcome, ONGOING for an unknown number after an unclean election. */
+  /** The positions in `outcomes` that are not proven: ABORTED for a forgotten outcome, ONGOING for a transaction that may be an earlier one. */
   unknownIndexes: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({

@@ -179,11 +179,9 @@ export const ExtentPage: MessageType<ExtentPage> = messageType<ExtentPage>({
 export interface TransactionStart {
   producerId: number;
   firstOffset: number;
-  /** As in OpenTransaction. Absent if the uploader did not know it, or is of a version that does not write it. */
-  lastEnded: number | undefined;
 }
 export const TransactionStart: MessageType<TransactionStart> = messageType<TransactionStart>({
-  empty: () => ({ producerId: 0, firstOffset: 0, lastEnded: undefined }),
+  empty: () => ({ producerId: 0, firstOffset: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("TransactionStart");
@@ -194,16 +192,12 @@ export const TransactionStart: MessageType<TransactionStart> = messageType<Trans
         case 16:
           m.firstOffset = r.uint64("TransactionStart.firstOffset");
           break;
-        case 24:
-          m.lastEnded = r.uint32("TransactionStart.lastEnded");
-          break;
         default:
           r.skip(tag, "TransactionStart");
       }
     }
   },
   write: (w, m) => {
-    if (m.lastEnded !== undefined) w.uint32(m.lastEnded, "TransactionStart.lastEnded").tag(24);
     if (m.firstOffset !== 0) w.uint64(m.firstOffset, "TransactionStart.firstOffset").tag(16);
     if (m.producerId !== 0) w.uint64(m.producerId, "TransactionStart.producerId").tag(8);
   },
