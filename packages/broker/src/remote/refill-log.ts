@@ -5,7 +5,7 @@ import type { Replica } from "../partition/replica.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
 
 export interface RefillSource {
-  /** That of the remote log, or what is left of it. */
+  /** The remote log's upload, or a copy of it without the extents that an operator has given up. */
   readonly upload: pb.RemoteUpload | undefined;
   readonly read: BlobReader;
   readonly downloads: Downloads;

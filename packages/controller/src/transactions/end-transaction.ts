@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_FENCED_NUMBERS } from "@ottla/metadata";
-import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { assert, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -91,6 +91,8 @@ export function endTransactionOf(
   o: { commit: boolean; raiseEpoch: boolean },
 ): pb.TransactionRecord {
   const { transactionalId, producerId, producerEpoch, number } = record;
+  assert(record.state === ONGOING && number >= 1, `transaction ${number} of producer ${producerId} ends in state ${record.state} (T1)`);
+  assert(entry.state.markers.get(producerId) === undefined, `producer ${producerId} ends a transaction while a marker is pending (T1)`);
   completePendingOffsets(entry, transactionalId, o.commit);
   // Partitions of deleted topics need no marker.
   const partitions = record.partitions.filter(({ topicId }) => entry.state.topics.get(uuidFromBytes(topicId)) !== undefined);

@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS } from "@ottla/metadata";
-import { pb, ProtocolError } from "@ottla/protocol";
+import { assert, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
@@ -36,6 +36,7 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
       "INVALID_TXN_STATE",
       `The ${group === "" ? "partition" : "group"} is not part of an open transaction of "${record.transactionalId}": it was not added, or the transaction has ended since`,
     );
+  assert(entry.state.markers.get(record.producerId) === undefined, `producer ${record.producerId} joins while a marker is pending (T1)`);
   // `formerState` keeps how the previous transaction ended, for a partition leader that has lost its marker and asks (findOutcomes).
   // It is not recorded while the cluster's metadata.version is below METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS.
   const lastState =

@@ -22,7 +22,7 @@ export function latestTransaction(record: pb.TransactionRecord, pending: pb.Mark
   return number === undefined ? undefined : { ...formerIdentity(record), number };
 }
 
-/** Those of the latest two transactions whose outcome is known. */
+/** The producer's latest two transactions, as far as they have ended and the record has their outcomes. */
 export function endedTransactions(record: pb.TransactionRecord, latest: NumberedTransaction): EndedTransaction[] {
   const { state, formerState } = record;
   const previous = formerState === COMMITTED || formerState === ABORTED ? previousTransaction(record, latest) : undefined;
@@ -38,7 +38,7 @@ function previousTransaction(record: pb.TransactionRecord, latest: NumberedTrans
   const { producerId, producerEpoch, number } = latest;
   if (number > 1) return { producerId, producerEpoch, number: number - 1 };
   if (producerEpoch > 0) return { producerId, producerEpoch: producerEpoch - 1, number: 1 };
-  // Its end has used up the epochs of another producer id. The record has that id until the next transaction ends.
+  // The previous transaction used up the epochs of another producer id. The record keeps that id until the next transaction ends.
   return record.formerProducerId === producerId ? undefined : { ...formerIdentity(record), number: 1 };
 }
 

@@ -4,6 +4,7 @@ import {
   encodeEndMarker,
   findRecordIndexes,
   type ImportedBatch,
+  invariantBroken,
   type pb,
   type ProtocolError,
   readBatchHeader,
@@ -386,6 +387,9 @@ export class Leader {
   #writeEndMarker(marker: TransactionEnd, nowMs: number): { offset: number; sizeBytes: number } {
     const { log, producers } = this.replica;
     const { producerId, producerEpoch, number } = marker;
+    const knownEpoch = producers.get(producerId)?.epoch ?? 0;
+    if (producerEpoch < knownEpoch)
+      invariantBroken(`a marker of epoch ${producerEpoch} would end a transaction of producer ${producerId} in epoch ${knownEpoch} (T1)`);
     const committed = marker.committed || producers.openSince(producerId) === -1;
     const batch = encodeEndMarker({ committed, number }, { producerId, producerEpoch, timestamp: nowMs });
     const { baseOffset } = log.append(batch, this.epoch);

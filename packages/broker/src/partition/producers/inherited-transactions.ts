@@ -1,4 +1,4 @@
-import { type pb, ProtocolError } from "@ottla/protocol";
+import { assert, type pb, ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
 import type { Transactions } from "./transactions.ts";
 
@@ -49,7 +49,9 @@ export class InheritedTransactions {
   }
 
   markInDoubt(transaction: pb.InDoubtTransaction): void {
-    this.#doubted.set(transaction.producerId, transaction);
+    const { producerId, firstOffset } = transaction;
+    assert(this.#producers.openSince(producerId) === firstOffset, `the transaction in doubt at ${firstOffset} is not open`);
+    this.#doubted.set(producerId, transaction);
   }
 
   /** Call this when the controllers are asked. */

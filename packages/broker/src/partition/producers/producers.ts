@@ -1,4 +1,4 @@
-import { type BatchHeader, type EndMarker, ProtocolError, readEndMarker } from "@ottla/protocol";
+import { assert, type BatchHeader, type EndMarker, ProtocolError, readEndMarker } from "@ottla/protocol";
 import { EarlierBatches } from "./earlier-batches.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { Transactions } from "./transactions.ts";
@@ -24,12 +24,13 @@ export interface ProducedBatch {
 
 /** What a partition knows of one producer. */
 export interface ProducerState {
+  /** The producer epoch of its last batch or end marker. */
   epoch: number;
   /** When the last batch was appended, by the broker's wall clock. The records' own timestamps may be years old. */
   lastActiveMs: number;
   /** The producer's last five batches, oldest first. Empty if the epoch began with the end marker of a transaction. */
   readonly batches: ProducedBatch[];
-  /** The last transaction of this epoch whose end marker is in the log, or precedes it. */
+  /** The last end marker of this epoch; null if there is none, or the replica has missed or forgotten it. */
   ended: EndedTransaction | null;
 }
 
@@ -61,7 +62,7 @@ export interface OpenTransaction {
 export class Producers {
   readonly transactions = new Transactions();
   readonly #limit: number;
-  /** In order of activity, the least recently active producer first. */
+  /** In order of activity, the least recently active producer first. Every producer with an open transaction is among them. */
   readonly #states = new Map<number, ProducerState>();
   readonly #earlier = new EarlierBatches();
 
@@ -205,8 +206,9 @@ export class Producers {
   transactionsOpenBefore(offset: number): OpenTransaction[] {
     // `undecided` also lists transactions that have ended recently. Only those with an `endOffset` of -1 are open.
     return this.transactions.undecided.flatMap(({ producerId, firstOffset, endOffset }) => {
+      if (endOffset !== -1 || firstOffset >= offset) return [];
       const state = this.#states.get(producerId);
-      if (endOffset !== -1 || firstOffset >= offset || state === undefined) return [];
+      assert(state !== undefined, `producer ${producerId} has an open transaction at ${firstOffset}, but no state`);
       const { epoch, ended, batches } = state;
       return { producerId, producerEpoch: epoch, lastEnded: ended?.number ?? 0, firstOffset, lastOffset: batches.at(-1)?.lastOffset ?? -1 };
     });

@@ -1,3 +1,5 @@
+import { assert, invariantBroken } from "@ottla/protocol";
+
 /**
  * Pruning scans the whole list of undecided transactions. To keep that rare, {@link Transactions.pruneDecided} waits until the list is
  * longer than this, and has more than doubled since the last pruning.
@@ -35,9 +37,9 @@ export class Transactions {
    */
   #undecided: Transaction[] = [];
   #pruneThreshold = PRUNE_THRESHOLD_MIN;
-  /** By producer id. */
+  /** By producer id: exactly the entries of `#undecided` that have no end marker. */
   readonly #open = new Map<number, Transaction>();
-  /** By the offset of their end markers. */
+  /** The offsets of their end markers rise strictly. */
   #aborted: AbortedTransaction[] = [];
 
   get isEmpty(): boolean {
@@ -58,6 +60,9 @@ export class Transactions {
   }
 
   begin(producerId: number, firstOffset: number): void {
+    const newest = this.#undecided.at(-1)?.firstOffset ?? -1;
+    if (this.#open.has(producerId) || firstOffset <= newest)
+      invariantBroken(`producer ${producerId} begins a transaction at ${firstOffset}: its own is open, or another began at ${newest}`);
     const transaction = { producerId, firstOffset, endOffset: -1 };
     this.#open.set(producerId, transaction);
     this.#undecided.push(transaction);
@@ -67,10 +72,14 @@ export class Transactions {
   end(producerId: number, endOffset: number, committed: boolean): void {
     const transaction = this.#open.get(producerId);
     if (transaction === undefined) return;
-    this.#open.delete(producerId);
-    this.#undecided[this.#undecided.lastIndexOf(transaction)] = { ...transaction, endOffset };
-    if (committed) return;
     const { firstOffset } = transaction;
+    const at = this.#undecided.lastIndexOf(transaction);
+    if (at < 0 || endOffset <= firstOffset)
+      invariantBroken(`the transaction at ${firstOffset} ends at ${endOffset}, and is number ${at} of the undecided ones`);
+    this.#open.delete(producerId);
+    this.#undecided[at] = { ...transaction, endOffset };
+    if (committed) return;
+    assert(endOffset > (this.#aborted.at(-1)?.endOffset ?? -1), `an abort marker at ${endOffset} follows a later one`);
     const stableOffset = this.#undecided.find((each) => each.endOffset === -1)?.firstOffset ?? endOffset;
     this.#aborted.push({ producerId, firstOffset, endOffset, stableOffset });
   }
