@@ -104,8 +104,10 @@ const injections: Record<FaultKind, Injection> = {
     if (!mayLoseData(node)) return;
     const machine = cluster.machine(node);
     machine.kill();
+    const { startCount } = machine;
     await delay(clock, forMs);
-    await cluster.start(node, emptyDisk);
+    // If another fault has started the node meanwhile, the cluster may count on its data again.
+    await cluster.start(node, machine.startCount === startCount ? emptyDisk : undefined);
   },
   "stale disk": restoreStaleDisk,
   async "clock jump"({ node, forMs }, { cluster, clock, random }) {
