@@ -141,6 +141,20 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(await rig.committed()).toEqual([1, 1, 1, 1]);
   });
 
+  test("a consumer that is closed while it leaves for lack of a reader calls onRevoked once, which can ask and commit", async () => {
+    const positions: number[] = [];
+    const onRevoked = async (): Promise<void> => {
+      positions.push(await rig.consumer.position({ topic: "t", partition: KEPT }));
+      void rig.consumer.close();
+      await delay(rig.clock, 1_000);
+      await rig.producer.transaction((tx) => tx.commitOffsets(rig.consumer));
+    };
+    await using rig = await copier({ onRevoked });
+    await rig.clock.run(rig.read(PARTITIONS));
+    await rig.clock.advance(130_000);
+    expect([positions, await rig.committed()]).toEqual([[1], [1, 1, 1, 1]]);
+  });
+
   test.each(["a transaction", "a plain commit"])("%s in onRevoked leaves out a record that is still in progress", async (way) => {
     const onRevoked = (): Promise<void> =>
       way === "a plain commit" ? rig.consumer.commit() : rig.producer.transaction((tx) => tx.commitOffsets(rig.consumer));

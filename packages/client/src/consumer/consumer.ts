@@ -1,5 +1,5 @@
 import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
-import { uuidFromBytes, uuidToText, type pb } from "@ottla/protocol";
+import { uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
@@ -9,7 +9,6 @@ import type { ConsumerBatch, TopicPartition, TopicPartitionOffset } from "../rec
 import type { PartitionValue } from "../telemetry/partition-gauge.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { LATEST_TIMESTAMP } from "../transport/timestamps.ts";
-import type { ClassicAssignor } from "./group/classic/assignor.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { ConsumerLag, ConsumerStall, ExactlyOnceOptions, RunOptions, SeekTarget } from "./api.ts";
 import { measureLag } from "./measure-lag.ts";
@@ -221,32 +220,10 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.#groupPartitions?.confirmMembership();
   }
 
-  /**
-   * Makes the group assign partitions by tasks, if the cluster can. A task is one partition number across all topics of a stream stage. A
-   * task stays with its member while other members join and leave; when it has to move, it goes to a member that already has its state.
-   * Called before the consumer joins, and whenever the set of tasks whose state it has changes.
-   * @internal
-   */
-  setTasks(tasks: pb.Tasks): void {
-    if (this.#groupPartitions !== null) this.#groupPartitions.tasks = tasks;
-  }
-
-  /** Ends every member id that this consumer chooses with the suffix, which other members can see. Called before it joins.
+  /** Tells the group that the tasks of the option `stream` have changed.
    * @internal */
-  markMemberIds(suffix: string): void {
-    this.#groupPartitions?.markMemberIds(suffix);
-  }
-
-  /** Over the Kafka protocol, makes the consumer join with the classic protocol and only this assignor. Called before it joins.
-   * @internal */
-  setClassicAssignor(assignor: ClassicAssignor): void {
-    if (this.#groupPartitions !== null) this.#groupPartitions.classicAssignor = assignor;
-  }
-
-  /** Starts a rebalance if the consumer is a member of a classic group, so that the assignor gets its current user data.
-   * @internal */
-  rejoin(): void {
-    this.#groupPartitions?.rejoin();
+  onTasksChanged(change: { readonly rebalances: boolean }): void {
+    this.#groupPartitions?.onTasksChanged(change);
   }
 
   /** Makes the cluster keep the offsets that are committed from now on until the group is deleted, even if it has no members for long.
@@ -273,18 +250,18 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** The partitions that the consumer reads. For a group member they may change with each rebalance. */
   async assignment(): Promise<TopicPartition[]> {
-    return (await this.#startedPartitions()).all.map(({ topic, partition }) => ({ topic: topic.name, partition }));
+    return (await this.#heldPartitions()).all.map(({ topic, partition }) => ({ topic: topic.name, partition }));
   }
 
   /** The offset of the next record to be delivered; -1 while no broker can say where the partition begins. */
   async position(partition: TopicPartition): Promise<number> {
-    return (await this.#startedPartitions()).find(partition).position;
+    return (await this.#heldPartitions()).find(partition).position;
   }
 
   /** How many records are not processed yet, in each partition that the consumer reads.
    * @throws ConsumeError when the leader of a partition does not answer in time */
   async lag(): Promise<ConsumerLag> {
-    const { all } = await this.#startedPartitions();
+    const { all } = await this.#heldPartitions();
     const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(this.#cluster, requests, this.#settings.isolation, this.#closing.signal);
     const partitions = [...ends].map(([{ topic, partition, processed }, end]) => ({
@@ -309,7 +286,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
   async committed(): Promise<TopicPartitionOffset[]> {
     const commits = this.#requireCommits("read committed offsets");
-    const offsets = await commits.fetchCommitted((await this.#startedPartitions()).all);
+    const offsets = await commits.fetchCommitted((await this.#heldPartitions()).all);
     return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
   }
 
@@ -371,8 +348,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
-    // Joining again waits for `onRevoked`, which may be waiting for this commit.
-    const partitions = this.#groupPartitions?.isReleasing === true ? this.#source.partitions : await this.#startedPartitions();
+    const partitions = await this.#heldPartitions();
     const chosen = offsets?.map(({ topic, partition, offset, metadata }): OffsetToStore => {
       const found = partitions.find({ topic, partition });
       if (Number.isSafeInteger(offset) && offset >= 0 && offset <= found.position) return { partition: found, offset, metadata };
@@ -531,6 +507,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   async #startedPartitions(): Promise<Partitions> {
     await this.#source.start();
+    return this.#source.partitions;
+  }
+
+  /** Does not join while the consumer releases its partitions: a join waits for `onRevoked`, which may be the caller. */
+  async #heldPartitions(): Promise<Partitions> {
+    if (this.#groupPartitions?.isReleasing !== true) await this.#source.start();
     return this.#source.partitions;
   }
 

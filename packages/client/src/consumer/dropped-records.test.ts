@@ -10,7 +10,7 @@ const read = (label: string) =>
   ({ label, lastDelivered: 0, committed: -1, inTransaction: null, lastFinishedAt: transactionClock.now }) as Partition;
 const beginAndSend = () => ({ beganAt: ++transactionClock.now, firstSentAt: ++transactionClock.now }) as OffsetTransaction;
 
-describe.each([1_000, 1_001, 3_000])("a partition moves, and %i others after it", (count) => {
+describe.each([0, 1_000, 1_001, 3_000])("a partition moves, and %i others after it", (count) => {
   function moves() {
     const error = vi.fn<() => void>();
     const dropped = new DroppedRecords("g", { ...silentLogger, error });
@@ -25,6 +25,12 @@ describe.each([1_000, 1_001, 3_000])("a partition moves, and %i others after it"
     expect(() => dropped.check(transaction)).toThrow("Cannot commit t-0");
     dropped.check(beginAndSend());
     expect(error).not.toHaveBeenCalled();
+  });
+
+  test("that transaction fails also after an unrelated one has committed", () => {
+    const { dropped, transaction } = moves();
+    dropped.check(beginAndSend());
+    expect(() => dropped.check(transaction)).toThrow("Cannot commit t-0");
   });
 
   test("that transaction fails also if it names the partition", () => {

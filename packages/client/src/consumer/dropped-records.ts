@@ -7,76 +7,81 @@ import type { Partition } from "./partition.ts";
 /** Beyond this many, the drops of earlier rebalances are merged into one, because a consumer without transactions never checks them. */
 const MAX_EARLIER_DROPS = 1_000;
 
+/** An assignment that has ended with records that were delivered and not committed. */
 interface Drop {
   readonly partition: Partition;
   /** A time of {@link transactionClock}. */
   readonly droppedAt: number;
+  /** Whether a check has seen it, so that no later one logs it. */
+  isReported: boolean;
 }
 
 /**
  * Remembers the partitions that were taken from a consumer with records that were delivered and not committed. The next owner gets those
- * records again, so a transaction must not commit their results.
+ * records again, so a transaction must not commit their results (ADR 0030).
  */
 export class DroppedRecords {
   readonly #group: string;
   readonly #logger: Logger;
-  /** By label. */
+  /** By label. A check removes none, because a drop may concern several open transactions. It fails none that begins later. */
   readonly #drops = new Map<string, Drop>();
   /** Has the latest times of the merged drops, so it fails every transaction that one of them would fail, and may fail another one. */
   #merged: Drop | null = null;
-  #isMergedReported = false;
+  /** Whether records were dropped since the last {@link check} or {@link onNewStart}. */
   #areRecent = false;
+  #hasLeftIdle = false;
 
   constructor(group: string, logger: Logger) {
     this.#group = group;
     this.#logger = logger;
   }
 
-  /** Whether records were dropped since the last {@link check} or {@link onNewStart}. */
-  get areRecent(): boolean {
-    return this.#areRecent;
+  /** Whether the consumer has left for lack of a reader, and so has forgotten records that the program may still hold. */
+  get areForgotten(): boolean {
+    return this.#hasLeftIdle && this.#areRecent;
+  }
+
+  onLeftIdle(): void {
+    this.#hasLeftIdle = true;
   }
 
   onNewStart(): void {
     this.#areRecent = false;
+    this.#hasLeftIdle = false;
   }
 
   add(removed: readonly Partition[]): void {
     const dropped = removed.filter(hasUncommitted);
     if (dropped.length === 0) return;
     this.#areRecent = true;
-    if (this.#drops.size > MAX_EARLIER_DROPS) this.#mergeDrops();
-    for (const partition of dropped) this.#drops.set(partition.label, { partition, droppedAt: transactionClock.now });
-  }
-
-  #mergeDrops(): void {
-    for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition)) this.#merged = merge(this.#merged ?? drop, drop);
-    this.#drops.clear();
-    this.#isMergedReported = false;
+    if (this.#drops.size > MAX_EARLIER_DROPS) {
+      for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition)) this.#merged = merge(this.#merged ?? drop, drop);
+      this.#drops.clear();
+    }
+    for (const partition of dropped) this.#drops.set(partition.label, { partition, droppedAt: transactionClock.now, isReported: false });
   }
 
   /**
-   * Called before offsets are added to a transaction. Reports each drop once.
+   * Called before offsets are added to a transaction.
    * @param named the partitions to check; by default all
    * @throws GroupError if dropped records were processed during the transaction, which had sent something by the time they were gone
    */
   check(transaction: OffsetTransaction, named?: readonly Partition[]): void {
     this.#areRecent = false;
-    if (named?.length === 0 || (this.#drops.size === 0 && this.#merged === null)) return;
+    if (named?.length === 0) return;
     const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
-    for (const { partition } of all) this.#drops.delete(partition.label);
     // The next owner waits for the outcome of a transaction that has the offset already.
     const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
       inTransaction?.beganAt === transaction.beganAt && inTransaction.offset > lastDelivered;
     const drops = all.filter(({ partition }) => hasUncommitted(partition) && !isCovered(partition));
-    // The merged drop stays, because it may concern several open transactions. It fails none that begins later.
-    if (this.#merged !== null && (!this.#isMergedReported || mayHaveResults(transaction, this.#merged))) drops.push(this.#merged);
-    this.#isMergedReported = true;
+    if (this.#merged !== null) drops.push(this.#merged);
+    const unreported = drops.filter(({ isReported }) => !isReported);
+    for (const drop of unreported) drop.isReported = true;
     for (const drop of drops) if (mayHaveResults(transaction, drop)) throw partitionMovedError(this.#group, drop.partition);
     // Only the program knows whether it has kept results of the others for this transaction: it may have skipped them.
-    if (drops.length > 0)
+    if (unreported.length > 0)
       this.#logger.error(
-        { group: this.#group, partitions: drops.length },
+        { group: this.#group, partitions: unreported.length },
         "tx.commitOffsets(consumer) leaves out delivered records of a partition that the group has taken. If the transaction has their results, those are written twice: use runExactlyOnce, or discard them in onRevoked and onLost",
       );
   }
@@ -89,7 +94,7 @@ function mayHaveResults({ beganAt, firstSentAt }: OffsetTransaction, { partition
 
 function merge(one: Drop, other: Drop): Drop {
   const { partition } = one.partition.lastFinishedAt >= other.partition.lastFinishedAt ? one : other;
-  return { partition, droppedAt: Math.max(one.droppedAt, other.droppedAt) };
+  return { partition, droppedAt: Math.max(one.droppedAt, other.droppedAt), isReported: one.isReported && other.isReported };
 }
 
 function hasUncommitted({ lastDelivered, committed }: Partition): boolean {

@@ -205,7 +205,7 @@ export class Fetcher {
     const fetch = { kind, node, expectedBytes: kind === "idle" ? 0 : maxBytes, isFromLeader, sent };
     this.#inFlight.add(fetch);
     this.#budget.expectedBytes += fetch.expectedBytes;
-    const report = settings.membership?.hooks?.onFetch(node);
+    const report = settings.membership?.dropIn?.onFetch(node);
     connection.transport
       .fetch(request, {
         timeoutMs: settings.maxWaitMs + cluster.traits.fetchSlackMs + connection.backoffMs,

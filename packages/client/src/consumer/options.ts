@@ -2,7 +2,7 @@ import type { TopicPartition } from "../records.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
-import type { MemberHooks } from "./hooks.ts";
+import type { DropInMember, StreamMember } from "./group/member-style.ts";
 
 /** How a consumer reads and commits. */
 interface ReadOptions {
@@ -52,7 +52,9 @@ interface ReadOptions {
    * @internal */
   readonly failsOnLostRecords?: boolean;
   /** @internal */
-  readonly hooks?: MemberHooks;
+  readonly dropIn?: DropInMember;
+  /** @internal */
+  readonly stream?: StreamMember;
 }
 
 /** Options of a consumer that chooses its partitions itself (manual assignment). */

@@ -90,10 +90,6 @@ export class Partitions {
     this.#ready.decodesLazily = true;
   }
 
-  get decodesLazily(): boolean {
-    return this.#ready.decodesLazily;
-  }
-
   /** Whether every partition has been delivered up to its end offset (`until: "end"`). */
   get finished(): boolean {
     return this.#all.every((each) => each.finished);

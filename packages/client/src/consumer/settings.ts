@@ -82,7 +82,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
       );
   }
   // The internal options are taken out, so that the error for an unknown option does not list them.
-  const { failsOnLostRecords = false, hooks: _, ...publicOptions } = options;
+  const { failsOnLostRecords = false, dropIn: _dropIn, stream: _stream, ...publicOptions } = options;
   rejectUnknownOptions("the consumer", publicOptions, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
   if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${describeValue(rack)}: it must be a name`);
@@ -132,7 +132,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
 }
 
 export function offsetResetOf({ membership, offsetReset }: ConsumerSettings, topic: string): ConsumerSettings["offsetReset"] {
-  return membership?.hooks?.earliestTopics.has(topic) === true ? "earliest" : offsetReset;
+  return membership?.dropIn?.earliestTopics.has(topic) === true ? "earliest" : offsetReset;
 }
 
 function assignments(assign: readonly Assignable[]): Assignment[] {

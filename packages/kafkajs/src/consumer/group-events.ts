@@ -1,10 +1,10 @@
 import type { TopicPartition } from "@ottla/client";
-import type { MemberHooks } from "@ottla/client/internal";
+import type { DropInMember } from "@ottla/client/internal";
 import type { Offsets } from "../api/client.ts";
 import type { Session } from "../session/session.ts";
 import { toAssignment } from "./assigners.ts";
 
-type SyncResult = Parameters<MemberHooks["onSynced"]>[0];
+type SyncResult = Parameters<DropInMember["onSynced"]>[0];
 
 export interface GroupEventsOptions {
   readonly session: Session;

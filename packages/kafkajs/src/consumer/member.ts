@@ -60,11 +60,7 @@ export class Member {
         return this.applySeeks();
       },
       onRevoked: () => this.committer.commitIdle(),
-      hooks: {
-        allowsNoTopics: true,
-        fillsBatches: true,
-        staysWithoutReader: true,
-        rejoinsAfterCallbacks: true,
+      dropIn: {
         assignors,
         heartbeatIntervalMs,
         earliestTopics,

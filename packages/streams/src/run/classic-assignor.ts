@@ -1,8 +1,8 @@
-import type { Consumer } from "@ottla/client";
+import type { StreamMember } from "@ottla/client/internal";
 import { assignTasks, type MemberTasks, type pb } from "@ottla/protocol";
 import { partitionName } from "../task/input.ts";
 
-type ClassicAssignor = Parameters<Consumer<unknown>["setClassicAssignor"]>[0];
+type ClassicAssignor = StreamMember["classicAssignor"];
 
 /** A later version may add fields to the user data. One that changes the meaning of a field must offer an assignor with another name. */
 const VERSION = 1;

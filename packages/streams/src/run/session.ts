@@ -111,6 +111,11 @@ export class Session implements AsyncDisposable {
         onAssigned: (partitions) => this.#assignments.assign(partitions),
         onRevoked: (partitions) => this.#assignments.revoke(partitions),
         onLost: (partitions) => this.#assignments.onPartitionsLost(partitions),
+        stream: {
+          tasks: () => this.#tasksForGroup(),
+          classicAssignor: classicTaskAssignor(() => this.#tasksForGroup()),
+          idSuffix: () => (this.#time.heldTopics.size > 0 ? MEMBER_ID_SUFFIX : ""),
+        },
       })
       .unread(); // yields batches whose records are not decoded yet
     // The state never expires, so the committed offsets must not either. Without them the program would apply all records to the state a
@@ -140,14 +145,9 @@ export class Session implements AsyncDisposable {
       state,
       name,
       isOwn: (task) => this.#tasks.has(task),
-      onReadyChanged: (hasNew) => {
-        this.#consumer.setTasks(this.#tasksForGroup());
-        // A classic group hears from its members only in a rebalance, and only a new standby can change the assignment.
-        if (hasNew) this.#consumer.rejoin();
-      },
+      // Only a new standby can change the assignment.
+      onReadyChanged: (hasNew) => this.#consumer.onTasksChanged({ rebalances: hasNew }),
     });
-    this.#consumer.setTasks(this.#tasksForGroup());
-    this.#consumer.setClassicAssignor(classicTaskAssignor(() => this.#tasksForGroup()));
 
     this.#idle = new IdleTimeAdvancer(clock, idleMs);
     // With `idleAfter` the results come by themselves, so there is nothing to warn of.
@@ -240,7 +240,6 @@ export class Session implements AsyncDisposable {
     // A previous process with this name may have left a transaction open. Committing an empty transaction aborts that one and fences the
     // process.
     if (transactionalId !== "") await this.#delivery.commit(() => Promise.resolve([]));
-    if (this.#time.heldTopics.size > 0) this.#consumer.markMemberIds(MEMBER_ID_SUFFIX);
     await this.#time.open();
     await this.#savedOffsets?.open();
     // `takeOver` replaces the previous group member with this name without waiting for its session to expire. That is safe in two cases:
@@ -251,7 +250,7 @@ export class Session implements AsyncDisposable {
     const partitions = await this.#consumer.assignment();
     this.#hasJoined = true;
     // A classic group gives a static member the assignment of its former process, whose version may have had other stages.
-    if (hasPartialTask(partitions, this.#options.layout)) this.#consumer.rejoin();
+    if (hasPartialTask(partitions, this.#options.layout)) this.#consumer.onTasksChanged({ rebalances: true });
     this.#standbys.start();
     if (partitions.length > 0) await this.#assignments.firstTasksOpened;
   }

@@ -1,8 +1,7 @@
 import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
 import { GroupError } from "../../errors.ts";
 import type { TopicPartition } from "../../records.ts";
-import type { ClassicAssignor } from "./classic/assignor.ts";
 import { chooseGroupProtocol, offeredAssignors } from "./classic/choose-protocol.ts";
 import { ClassicMember } from "./classic/classic-member.ts";
 import type { Cursor, Partition } from "../partition.ts";
@@ -12,7 +11,8 @@ import { GroupEndDetector } from "./group-end.ts";
 import { Handover, type HandoverOptions } from "./handover.ts";
 import { HeartbeatMember } from "./heartbeat-member.ts";
 import { notMemberError, refusalError } from "./member-errors.ts";
-import type { MemberOptions } from "./member.ts";
+import type { Member, MemberOptions } from "./member.ts";
+import { type Membership, type MembershipEvent, OUTSIDE, standingOf, stepMembership } from "./membership.ts";
 import { MissingTopicsWatch } from "./missing-watch.ts";
 import { ProgressWatch } from "./progress-watch.ts";
 import { NoPartitionsWatch } from "./waiting-watch.ts";
@@ -27,6 +27,23 @@ const END_CHECK_INTERVAL_MS = 500;
 
 type GroupPartitionsOptions = Omit<HandoverOptions, "partitions" | "member" | "onReady">;
 
+/** What the callers of `start` wait for. */
+class JoinAttempt {
+  isOver = false;
+  #settle = (_: Promise<void>): void => {};
+  readonly result: Promise<void> = new Promise((resolve) => (this.#settle = resolve));
+
+  complete(): void {
+    this.isOver = true;
+    this.#settle(Promise.resolve());
+  }
+
+  fail(error: unknown): void {
+    this.isOver = true;
+    this.#settle(Promise.reject(error));
+  }
+}
+
 /**
  * The partitions of a consumer that is a group member. Connects the heartbeats (`Member`), the starting and releasing of partitions after a
  * rebalance (`Handover`), and the watches that report a consumer that makes no progress.
@@ -37,34 +54,19 @@ export class GroupPartitions implements PartitionSource {
   readonly #options: GroupPartitionsOptions;
   readonly #memberOptions: MemberOptions;
   /** Replaced before the first join if the group has the classic protocol. */
-  #member: HeartbeatMember | ClassicMember;
+  #member: Member;
   #isProtocolChosen = false;
-  /** For `@ottla/streams`: on Kafka, makes the consumer use the classic protocol with this assignor. */
-  classicAssignor: ClassicAssignor | null = null;
-  #hasTasks = false;
   #takesOver = false;
+  #state: Membership = OUTSIDE;
+  #join = new JoinAttempt();
+  /** Resolves when the latest leave is over. */
+  #left: Promise<void> = Promise.resolve();
   readonly #handover: Handover;
   readonly #progressWatch: ProgressWatch;
   /** null unless the consumer has the option `until: "end"`. */
   readonly #endDetector: GroupEndDetector | null;
-  /** null with `until: "end"`, where a missing topic is an error. */
-  readonly #missingTopicsWatch: MissingTopicsWatch | null;
-  readonly #noPartitionsWatch: NoPartitionsWatch;
-  /** Settles when the consumer has left the group because it had no reader: neither a `for await` loop nor a call of `consumer.run`. */
-  #leavingWhileIdle: Promise<void> = Promise.resolve();
-  #hasLeftIdle = false;
-  #started: Promise<void> | null = null;
-  /** Set while `start` waits for the first assignment; its functions end that wait. */
-  #joining: { readonly joined: () => void; readonly refused: (error: Error) => void } | null = null;
-  /**
-   * Set when another process has taken the instance id. Joining again would fence that process in turn, so that waits until a
-   * reader has got the error (`isReported`), and then for {@link allowRejoin}.
-   */
-  #fenced: { readonly error: GroupError; isReported: boolean } | null = null;
-  /** The result of {@link leave}, which runs only once. */
-  #finalLeave: Promise<void> | null = null;
-  /** True while the consumer is leaving the group, for good or because it is idle. New assignments are ignored meanwhile. */
-  #isLeaving = false;
+  /** They run exactly in the state "member". */
+  readonly #watches: readonly { start(): void; stop(): void }[];
 
   constructor(options: GroupPartitionsOptions) {
     this.#options = options;
@@ -74,20 +76,24 @@ export class GroupPartitions implements PartitionSource {
       cluster,
       settings: group,
       onAssignment: (topics) => {
-        if (!this.#isLeaving) this.#handover.reconcile(topics);
+        if (this.#state.kind !== "leaving") this.#handover.reconcile(topics);
       },
       onLost: (reason) => this.#onLost(reason),
       onRefused: (reason) => this.#onRefused(reason),
     };
     this.#member = new HeartbeatMember(this.#memberOptions);
-    const onReady = (): void => this.#joining?.joined();
+    const onReady = (): void => this.#dispatch({ kind: "assigned" });
     this.#handover = new Handover({ ...options, partitions: this.partitions, member: () => this.#member, onReady });
     const { clock } = cluster.host;
     const { partitions } = this;
     this.#progressWatch = new ProgressWatch({ clock, group, onNoReader: () => this.#leaveWhileIdle() });
     this.#endDetector = options.settings.untilEnd ? new GroupEndDetector({ ...options, partitions }) : null;
-    this.#missingTopicsWatch = options.settings.untilEnd ? null : new MissingTopicsWatch(cluster, group, signal);
-    this.#noPartitionsWatch = new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal);
+    this.#watches = [
+      ...(group.style.staysWithoutReader ? [] : [this.#progressWatch]),
+      // With `until: "end"` a missing topic is an error.
+      ...(options.settings.untilEnd ? [] : [new MissingTopicsWatch(cluster, group, signal)]),
+      new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal),
+    ];
     commits.committer = this.#member;
     const stopListening = cluster.metadata.onChange(() => this.partitions.leadersMayHaveMoved());
     signal.addEventListener("abort", stopListening, { once: true });
@@ -96,15 +102,10 @@ export class GroupPartitions implements PartitionSource {
   /** Joins the group, unless that is done already. Resolves when the consumer has its first assignment, which may be empty.
    * @throws GroupError when the cluster refuses the consumer, or no broker answers in time */
   start(): Promise<void> {
-    if (this.#fenced !== null) {
-      this.#fenced.isReported ||= this.#progressWatch.isReaderActive;
-      return Promise.reject(this.#fenced.error);
-    }
-    this.#started ??= this.#start().catch((error: unknown) => {
-      this.#started = null; // the next call tries again
-      throw error;
-    });
-    return this.#started;
+    const { fencedError } = this;
+    if (fencedError === null) this.#dispatch({ kind: "needed" });
+    else if (this.#progressWatch.isReaderActive) this.#dispatch({ kind: "reported" });
+    return fencedError === null ? this.#join.result : Promise.reject(fencedError);
   }
 
   /** Joins the group if necessary, and waits for the next records of one partition.
@@ -126,7 +127,7 @@ export class GroupPartitions implements PartitionSource {
       }
     } catch (error) {
       if (ended.signal.aborted) return null;
-      if (this.#fenced !== null && error === this.#fenced.error) this.#fenced.isReported = true;
+      if (error === this.fencedError) this.#dispatch({ kind: "reported" });
       throw error;
     } finally {
       for (const stop of stopListening) stop();
@@ -142,20 +143,19 @@ export class GroupPartitions implements PartitionSource {
   /** Called when the program begins anew, with a reader or a seek. */
   allowRejoin(): void {
     // A seek by the reader itself only prepares to repeat a transaction.
-    if (this.#fenced?.isReported === true && !this.#progressWatch.isReaderActive) this.#fenced = null;
-    this.#hasLeftIdle = false;
+    if (!this.#progressWatch.isReaderActive) this.#dispatch({ kind: "begun anew" });
     this.partitions.droppedRecords.onNewStart();
   }
 
   /** @throws GroupError if the consumer has left for lack of a reader, and so has forgotten which records it had delivered */
   requirePositions(): void {
-    if (this.#hasLeftIdle && !this.isReleasing && this.partitions.droppedRecords.areRecent)
-      throw this.#fenced?.error ?? notMemberError(this.#options.group, null);
+    if (this.partitions.droppedRecords.areForgotten && !this.isReleasing)
+      throw this.fencedError ?? notMemberError(this.#options.group, null);
   }
 
   /** Whether the consumer is leaving its group, and can still commit for its partitions. */
   get isReleasing(): boolean {
-    return this.#isLeaving && this.partitions.all.length > 0;
+    return this.#state.kind === "leaving" && this.partitions.all.length > 0;
   }
 
   /** Whether `onRevoked` is calling while the reader, which a rebalance does not stop, is busy with a record of the partition. */
@@ -164,7 +164,8 @@ export class GroupPartitions implements PartitionSource {
   }
 
   get fencedError(): GroupError | null {
-    return this.#fenced?.error ?? null;
+    const standing = standingOf(this.#state);
+    return standing.kind === "fenced" ? standing.error : null;
   }
 
   /** Resolves when `onAssigned`, `onRevoked` and `onLost` have ended. */
@@ -183,8 +184,7 @@ export class GroupPartitions implements PartitionSource {
    */
   takeOver(transactionalId: string): void {
     this.#takesOver = true;
-    // A static member of a classic group always replaces its former process.
-    if (this.#member instanceof HeartbeatMember) this.#member.takeOver(transactionalId);
+    this.#member.takeOver?.(transactionalId);
   }
 
   /** Resolves when the cluster has recently confirmed that this consumer is still a member. */
@@ -192,19 +192,8 @@ export class GroupPartitions implements PartitionSource {
     return this.#member.confirmMembership();
   }
 
-  /** For `@ottla/streams`: makes the group assign partitions by stream task. See {@link HeartbeatMember.tasks}. */
-  set tasks(tasks: pb.Tasks) {
-    this.#hasTasks = true;
-    if (this.#member instanceof HeartbeatMember) this.#member.tasks = tasks;
-  }
-
-  markMemberIds(suffix: string): void {
-    if (this.#member instanceof HeartbeatMember) this.#member.markIds(suffix);
-  }
-
-  /** For `@ottla/streams`: starts a rebalance of a classic group. */
-  rejoin(): void {
-    if (this.#member instanceof ClassicMember) this.#member.rejoin();
+  onTasksChanged(change: { readonly rebalances: boolean }): void {
+    this.#member.onTasksChanged(change);
   }
 
   pause(chosen: readonly TopicPartition[] | undefined, paused: boolean): void {
@@ -213,25 +202,49 @@ export class GroupPartitions implements PartitionSource {
 
   /** Waits for the record in progress, commits what is processed and leaves the group. */
   leave(): Promise<void> {
-    this.#finalLeave ??= this.#leave();
-    return this.#finalLeave;
+    this.#dispatch({ kind: "close" });
+    return this.#left;
   }
 
-  async #start(): Promise<void> {
-    const { cluster, group, signal } = this.#options;
+  #dispatch(event: MembershipEvent): void {
+    const wasMember = this.#state.kind === "member";
+    const { state, effect } = stepMembership(this.#state, event);
+    this.#state = state;
+    if (wasMember && state.kind !== "member") for (const watch of this.#watches) watch.stop();
+    switch (effect?.kind) {
+      case undefined:
+        return;
+      case "join":
+        this.#join = new JoinAttempt();
+        return void this.#pursue(this.#join);
+      case "complete join":
+        this.hasStarted = true;
+        this.partitions.setFailure(null);
+        for (const watch of this.#watches) watch.start();
+        return this.#join.complete();
+      case "fail join":
+        return this.#join.fail(effect.error);
+      case "fail reader":
+        return this.partitions.setFailure(effect.error);
+      case "leave":
+        this.#left = this.#leave();
+    }
+  }
+
+  /** Works towards the first assignment until the attempt is over. Never rejects. */
+  async #pursue(attempt: JoinAttempt): Promise<void> {
+    const { cluster, signal } = this.#options;
     const { clock } = cluster.host;
     const newLimit = (ms: number) => deadline(clock, ms, "Joining the group", signal);
     let limit = newLimit(cluster.requestTimeoutMs);
     // `limit.signal` also aborts when the consumer's own `signal` does, which is no timeout.
     const hasTimedOut = (): boolean => limit.signal.aborted && !signal.aborted;
-    this.partitions.setFailure(null);
     try {
-      await abortable(this.#leavingWhileIdle, limit.signal);
+      await abortable(this.#left, limit.signal);
       await this.#endDetector?.captureEndOffsets(limit.signal);
       await this.#handover.prepare(limit.signal);
       await this.#chooseProtocol(limit.signal);
-      const joined = new Promise<void>((resolve, reject) => (this.#joining = { joined: resolve, refused: reject }));
-      this.#member.join();
+      if (!attempt.isOver) this.#member.join();
       // A killed process may block the join until its session expires, which may take longer than `requestTimeoutMs`. So that time counts
       // from when the member last waited for others. The member or its coordinator limits that wait.
       const extendOrRethrow = (error: unknown): void => {
@@ -239,22 +252,21 @@ export class GroupPartitions implements PartitionSource {
         if (!hasTimedOut() || leftMs <= 0) throw error;
         limit = newLimit(leftMs);
       };
-      for (let isJoined = false; !isJoined;) await abortable(joined, limit.signal).then(() => (isJoined = true), extendOrRethrow);
-      this.hasStarted = true;
-      if (group.hooks?.staysWithoutReader !== true) this.#progressWatch.start();
-      this.#missingTopicsWatch?.start();
-      this.#noPartitionsWatch.start();
+      while (!attempt.isOver) await abortable(attempt.result, limit.signal).catch(extendOrRethrow);
     } catch (error) {
-      if (!hasTimedOut()) throw error;
-      const why = cluster.connectionErrors ?? messageOf(this.#member.failure ?? error);
-      this.#member.stop();
-      this.#handover.dropAll();
-      const within = `within ${cluster.requestTimeoutMs} ms (requestTimeoutMs)`;
-      throw new GroupError("REQUEST_TIMED_OUT", group.group, `Cannot join group "${group.group}" ${within}: ${why}`, error);
+      if (!attempt.isOver) this.#dispatch({ kind: "join failed", error: hasTimedOut() ? this.#giveUpJoin(error) : error });
     } finally {
       limit.cancel();
-      this.#joining = null;
     }
+  }
+
+  #giveUpJoin(timeout: unknown): GroupError {
+    const { cluster, group } = this.#options;
+    const why = cluster.connectionErrors ?? messageOf(this.#member.failure ?? timeout);
+    this.#member.stop();
+    this.#handover.dropAll();
+    const within = `within ${cluster.requestTimeoutMs} ms (requestTimeoutMs)`;
+    return new GroupError("REQUEST_TIMED_OUT", group.group, `Cannot join group "${group.group}" ${within}: ${why}`, timeout);
   }
 
   async #chooseProtocol(signal: AbortSignal): Promise<void> {
@@ -266,10 +278,7 @@ export class GroupPartitions implements PartitionSource {
       const { hasClassicGroups } = await cluster.detectTraits(limits);
       this.#warnOfIgnoredOptions();
       if (hasClassicGroups && (this.#needsClassic || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
-        this.#member = new ClassicMember(
-          this.#memberOptions,
-          this.classicAssignor === null ? offeredAssignors(group) : [this.classicAssignor],
-        );
+        this.#member = new ClassicMember(this.#memberOptions, offeredAssignors(group));
         commits.committer = this.#member;
       }
     } catch (error) {
@@ -281,15 +290,15 @@ export class GroupPartitions implements PartitionSource {
 
   /** With Kafka's consumer protocol, a static member cannot replace a killed process before the session of that has expired. */
   get #needsClassic(): boolean {
-    const { instanceId, groupProtocol, assignor } = this.#options.group;
+    const { instanceId, groupProtocol, assignor, stream } = this.#options.group;
     const isFreeToChoose = groupProtocol === null && assignor !== "uniform";
-    return this.classicAssignor !== null || (this.#takesOver && instanceId !== undefined && isFreeToChoose);
+    return stream !== null || (this.#takesOver && instanceId !== undefined && isFreeToChoose);
   }
 
   #warnOfIgnoredOptions(): void {
     const { cluster, group } = this.#options;
     // `@ottla/streams` passes the options for both protocols.
-    if (this.#hasTasks || this.classicAssignor !== null) return;
+    if (group.stream !== null) return;
     const fields = { group: group.group };
     if (!cluster.traits.hasClassicGroups)
       for (const option of group.classicOptions)
@@ -304,7 +313,7 @@ export class GroupPartitions implements PartitionSource {
     if (count === 0) return;
     const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which will rejoin: ${reason.message}`;
     cluster.logger.error({ group: group.group, partitions: count, error: reason.message }, what);
-    if (group.hooks?.rejoinsAfterCallbacks === true && !this.#isLeaving && this.partitions.lostInProgress.length > 0)
+    if (group.style.rejoinsAfterCallbacks && this.#state.kind !== "leaving" && this.partitions.lostInProgress.length > 0)
       void this.#rejoinAfterCallbacks();
   }
 
@@ -318,15 +327,8 @@ export class GroupPartitions implements PartitionSource {
   }
 
   #onRefused(reason: GroupError): void {
-    if (reason.error === "FENCED_INSTANCE_ID" && this.hasStarted) this.#fenced = { error: reason, isReported: false };
-    this.#started = null;
-    this.#progressWatch.stop();
-    this.#missingTopicsWatch?.stop();
-    this.#noPartitionsWatch.stop();
     this.#handover.dropAll();
-    // The error goes to `start` if that is waiting for the join, and otherwise to the reader.
-    if (this.#joining === null) this.partitions.setFailure(reason);
-    else this.#joining.refused(reason);
+    this.#dispatch({ kind: "refused", error: reason, fences: reason.error === "FENCED_INSTANCE_ID" && this.hasStarted });
   }
 
   /** Leaves the group, so that other members get the partitions, until a loop or `run` reads from this consumer again. */
@@ -334,17 +336,12 @@ export class GroupPartitions implements PartitionSource {
     const { cluster, group } = this.#options;
     const what = `no loop or run has read from this consumer for ${group.rebalanceTimeoutMs} ms (rebalanceTimeoutMs): it leaves group "${group.group}" until reading resumes`;
     cluster.logger.error({ group: group.group }, what);
-    this.#started = null;
-    this.#leavingWhileIdle = this.#leave();
-    this.#hasLeftIdle = true;
+    this.partitions.droppedRecords.onLeftIdle();
+    this.#dispatch({ kind: "idle" });
   }
 
   async #leave(): Promise<void> {
     const { cluster, group } = this.#options;
-    this.#progressWatch.stop();
-    this.#missingTopicsWatch?.stop();
-    this.#noPartitionsWatch.stop();
-    this.#isLeaving = true;
     try {
       await this.#handover.releaseAll(LAST_RECORD_TIMEOUT_MS).catch(() => {}); // rejects only if the group took the partitions, which `onLost` has reported
       await this.#member.leave();
@@ -353,7 +350,7 @@ export class GroupPartitions implements PartitionSource {
         "cannot notify the cluster that the consumer leaves its group; other members get its partitions when its session expires";
       cluster.logger.warn({ group: group.group, error: messageOf(error) }, what);
     } finally {
-      this.#isLeaving = false;
+      this.#dispatch({ kind: "left" });
     }
   }
 }

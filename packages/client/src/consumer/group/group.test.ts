@@ -7,6 +7,7 @@ import { json } from "../../topic/codec.ts";
 import { topic } from "../../topic/topic.ts";
 import { fill, numbers, read } from "../consumer.test.kit.ts";
 import { committed, member } from "./group.test.kit.ts";
+import { rangeAssignor } from "./classic/eager-assignors.ts";
 
 const values = (partition: number, count: number, from = 0): string[] => numbers(count, from).map((value) => `${partition}:${value}`);
 
@@ -52,8 +53,9 @@ describe("the members of a group", () => {
         if (subscription !== undefined) asked.push(subscription.assignor);
         return isOld && subscription?.assignor === "tasks" ? "UNSUPPORTED_ASSIGNOR" : undefined;
       };
-      const consumer = cluster.client().consumer({ group: isOld ? "old" : "new", topics: ["t"], assignor: "range" });
-      consumer.setTasks({ stages: [{ topics: ["t"], prepared: [] }], keepsCopies: false });
+      const tasks = () => ({ stages: [{ topics: ["t"], prepared: [] }], keepsCopies: false });
+      const stream = { tasks, classicAssignor: rangeAssignor, idSuffix: () => "" };
+      const consumer = cluster.client().consumer({ group: isOld ? "old" : "new", topics: ["t"], assignor: "range", stream });
       expect(await read(cluster, consumer, 1)).toEqual(["value"]);
       await cluster.run(consumer.close());
     }

@@ -81,7 +81,7 @@ export class Handover {
       .then(() => {
         if (--this.#unfinished > 0) return;
         member.reportReconciling?.(false);
-        if (!signal.aborted) this.#options.group.hooks?.onReconciled();
+        if (!signal.aborted) this.#options.group.dropIn?.onReconciled();
       });
   }
 
@@ -239,10 +239,10 @@ export class Handover {
   }
 
   #callOnRevoked(leaving: readonly Partition[], signal: AbortSignal): Promise<void> {
-    const { partitions, group } = this.#options;
+    const { group } = this.#options;
     const run = (): Promise<void> => this.#callbacks.run("onRevoked", leaving, signal);
     // Stream programs and the drop-in for kafkajs always pass the offsets that they commit.
-    const mayCommitAll = group.callbacks.onRevoked !== undefined && !group.hooks && !partitions.decodesLazily;
+    const mayCommitAll = group.callbacks.onRevoked !== undefined && group.dropIn === null && group.stream === null;
     return mayCommitAll ? this.#callbacks.follow(run) : run();
   }
 

@@ -28,8 +28,8 @@ const removedErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNKNOWN_MEMBE
 export class HeartbeatMember implements Member {
   readonly #options: MemberOptions;
   readonly #requests: HeartbeatRequests;
-  #id: string;
-  #idSuffix = "";
+  /** null until the next id is needed. */
+  #id: string | null = null;
   #epoch = JOIN_EPOCH;
   #busy = false;
   #intervalMs = MAX_WAIT_MS;
@@ -53,7 +53,6 @@ export class HeartbeatMember implements Member {
     this.#options = options;
     this.#requests = new HeartbeatRequests(options.settings);
     this.#confirmation = new Confirmation(options.cluster.host.clock);
-    this.#id = this.#newId();
   }
 
   async confirmMembership(): Promise<void> {
@@ -72,28 +71,19 @@ export class HeartbeatMember implements Member {
   }
 
   get id(): string {
-    return this.#id;
+    const { cluster, settings } = this.#options;
+    return (this.#id ??= uuidToText(uuidFromBytes(cluster.host.random.uuid())) + (settings.stream?.idSuffix() ?? ""));
   }
 
-  /** Lets the member join in place of a former process with the same instance id, without waiting for that process's session to expire.
-   * Call this once the former process is fenced.
-   * @param transactionalId the transactional id of this process; empty without one */
   takeOver(transactionalId: string): void {
     // Only a member that has not joined yet needs to replace the former process.
     this.#requests.takesOver = this.#epoch === JOIN_EPOCH;
     this.#requests.transactionalId = transactionalId;
   }
 
-  /** For @ottla/streams: makes the group assign partitions by stream task, and reports the tasks whose state this process has. */
-  set tasks(tasks: pb.Tasks) {
-    this.#requests.tasks = tasks;
+  onTasksChanged(): void {
+    this.#requests.onTasksChanged();
     this.#wake();
-  }
-
-  /** Called once, before the first join. */
-  markIds(suffix: string): void {
-    this.#idSuffix = suffix;
-    this.#id += suffix;
   }
 
   reportHeld(held: readonly pb.TopicPartitions[]): void {
@@ -109,7 +99,7 @@ export class HeartbeatMember implements Member {
 
   identity(): pb.GroupMember {
     const { settings } = this.#options;
-    if (this.#epoch > 0) return { memberId: this.#id, instanceId: settings.instanceId, generation: this.#epoch };
+    if (this.#epoch > 0) return { memberId: this.id, instanceId: settings.instanceId, generation: this.#epoch };
     throw notMemberError(settings, this.failure);
   }
 
@@ -125,7 +115,7 @@ export class HeartbeatMember implements Member {
     if (this.#heartbeats === null) return;
     this.stop();
     try {
-      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.#id), { timeoutMs: LEAVE_TIMEOUT_MS });
+      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.id), { timeoutMs: LEAVE_TIMEOUT_MS });
     } catch (error) {
       if (!(error instanceof ProtocolError) || !removedErrors.has(error.error)) throw error;
     }
@@ -160,7 +150,7 @@ export class HeartbeatMember implements Member {
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
         await this.afterHeartbeat({ signal, timeoutMs: this.#traits.heartbeatSlackMs });
-        this.#options.settings.hooks?.onHeartbeat(this.#epoch);
+        this.#options.settings.dropIn?.onHeartbeat(this.#epoch);
         isFull = false;
         failures = 0;
         refusedSinceMs = null;
@@ -204,7 +194,7 @@ export class HeartbeatMember implements Member {
   async #sendHeartbeat(isFull: boolean, waitMs: number, signal: AbortSignal): Promise<boolean> {
     const { cluster, settings, onAssignment } = this.#options;
     const previousEpoch = this.#epoch;
-    const request = this.#requests.next(this.#id, previousEpoch, waitMs, isFull);
+    const request = this.#requests.next(this.id, previousEpoch, waitMs, isFull);
     this.#isConfirming = false;
     const confirm = this.#confirmation.begin();
     const attemptMs = waitMs + this.#traits.heartbeatSlackMs;
@@ -250,12 +240,8 @@ export class HeartbeatMember implements Member {
     this.#requests.clearHeld();
     // Join again under a new id. A commit with the old id may still be in flight, and must not be accepted for partitions of the new
     // membership.
-    if (reason.error === "UNKNOWN_MEMBER_ID") this.#id = this.#newId();
+    if (reason.error === "UNKNOWN_MEMBER_ID") this.#id = null;
     this.#options.onLost(reason);
-  }
-
-  #newId(): string {
-    return uuidToText(uuidFromBytes(this.#options.cluster.host.random.uuid())) + this.#idSuffix;
   }
 
   /** Resolves once the topics are known. They are watched until the heartbeats end. */

@@ -21,11 +21,6 @@ export class HeartbeatRequests {
   #held: readonly pb.TopicPartitions[] = [];
   /** See {@link acknowledge}. */
   #acknowledged: readonly pb.TopicPartitions[] = [];
-  /**
-   * Set by @ottla/streams: the stream tasks whose state this process has. The assignor named "tasks" prefers to assign these tasks to this
-   * member.
-   */
-  #tasks: pb.Tasks | undefined = undefined;
   /** Whether `held` has changed since the last heartbeat. */
   #heldChanged = false;
   #tasksChanged = false;
@@ -58,8 +53,7 @@ export class HeartbeatRequests {
     this.#heldChanged ||= countOf(before) !== countOf(assignment) || countOf(union(before, assignment)) !== countOf(before);
   }
 
-  set tasks(tasks: pb.Tasks) {
-    this.#tasks = tasks;
+  onTasksChanged(): void {
     this.#tasksChanged = true;
   }
 
@@ -80,7 +74,7 @@ export class HeartbeatRequests {
 
   /** Whether heartbeats name the assignor "tasks", which older clusters do not know. */
   get usesTaskAssignor(): boolean {
-    return this.#tasks !== undefined && !this.#isTaskAssignorUnsupported;
+    return this.#settings.stream !== null && !this.#isTaskAssignorUnsupported;
   }
 
   /** Called when the cluster does not know the assignor "tasks": heartbeats name the configured assignor from now on. */
@@ -98,13 +92,14 @@ export class HeartbeatRequests {
   /** Builds the next heartbeat.
    * @param waitMs how long the broker may wait for a new assignment before it answers */
   next(memberId: string, memberEpoch: number, waitMs: number, isFull: boolean): HeartbeatRequest {
-    const { names, pattern, rebalanceTimeoutMs } = this.#settings;
+    const { names, pattern, rebalanceTimeoutMs, stream } = this.#settings;
     const assignor = this.usesTaskAssignor ? "tasks" : serverAssignor(this.#settings);
     const held = { topics: memberEpoch === JOIN_EPOCH ? [] : union(this.#held, this.#acknowledged) };
     const subscription = { topics: [...(this.#matched ?? names)], pattern: this.sendsPattern ? pattern : "", assignor };
-    const allFields = { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: this.#tasks };
-    const changedFields = { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: this.#tasks }) };
-    const fields = isFull || this.#matchedChanged ? allFields : changedFields;
+    const fields =
+      isFull || this.#matchedChanged
+        ? { rebalanceTimeoutMs, subscription, held, takesOver: this.takesOver, tasks: stream?.tasks() }
+        : { ...(this.#heldChanged && { held }), ...(this.#tasksChanged && { tasks: stream?.tasks() }) };
     this.#heldChanged = false;
     this.#tasksChanged = false;
     this.#matchedChanged = false;

@@ -35,6 +35,14 @@ export interface Member extends Committer {
   stop(): void;
   /** Reports which partitions the consumer holds. Partitions that are no longer listed may be reassigned at once. */
   reportHeld(held: readonly pb.TopicPartitions[]): void;
+  /**
+   * Lets the member join in place of a former process with its instance id, whose session need not have expired. A member of a classic
+   * group always does.
+   * @param transactionalId that of this process; empty without one
+   */
+  takeOver?(transactionalId: string): void;
+  /** Reports the tasks of the {@link GroupSettings.stream} again. A classic group hears of them only in a rebalance. */
+  onTasksChanged(change: { readonly rebalances: boolean }): void;
   /** Reports whether the consumer is giving up or taking on partitions. */
   reportReconciling?(isReconciling: boolean): void;
   /**

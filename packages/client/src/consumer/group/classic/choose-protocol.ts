@@ -12,9 +12,10 @@ const RELEASED_VERSION = 1;
 /** A member without the option `assignor` offers all, so that it can join the groups of Java, librdkafka and kafkajs. */
 const classicAssignors: readonly ClassicAssignor[] = [cooperativeStickyAssignor, rangeAssignor, roundRobinAssignor];
 
-export function offeredAssignors({ assignor, hooks }: GroupSettings): readonly OfferedAssignor[] {
+export function offeredAssignors({ assignor, dropIn, stream }: GroupSettings): readonly OfferedAssignor[] {
+  if (stream !== null) return [stream.classicAssignor];
   const chosen = classicAssignors.filter(({ name }) => name === assignor);
-  return hooks?.assignors ?? (chosen.length > 0 ? chosen : classicAssignors);
+  return dropIn?.assignors ?? (chosen.length > 0 ? chosen : classicAssignors);
 }
 
 /**

@@ -65,7 +65,7 @@ export class ClassicMember implements Member {
     this.#topics = new SubscribedTopics(cluster, settings);
     this.#confirmation = new Confirmation(cluster.host.clock);
     this.lateCommits = new LateCommits({ cluster, group: settings.group, rebalance: () => this.#rebalanceInTransaction() });
-    this.#intervalMs = Math.min(settings.hooks?.heartbeatIntervalMs ?? MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
+    this.#intervalMs = Math.min(settings.dropIn?.heartbeatIntervalMs ?? MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
   }
 
   get id(): string {
@@ -81,9 +81,13 @@ export class ClassicMember implements Member {
     void this.#watchTopics(signal);
   }
 
+  onTasksChanged({ rebalances }: { readonly rebalances: boolean }): void {
+    if (rebalances) this.#rejoin();
+  }
+
   /** Starts a rebalance. */
-  rejoin(): void {
-    if (!this.#mustRejoin && this.#running !== null) this.#options.settings.hooks?.onRebalancing();
+  #rejoin(): void {
+    if (!this.#mustRejoin && this.#running !== null) this.#options.settings.dropIn?.onRebalancing();
     this.#mustRejoin = true;
     this.#notify();
   }
@@ -140,7 +144,7 @@ export class ClassicMember implements Member {
 
   #rebalanceInTransaction(): Promise<void> {
     this.identity();
-    if (this.#settled !== null && !this.#mustRejoin) this.rejoin();
+    if (this.#settled !== null && !this.#mustRejoin) this.#rejoin();
     // An eager member revokes its partitions before it joins, which would wait for this very transaction.
     if (!this.#isCooperative) {
       const why =
@@ -215,7 +219,7 @@ export class ClassicMember implements Member {
       this.#settled = {};
       // The partitions still need time to start.
       this.waitedForOthersMs = this.#options.cluster.host.clock.monotonicMs();
-      this.#options.settings.hooks?.onSynced({
+      this.#options.settings.dropIn?.onSynced({
         generation: joined.generationId,
         leader: joined.leader,
         assignor: assignor.name,
@@ -307,7 +311,7 @@ export class ClassicMember implements Member {
     try {
       await this.#requests.heartbeat(this.#generation, signal);
       confirm();
-      this.#options.settings.hooks?.onHeartbeat(this.#generation);
+      this.#options.settings.dropIn?.onHeartbeat(this.#generation);
       if (settled !== null) await this.afterHeartbeat({ signal, timeoutMs: Math.ceil(this.#options.settings.sessionTimeoutMs / 3) });
     } catch (error) {
       if (nameOf(error) === "REBALANCE_IN_PROGRESS") confirm();
@@ -341,11 +345,11 @@ export class ClassicMember implements Member {
   async #checkTopics(signal: AbortSignal): Promise<void> {
     if (signal.aborted || this.#settled === null) return;
     // The next poll tries again, and the heartbeats report a cluster that is down.
-    if (await this.#topics.hasChanged(signal).catch(() => false)) this.rejoin();
+    if (await this.#topics.hasChanged(signal).catch(() => false)) this.#rejoin();
   }
 
   #onError(error: unknown): void {
-    if (nameOf(error) === "REBALANCE_IN_PROGRESS") return this.rejoin();
+    if (nameOf(error) === "REBALANCE_IN_PROGRESS") return this.#rejoin();
     this.failure = error;
     if (!(error instanceof ProtocolError)) this.#giveUp(error);
     else if (removedErrors.has(error.error)) {
@@ -385,7 +389,7 @@ export class ClassicMember implements Member {
     this.#joining?.abort();
     [this.#ownership, this.#revokingSinceMs, this.#settled] = [new Ownership(), null, null];
     [this.#generation, this.#commitGeneration] = [NO_GENERATION, NO_GENERATION];
-    this.rejoin();
+    this.#rejoin();
   }
 
   #giveUp(cause: unknown): void {
