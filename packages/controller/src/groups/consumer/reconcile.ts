@@ -1,4 +1,4 @@
-import type { pb } from "@ottla/protocol";
+import { assert, type pb } from "@ottla/protocol";
 import type { Group } from "../../state/groups.ts";
 import { isReconciled } from "../../state/holdings.ts";
 import { PartitionSet } from "../../partitions/partition-set.ts";
@@ -14,6 +14,7 @@ export function reconcile(group: Group, member: pb.GroupMemberRecord, held: Part
   // The group's stored record and the member's call their epochs `generation`, as classic groups do.
   const { generation } = group.record;
   if (!consumer || (member.generation === generation && isReconciled(consumer))) return member;
+  assert(member.generation <= generation, `a member is in epoch ${member.generation}, and its group only in ${generation}`);
   const stillHolds = (partitions: PartitionSet): boolean => partitions.size > 0 && (held === null || held.intersects(partitions));
   // The member has not yet confirmed the revocation that it was asked for.
   if (stillHolds(PartitionSet.of(consumer.revoking))) return member;
@@ -26,6 +27,7 @@ export function reconcile(group: Group, member: pb.GroupMemberRecord, held: Part
   if (kept.size < target.size) {
     // `holderCount` includes this member. A partition is free if nobody holds it, or only this member.
     const mine = PartitionSet.of(consumer.revoking).addAll(assigned);
+    assert(mine.size === assigned.size + PartitionSet.of(consumer.revoking).size, "a member revokes a partition that is assigned to it");
     for (const [topic, partition] of target)
       if (group.holdings.holderCount(topic, partition) === (mine.has(topic, partition) ? 1 : 0)) kept.add(topic, partition);
   }
