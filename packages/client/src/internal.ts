@@ -24,7 +24,7 @@ export type { Cluster } from "./connection/cluster.ts";
 export type { TopicInfo } from "./connection/topics.ts";
 export { Commits, type OffsetToStore } from "./consumer/commits.ts";
 export type { RawAssignor } from "./consumer/group/classic/assignor.ts";
-export type { DropInMember, StreamMember } from "./consumer/group/member-style.ts";
+export type { DropInMember, StreamMember } from "./consumer/group/seams.ts";
 export { Partition } from "./consumer/partition.ts";
 export type { EndedRequest } from "./kafka/request-observer.ts";
 

@@ -23,7 +23,7 @@ export interface ChainContext {
   readonly rewrittenTo: () => number;
   /** The start offset of the remote log. */
   readonly startOffset: number;
-  /** That of the partition's objects. */
+  /** Begins the keys of the partition's objects. */
   readonly prefix: string;
   readonly objectBytes: number;
   readonly objects: ObjectWriter;
@@ -62,11 +62,6 @@ export class ChainWriter {
 
   get endOffset(): number {
     return this.#endOffset;
-  }
-
-  /** The transactions that are open at the end. */
-  get open(): readonly pb.TransactionStart[] {
-    return this.#open;
   }
 
   get stableOffset(): number {

@@ -17,7 +17,7 @@ export interface LocalCopy {
 
 export interface MendOptions {
   readonly read: BlobReader;
-  /** That of the remote log. */
+  /** The start offset of the remote log. */
   readonly startOffset: number;
   /** The extents with these offsets are read. */
   readonly suspect: Ranges;

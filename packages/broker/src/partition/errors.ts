@@ -120,7 +120,7 @@ export function inDoubtError(
 ): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: the log has lost its end marker, and the controllers no longer know its outcome. Its producer and read_committed consumers cannot go on until an operator runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
+    `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: the log may have lost its end marker, and the controllers cannot tell its outcome. Its producer and read_committed consumers cannot go on until an operator runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
     { notAppended: true },
   );
 }

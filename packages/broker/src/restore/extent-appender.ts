@@ -11,7 +11,7 @@ export interface AppenderOptions {
   /** No batch that ends below `from`, or begins at `until` or later, is appended. */
   readonly from: number;
   readonly until: number;
-  /** That of the chain of extents. */
+  /** Below this offset the extents lack tombstones and transaction markers. */
   readonly tombstonesRemovedTo: number;
 }
 

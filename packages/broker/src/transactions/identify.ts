@@ -6,7 +6,7 @@ import type { Replica } from "../partition/replica.ts";
 
 /** Whether the log cannot have lost the transaction's marker, so that it is its producer's latest. */
 export function isLogCompleteFor({ replica: { log }, record }: Leader, { firstOffset, lastOffset }: OpenTransaction): boolean {
-  // A leader accepts a batch only for a transaction that it has identified, so the last batch counts.
+  // The leader that accepted the last batch had identified the transaction, so an earlier loss does not matter.
   const epoch = log.epochAt(lastOffset) ?? -1;
   return epoch >= (record.completeSinceEpoch ?? Infinity) && !log.hasGapWithin(firstOffset, log.endOffset);
 }

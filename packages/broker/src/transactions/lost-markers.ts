@@ -83,7 +83,7 @@ export class LostMarkers {
     }
   }
 
-  /** @returns by {@link keyOf} */
+  /** @returns the outcomes, by the {@link keyOf} of each transaction */
   async #findOutcomes(leader: Leader, open: readonly OpenTransaction[]): Promise<Map<string, Outcome>> {
     const { logger, findOutcomes } = this.#options;
     const { replica } = leader;

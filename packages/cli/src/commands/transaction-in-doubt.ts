@@ -6,9 +6,10 @@ import { type ClusterFlags, clusterOptions, type CommandContext, withClient } fr
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
 
-const resolveHelp = `A transaction is in doubt if a partition has lost its end marker, and the controllers no longer know its outcome.
+const resolveHelp = `A transaction is in doubt if a partition may have lost its end marker, and the controllers cannot tell its outcome.
 "ottla transaction list --in-doubt" shows them. Read the records with read_uncommitted, compare them with your application's
-results, and resolve the transaction in each partition where it is listed. This cannot be undone.`;
+results, and resolve the transaction in each partition where it is listed. This cannot be undone,
+so wait while its producer has an open transaction.`;
 
 /** `ottla transaction list --in-doubt`. Only the partitions' leaders know these transactions. */
 export async function listInDoubt(ottla: Ottla, { terminal, signal }: CommandContext, json: boolean): Promise<void> {

@@ -2,7 +2,7 @@ import type { TopicPartition } from "../records.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
-import type { DropInMember, StreamMember } from "./group/member-style.ts";
+import type { DropInMember, StreamMember } from "./group/seams.ts";
 
 /** How a consumer reads and commits. */
 interface ReadOptions {

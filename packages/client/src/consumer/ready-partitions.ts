@@ -46,7 +46,7 @@ export class ReadyPartitions {
     onDecodable: (partition: Partition) => void,
   ) {
     this.#topicCodecs = topicCodecs;
-    const wantedBytes = settings.membership?.style.fillsBatches === true ? Math.min(settings.maxBytes, settings.maxPartitionBytes) : null;
+    const wantedBytes = settings.membership?.dropIn ? Math.min(settings.maxBytes, settings.maxPartitionBytes) : null;
     this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes, wantedBytes);
     this.#clock = cluster.host.clock;
     this.#closing = signal;

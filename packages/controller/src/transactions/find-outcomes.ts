@@ -43,8 +43,8 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
 }
 
 /**
- * Whether the leader is to treat a transaction as unproven, unless it knows that its log is complete. At lower levels it never knows that,
- * and every failover could put a live transaction in doubt.
+ * Whether to report an unproven transaction as such. From metadata.version 16 on, its leader knows whether the log is complete. Below that,
+ * every failover could put a live transaction in doubt, so this needs an unclean election among the cluster's events.
  */
 function isLeftToLeader(state: Context["entry"]["state"], topicId: Uint8Array, partition: number): boolean {
   if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS) return true;

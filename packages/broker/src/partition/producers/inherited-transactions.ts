@@ -5,15 +5,15 @@ import type { Transactions } from "./transactions.ts";
 /**
  * The transactions that a new leader has found open in its log. Their end markers may have been lost, so the leader asks the controllers
  * which of them have ended. Until the reply arrives, new batches and markers of those producers wait, because they may belong to the
- * producer's next transaction. A transaction that has ended with an unknown outcome stays open, "in doubt", until an operator resolves it.
+ * producer's next transaction. One that the reply does not identify stays open, "in doubt", until an operator resolves it.
  */
 export class InheritedTransactions {
   readonly #timeouts: Timeouts;
   readonly #waiting = new Set<() => void>();
   readonly #producers: Pick<Transactions, "openSince">;
   /**
-   * The transactions that have been in doubt, by producer id. One is in doubt whenever it is open, because a failure of
-   * the log can undo its resolution.
+   * By producer id. An entry stays after the operator's decision, and counts again if a failure of the log loses that marker and so
+   * reopens the transaction.
    */
   readonly #doubted = new Map<number, pb.InDoubtTransaction>();
   #isAwaitingReply = false;

@@ -197,7 +197,7 @@ export class Producers {
     const state = this.#states.get(producerId);
     const isNewEpoch = state?.epoch !== producerEpoch;
     if (isNewEpoch && this.transactions.openSince(producerId) >= 0) return true;
-    // Before the first batch the marker is repeated: sequence 0 would not show a follower that it has forgotten the producer.
+    // The marker is repeated before a producer's first batch, so that a follower that has forgotten the producer learns the number.
     const lastEnded = isNewEpoch || state.batches.length === 0 ? 0 : (state.ended?.number ?? 0);
     return transaction !== null && lastEnded < transaction - 1;
   }

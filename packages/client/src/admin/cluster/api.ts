@@ -64,7 +64,7 @@ export interface LogDirPartition {
   /** Why this replica cannot follow its leader at present, or lead although it is elected; empty if it follows or leads. */
   readonly hindered: string;
   /**
-   * The transactions in doubt: the log has lost their end markers, and the controllers no longer know their outcomes. Left out if there is
+   * The transactions in doubt: the log may have lost their end markers, and the controllers cannot tell their outcomes. Left out if there is
    * none, or the replica does not lead.
    */
   readonly inDoubt?: readonly { readonly producerId: number; readonly firstOffset: number; readonly lastOffset: number }[];

@@ -30,17 +30,21 @@ type GroupPartitionsOptions = Omit<HandoverOptions, "partitions" | "member" | "o
 /** What the callers of `start` wait for. */
 class JoinAttempt {
   isOver = false;
-  #settle = (_: Promise<void>): void => {};
-  readonly result: Promise<void> = new Promise((resolve) => (this.#settle = resolve));
+  #resolve = (): void => {};
+  #reject = (_: unknown): void => {};
+  readonly result: Promise<void> = new Promise((resolve, reject) => {
+    this.#resolve = resolve;
+    this.#reject = reject;
+  });
 
   complete(): void {
     this.isOver = true;
-    this.#settle(Promise.resolve());
+    this.#resolve();
   }
 
   fail(error: unknown): void {
     this.isOver = true;
-    this.#settle(Promise.reject(error));
+    this.#reject(error);
   }
 }
 
@@ -89,7 +93,8 @@ export class GroupPartitions implements PartitionSource {
     this.#progressWatch = new ProgressWatch({ clock, group, onNoReader: () => this.#leaveWhileIdle() });
     this.#endDetector = options.settings.untilEnd ? new GroupEndDetector({ ...options, partitions }) : null;
     this.#watches = [
-      ...(group.style.staysWithoutReader ? [] : [this.#progressWatch]),
+      // The drop-in has no reader between two retries.
+      ...(group.dropIn === null ? [this.#progressWatch] : []),
       // With `until: "end"` a missing topic is an error.
       ...(options.settings.untilEnd ? [] : [new MissingTopicsWatch(cluster, group, signal)]),
       new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal),
@@ -313,10 +318,11 @@ export class GroupPartitions implements PartitionSource {
     if (count === 0) return;
     const what = `group "${group.group}" took ${count} partition${count === 1 ? "" : "s"} from this consumer, which will rejoin: ${reason.message}`;
     cluster.logger.error({ group: group.group, partitions: count, error: reason.message }, what);
-    if (group.style.rejoinsAfterCallbacks && this.#state.kind !== "leaving" && this.partitions.lostInProgress.length > 0)
+    if (group.dropIn !== null && this.#state.kind !== "leaving" && this.partitions.lostInProgress.length > 0)
       void this.#rejoinAfterCallbacks();
   }
 
+  /** A member of the drop-in whose callback hangs would otherwise get partitions that it never reads, and that callback could commit again. */
   async #rejoinAfterCallbacks(): Promise<void> {
     // If the group is not told, the session expires.
     await this.#member.leave().catch(() => {});

@@ -17,7 +17,7 @@ export interface HeldPartition {
 
 /** The partitions that a member of a group currently owns, and its target assignment (KIP-848). */
 export class HeldPartitions {
-  /** By key. A partition is here from before its first fetch until after its last commit, and the group gives it to nobody else meanwhile. */
+  /** By key. A partition is here from before its first fetch until after its last commit, unless the group removes the member. */
   readonly #held = new Map<string, HeldPartition>();
   #target: ReadonlyMap<string, HeldPartition> = new Map();
 

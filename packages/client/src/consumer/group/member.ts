@@ -38,7 +38,7 @@ export interface Member extends Committer {
   /**
    * Lets the member join in place of a former process with its instance id, whose session need not have expired. A member of a classic
    * group always does.
-   * @param transactionalId that of this process; empty without one
+   * @param transactionalId this process's transactional id; empty without one
    */
   takeOver?(transactionalId: string): void;
   /** Reports the tasks of the {@link GroupSettings.stream} again. A classic group hears of them only in a rebalance. */

@@ -57,7 +57,7 @@ export function stepMembership(state: Membership, event: MembershipEvent): Membe
     assert(state.kind === "leaving", `a consumer has left its group in the state "${state.kind}"`);
     return { state: state.next };
   }
-  // That assignment belongs to the membership that ends.
+  // The next join has not begun, so the assignment is a late one of the membership that ends.
   if (state.kind === "leaving" && event.kind === "assigned") return { state };
   const { state: next, effect } = stepStanding(standingOf(state), event);
   // One leave serves all reasons for it.

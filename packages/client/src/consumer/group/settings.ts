@@ -2,7 +2,7 @@ import { OptionError } from "../../errors.ts";
 import { enumOption, describeValue, wholeNumberOption } from "../../options.ts";
 import { checkedName, topicName, type Topic } from "../../topic/topic.ts";
 import type { GroupConsumerOptions } from "../options.ts";
-import { type DropInMember, type MemberStyle, memberStyle, type StreamMember } from "./member-style.ts";
+import type { DropInMember, StreamMember } from "./seams.ts";
 
 /** The most topic names that the cluster accepts from one member. */
 const MAX_TOPICS = 10_000;
@@ -55,7 +55,6 @@ export interface GroupSettings {
   /** Only for the classic protocol. */
   readonly sessionTimeoutMs: number;
   readonly callbacks: Callbacks;
-  readonly style: MemberStyle;
   readonly dropIn: DropInMember | null;
   readonly stream: StreamMember | null;
 }
@@ -64,7 +63,6 @@ export interface GroupSettings {
  * @throws OptionError */
 export function groupSettings(options: GroupConsumerOptions<string | Topic<unknown, unknown>>): GroupSettings {
   const { group, topics, instanceId, onAssigned, onRevoked, onLost, dropIn = null, stream = null } = options;
-  const style = memberStyle(dropIn);
   if ("assign" in options)
     throw new OptionError("assign", "Cannot use assign together with topics: the group decides which partitions this consumer reads");
   if (group === undefined)
@@ -77,7 +75,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
   for (const [name, callback] of Object.entries({ onAssigned, onRevoked, onLost }))
     if (callback !== undefined && typeof callback !== "function")
       throw new OptionError(name, `Cannot use ${name}: ${describeValue(callback)}: it must be a function`);
-  const list = topics instanceof RegExp || (style.allowsNoTopics && topics.length === 0) ? [] : checkedTopics(topics);
+  const list = topics instanceof RegExp || (dropIn !== null && topics.length === 0) ? [] : checkedTopics(topics);
   return {
     group,
     names: list.map(topicName),
@@ -103,7 +101,6 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
             unit: "ms",
           }),
     hasOwnDisconnectTimeout: options.disconnectTimeoutMs !== undefined,
-    style,
     dropIn,
     stream,
     callbacks: { ...(onAssigned && { onAssigned }), ...(onRevoked && { onRevoked }), ...(onLost && { onLost }) },

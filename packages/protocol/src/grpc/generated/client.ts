@@ -3310,7 +3310,7 @@ export const ResolveTransactionAnswer: MessageType<ResolveTransactionAnswer> = m
   write: () => {},
 });
 
-/** A transaction whose end marker the partition has lost, and whose outcome the controllers no longer know. */
+/** A transaction whose end marker the partition may have lost, and whose outcome the controllers cannot tell. */
 export interface InDoubtTransaction {
   producerId: number;
   firstOffset: number;

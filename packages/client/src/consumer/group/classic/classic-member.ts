@@ -39,7 +39,7 @@ export class ClassicMember implements Member {
   #commitGeneration = NO_GENERATION;
   #isCooperative = false;
   #mustRejoin = true;
-  /** The last completed join; null while the member joins. A late heartbeat response tells by it that it is outdated. */
+  /** The last completed join; null while the member joins. A heartbeat that was sent under another one is outdated. */
   #settled: object | null = null;
   #revokingSinceMs: number | null = null;
   /** Ends all loops; null while they do not run. */
@@ -213,7 +213,7 @@ export class ClassicMember implements Member {
       const confirm = this.#confirmation.begin();
       const partitions = await this.#requests.sync(joined, assignment, signal);
       confirm();
-      // A coordinator rebalances only for a subscription that has changed, as one with the last generation in it has.
+      // A coordinator rebalances only for a changed subscription. One that includes the last generation always differs from the previous one.
       if (subscription.generation !== NO_GENERATION) this.lateCommits.onRebalanced(lateCount);
       if (isStaticStart && joined.leader !== "" && (await this.#isOutdated(partitions, signal))) this.#mustRejoin = true;
       this.#settled = {};

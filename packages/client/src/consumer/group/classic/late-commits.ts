@@ -32,7 +32,7 @@ export class LateCommits {
     this.count++;
   }
 
-  /** @param count that of this object when the member began to join */
+  /** @param count the value of {@link count} when the member began to join */
   onRebalanced(count: number): void {
     this.#fencedCount = count;
   }

@@ -13,7 +13,10 @@ export interface StreamMember {
   idSuffix(): string;
 }
 
-/** What `@ottla/kafkajs` chooses and observes of its member. The functions must not throw. */
+/**
+ * What `@ottla/kafkajs` chooses and observes of its member. The functions must not throw. As in kafkajs, such a member may have no topics,
+ * gets batches as large as `maxBytes` allows, and stays in its group without a reader.
+ */
 export interface DropInMember {
   /** Replace the built-in assignors of the classic protocol. */
   readonly assignors: readonly OfferedAssignor[] | null;
@@ -34,23 +37,4 @@ export interface DropInMember {
   onHeartbeat(generation: number): void;
   /** @returns what to call with the response */
   onFetch(node: number): (response: pb.FetchResponse) => void;
-}
-
-/** How a member behaves where kafkajs and this client differ. */
-export interface MemberStyle {
-  readonly allowsNoTopics: boolean;
-  /** Whether a delivered batch is as large as `maxPartitionBytes` and `maxBytes` allow, if so much is fetched. */
-  readonly fillsBatches: boolean;
-  /** Whether the member stays in its group while nothing reads from it, as between two retries. */
-  readonly staysWithoutReader: boolean;
-  /**
-   * Whether a member that has lost its partitions joins again only when their callbacks have ended. A member whose callback hangs would
-   * otherwise get partitions that it never reads, and that callback could commit again.
-   */
-  readonly rejoinsAfterCallbacks: boolean;
-}
-
-export function memberStyle(dropIn: DropInMember | null): MemberStyle {
-  const likeKafkajs = dropIn !== null;
-  return { allowsNoTopics: likeKafkajs, fillsBatches: likeKafkajs, staysWithoutReader: likeKafkajs, rejoinsAfterCallbacks: likeKafkajs };
 }
