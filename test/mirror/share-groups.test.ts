@@ -210,6 +210,15 @@ test.each(["source", "target"] as const)("new jobs run in the %s at lost offsets
   }),
 );
 
+test("a reset beyond the log's end outlasts a restart", () =>
+  withOrders({}, async (both, source) => {
+    await createGroupAt(source, 2);
+    await source.cluster.machine(1).stop();
+    await both.heal();
+    await send(source, numbered(3));
+    expect(await drain(both, source)).toEqual(["n2"]);
+  }));
+
 test("restarts of the target before and after the finish repeat no job", () =>
   withOrders({}, async (both, source, target) => {
     const restart = async (): Promise<void> => {

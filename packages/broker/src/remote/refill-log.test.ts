@@ -37,7 +37,7 @@ async function refill(source: Source, host: MemoryHost = memoryHost()) {
   if (remote?.upload === undefined) throw new Error("nothing was uploaded");
   const { signal } = new AbortController();
   await run(refillLog(replica, remote, { upload: remote.upload, read: readerOf(source), downloads: new Downloads(), signal }));
-  return { replica, run, open: replica.producers.transactionsOpenBefore(Infinity) };
+  return { replica, open: replica.producers.transactionsOpenBefore(Infinity) };
 }
 
 test.each([
@@ -47,8 +47,8 @@ test.each([
 ])("an open transaction gets no wrong number if the previous end marker %s", async (_, options, lastEnded) => {
   const source = await withThirdTransaction(options);
   await source.upload();
-  const { replica, open, run } = await refill(source);
-  expect(await run(Promise.all(open.map((each) => provenLastEnded(replica, each))))).toEqual([lastEnded]);
+  const { replica, open } = await refill(source);
+  expect(open.map((each) => provenLastEnded(replica, each))).toEqual([lastEnded]);
 });
 
 test("a replica that skips records forgets the producers of its old log", async () => {

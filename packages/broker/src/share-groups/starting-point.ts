@@ -50,10 +50,12 @@ export async function restoreDeliveries(
  * new records then reuse the offsets. The new records have a later leader epoch, so the progress is valid only up to the end of its own
  * epoch in the log (as in KIP-320).
  */
-function survivingEnd({ log, leaderEpoch }: Partition, progress: pb.ShareProgressRecord): number {
+function survivingEnd(partition: Partition, progress: pb.ShareProgressRecord): number {
+  const { log } = partition;
+  const { leaderEpoch, completeSinceEpoch = leaderEpoch } = partition.requireLeader().record;
   const { by, epoch } = shareProgressOrigin(progress);
   // An administrator may set an offset that the log has yet to reach.
-  if (by === "reset" && (epoch < 0 || epoch === leaderEpoch)) return progress.end;
+  if (by === "reset" && (epoch < 0 || epoch >= completeSinceEpoch)) return progress.end;
   const endOffset = epoch < 0 ? -1 : log.epochEnd(epoch).endOffset;
   return Math.min(progress.end, endOffset < 0 ? log.endOffset : endOffset);
 }

@@ -11,18 +11,12 @@ export function isLogCompleteFor({ replica: { log }, record }: Leader, { firstOf
   return epoch >= (record.completeSinceEpoch ?? Infinity) && !log.hasGapWithin(firstOffset, log.endOffset);
 }
 
-/** The transaction's `lastEnded`, unless the replica may have missed or forgotten its producer's previous marker. Never rejects. */
-export async function provenLastEnded({ log, producers }: Replica, open: OpenTransaction): Promise<number> {
-  const { producerId, firstOffset, lastOffset, lastEnded } = open;
-  // A leader writes the previous marker right before a producer's first batch, so the log must have that offset too.
-  const from = producers.get(producerId)?.ended?.offset ?? Math.max(0, firstOffset - 1);
-  // A gap can hide whole transactions, and retention and compaction leave no trace of it.
-  if (from < Math.max(log.startOffset, log.sparseTo) || log.hasGapWithin(from, lastOffset)) return UNKNOWN_TRANSACTION_NUMBER;
+/** The transaction's `lastEnded`, unless the replica may have missed or forgotten its producer's previous marker. */
+export function provenLastEnded({ log, producers }: Replica, { producerId, firstOffset, lastEnded }: OpenTransaction): number {
   if (lastEnded > 0) return lastEnded;
-  // A log that cannot be read is reported by its own reader.
-  const first = await log
-    .headers(firstOffset)
-    .next()
-    .catch(() => null);
-  return first?.value?.baseSequence === 0 ? 0 : UNKNOWN_TRANSACTION_NUMBER;
+  const first = producers.get(producerId)?.batches.find(({ baseOffset }) => baseOffset === firstOffset);
+  // A leader writes the previous marker right before a producer's first batch, so the log must have that offset too.
+  const before = Math.max(0, firstOffset - 1);
+  const isFirst = first?.baseSequence === 0 && before >= log.startOffset && !log.hasGapWithin(before, firstOffset);
+  return isFirst ? 0 : UNKNOWN_TRANSACTION_NUMBER;
 }

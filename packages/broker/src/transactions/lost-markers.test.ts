@@ -2,11 +2,12 @@ import { silentLogger } from "@ottla/host";
 import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { batches, pb, ProtocolError } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
-import { resetLog } from "../partition/follower/realign.ts";
+import { resetLog, skipLostOffsets } from "../partition/follower/realign.ts";
 import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
 
 const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const following = { leader: 2, epoch: 3, topicId: new Uint8Array(16) };
 
 /** A new leader that finds a transaction open in its log, and controllers that say how it ended.
  * @param answer what they do when they are asked for the n-th time */
@@ -63,6 +64,10 @@ async function replicate(leader: Rig, follower: Rig, until: number): Promise<voi
   }
 }
 
+function skip({ partition, run }: Rig, from: number, until: number): Promise<void> {
+  return run(skipLostOffsets(partition.requireLeader().replica, { from, until, epochs: [], accepted: true }, following));
+}
+
 /** Elects the replica in epoch 4, after batches of epoch 3.
  * @param latest the number of the producer's transaction that is open for the controllers; the one before it was committed */
 async function elect(rig: Rig, latest: number, { isClean = true, doubtfulProducerIds = [] as number[] } = {}) {
@@ -103,7 +108,6 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
     const [leader, follower] = await secondTransaction();
     await endTransaction(leader, 2, false);
     const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
-    const following = { leader: 2, epoch: 3, topicId: new Uint8Array(16) };
     await follower.run(resetLog(follower.partition.requireLeader().replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, following));
     await replicate(leader, follower, 3);
     return follower;
@@ -121,11 +125,6 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
     follower.partition.requireLeader().replica.producers.expire(1);
     await replicate(leader, follower, 3);
     return follower;
-  },
-  async "has deleted the previous marker"() {
-    const [leader] = await secondTransaction();
-    await leader.run(leader.partition.deleteRecords(2, 1_000));
-    return leader;
   },
 };
 
@@ -166,15 +165,27 @@ test.each([
   await endTransaction(leader, 2, true);
   await beginTransaction(leader, 3);
   await replicate(leader, follower, 2);
-  await follower.run(follower.partition.requireLeader().replica.log.skipTo({ from: 2, until: 4, epochs: [], accepted: true }));
+  await skip(follower, 2, 4);
   await replicate(leader, follower, 5);
   if (isDeleted) await follower.run(follower.partition.requireLeader().replica.log.deleteRecordsTo(4));
   expect(await elect(follower, 3, { isClean: false })).toMatchObject({ state: "in doubt" });
 });
 
+test("a transaction keeps its number when the previous marker is deleted", async () => {
+  const [rig] = await secondTransaction();
+  await rig.run(rig.partition.deleteRecords(2, 1_000));
+  expect(await elect(rig, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
+});
+
+test("a transaction without a number goes on if all its records are deleted", async () => {
+  const rig = await withoutNumber["had forgotten the idle producer"]!();
+  await rig.run(rig.partition.requireLeader().replica.log.deleteRecordsTo(3));
+  expect(await elect(rig, 2)).toEqual({ state: "open", errors: [] });
+});
+
 test("a gap after a transaction without a number may have its marker, even if the election was clean", async () => {
   const rig = await withoutNumber["had forgotten the idle producer"]!();
-  await rig.run(rig.partition.requireLeader().replica.log.skipTo({ from: 3, until: 4, epochs: [], accepted: true }));
+  await skip(rig, 3, 4);
   expect(await elect(rig, 3)).toMatchObject({ state: "in doubt" });
 });
 

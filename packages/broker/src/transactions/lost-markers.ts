@@ -87,7 +87,7 @@ export class LostMarkers {
   async #findOutcomes(leader: Leader, open: readonly OpenTransaction[]): Promise<Map<string, Outcome>> {
     const { logger, findOutcomes } = this.#options;
     const { replica } = leader;
-    const transactions = await Promise.all(open.map(async (each) => ({ ...each, lastEnded: await provenLastEnded(replica, each) })));
+    const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
     assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
     const unproven = new Set(reply.unknownIndexes);
@@ -95,7 +95,7 @@ export class LostMarkers {
     for (const [at, each] of transactions.entries()) {
       const state = reply.outcomes[at];
       if (reply.doubtfulProducerIds.includes(each.producerId)) reportDoubtfulOutcome(logger, replica.name, each, LEVEL_TOO_LOW);
-      const isKnown = !unproven.has(at) || (state === ONGOING && isLogCompleteFor(leader, each));
+      const isKnown = !unproven.has(at) || (state === ONGOING && (isLogCompleteFor(leader, each) || isDeleted(leader, each)));
       outcomes.set(keyOf(each), !isKnown ? "unknown" : state === ONGOING ? "ongoing" : state === COMMITTED ? "committed" : "aborted");
     }
     return outcomes;
@@ -118,9 +118,8 @@ export class LostMarkers {
     const { replica } = leader;
     const { producerId, firstOffset, lastOffset, lastEnded } = open;
     const about = { partition: replica.name, producerId, firstOffset };
-    const isDeleted = lastOffset !== -1 && lastOffset < replica.startOffset;
     // A topic with unclean elections gives up committed records to stay available.
-    if (outcome === "unknown" && !isDeleted && !replica.settings.uncleanLeaderElectionEnable) {
+    if (outcome === "unknown" && !isDeleted(leader, open) && !replica.settings.uncleanLeaderElectionEnable) {
       leader.inheritedTransactions.markInDoubt({ producerId, firstOffset, lastOffset });
       logger.error(about, inDoubtError(replica, open).message);
       return replica.wakeReaders();
@@ -133,6 +132,11 @@ export class LostMarkers {
       `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
     );
   }
+}
+
+/** The outcome of such a transaction changes no record. */
+function isDeleted({ replica }: Leader, { lastOffset }: OpenTransaction): boolean {
+  return lastOffset !== -1 && lastOffset < replica.startOffset;
 }
 
 /** An outcome holds only for the batches that the log had. A later one may belong to the producer's next transaction. */

@@ -1,5 +1,6 @@
 import { errorName, type pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
+import { writeEvent } from "../cluster/events.ts";
 import { Decisions, idOf, registration } from "../commands/decisions.test.kit.ts";
 import { fence, unfence } from "./fencing.ts";
 import { canMoveLeaders, moveLeadersAway, electPreferredLeaders } from "../partitions/elections.ts";
@@ -151,6 +152,20 @@ test.each([15, 16])("a partition remembers its last unclean election from metada
   fenceNode(decisions, a);
   unfenceNode(decisions, a);
   expect(only(decisions)).toMatchObject({ leader: a, leaderEpoch: 4, ...since(2) });
+});
+
+test.each([false, true])("an upgrade to metadata.version 16 keeps what the events say of earlier elections (unclean: %s)", (isUnclean) => {
+  const decisions = new Decisions({}, 15);
+  for (const nodeId of [1, 2]) decisions.broker(nodeId, nodeId);
+  decisions.create({ name: "t", partitions: 1 });
+  const [a = 0, b = 0] = only(decisions).replicas;
+  fenceNode(decisions, a);
+  decisions.entry((entry) => {
+    if (isUnclean) writeEvent(entry, "unclean", { partition: only(decisions) }, "it was asked for");
+    entry.write({ case: "feature", value: { name: "metadata.version", level: 16 } });
+  });
+  fenceNode(decisions, b);
+  expect(only(decisions).completeSinceEpoch).toBe(isUnclean ? 1 : 0);
 });
 
 test("a leader that was dead when it was elected, and has a damaged log, is not preferred to a replica with a longer log that was torn earlier", () => {

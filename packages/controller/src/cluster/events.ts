@@ -1,6 +1,7 @@
 import type { Logger } from "@ottla/host";
-import type { pb } from "@ottla/protocol";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
+import type { State } from "../state/state.ts";
 import type { Context } from "../commands/context.ts";
 
 type EventKind =
@@ -50,6 +51,13 @@ export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, t
       text,
     },
   });
+}
+
+/** For the time before metadata.version 16, when nothing else recorded an unclean election. */
+export function hasUncleanEvent({ events }: State, { topicId, partition }: pb.PartitionRecord): boolean {
+  for (const event of events.after(0))
+    if (event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId)) return true;
+  return false;
 }
 
 export interface PartitionEvent {

@@ -1,6 +1,7 @@
 import { minInSync, isActive, METADATA_VERSION_WITH_UNCLEAN_EPOCHS } from "@ottla/metadata";
 import { assert, uuidFromBytes, type pb } from "@ottla/protocol";
 import { unusedLeaderEpoch } from "../cluster/clock-counters.ts";
+import { hasUncleanEvent } from "../cluster/events.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -62,10 +63,15 @@ export function changePartition(
   const leaderEpoch = resumes ? unusedLeaderEpoch(nextEpoch, entry.decidedAtMs) : nextEpoch;
   const after = { ...derived, leaderEpoch, partitionEpoch: before.partitionEpoch + 1 };
   if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS)
-    after.completeSinceEpoch = wanted.forced === undefined ? (before.completeSinceEpoch ?? before.leaderEpoch) : leaderEpoch;
+    after.completeSinceEpoch = wanted.forced === undefined ? completeSince(state, before) : leaderEpoch;
   assertValidPartition(state, after);
   entry.write({ case: "partition", value: after });
   return { before, after };
+}
+
+function completeSince(state: State, partition: pb.PartitionRecord): number {
+  // A new partition has had no election, and thousands of them must not each search the events.
+  return partition.completeSinceEpoch ?? (partition.leaderEpoch > 0 && hasUncleanEvent(state, partition) ? partition.leaderEpoch : 0);
 }
 
 export function minInSyncOf(state: State, { config }: Environment, partition: pb.PartitionRecord): number {

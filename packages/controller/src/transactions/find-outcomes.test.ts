@@ -2,6 +2,7 @@ import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { changePartition } from "../partitions/partition-change.ts";
 import { Rig } from "./transactions.test.kit.ts";
 
 const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
@@ -292,6 +293,9 @@ test.each([
 ])("only an epoch's first transaction is proven to be one without a number (level $level, begun: $begun)", ({ level, begun, reply }) => {
   const rig = new Rig({}, level);
   const producer = rig.begin();
+  const { decisions } = rig;
+  const [partition] = decisions.partitions("t");
+  decisions.entry((entry) => void changePartition(entry, decisions.environment, partition!, { addingRate: 1 }));
   if (begun > 1) transact(rig, producer, true, false);
   rig.join(producer, 0);
   const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
@@ -299,4 +303,11 @@ test.each([
     outcomes: [ONGOING],
     ...reply,
   });
+});
+
+test("a transaction that is later than the controllers' latest, because they have lost entries, is not taken for that", () => {
+  const rig = new Rig();
+  const producer = transact(rig, rig.begin(), true, false);
+  rig.join(producer, 0);
+  expect([1, 3].map((lastEnded) => provenOutcome(rig, producer, lastEnded))).toEqual([ONGOING, "unknown"]);
 });

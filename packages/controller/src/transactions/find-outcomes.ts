@@ -1,8 +1,9 @@
-import { METADATA_VERSION_WITH_UNCLEAN_EPOCHS, UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
+import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
+import { hasUncleanEvent } from "../cluster/events.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
+import type { State } from "../state/state.ts";
 import { endedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
 
 const { NO_TRANSACTION, ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
@@ -29,8 +30,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     // transaction.
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
     const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
-    if (includesPartition(openIn) && !(open.lastEnded + 1 < latestNumber && areNumbersInLogs(record))) {
-      if (latestNumber === 1 || latestNumber === open.lastEnded + 1) return ONGOING;
+    const number = open.lastEnded + 1;
+    // The log's is a later one if the controllers have lost entries.
+    const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
+    if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
+      if (latestNumber === 1 || latestNumber === number) return ONGOING;
       if (isLeftToLeader(entry.state, topicId, partition)) unknownIndexes.push(index);
       else doubtfulProducerIds.push(producerId);
       return ONGOING;
@@ -46,11 +50,9 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
  * Whether to report an unproven transaction as such. From metadata.version 16 on, its leader knows whether the log is complete. Below that,
  * every failover could put a live transaction in doubt, so this needs an unclean election among the cluster's events.
  */
-function isLeftToLeader(state: Context["entry"]["state"], topicId: Uint8Array, partition: number): boolean {
-  if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS) return true;
-  return [...state.events.after(0)].some(
-    (event) => event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId),
-  );
+function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
+  const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
+  return record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record);
 }
 
 /** A marker with the number 0 has raised the epoch. */

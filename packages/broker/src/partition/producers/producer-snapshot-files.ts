@@ -1,6 +1,6 @@
 import { DiskError, type Disk, type Logger, replaceFile, withFile } from "@ottla/host";
 import { type Log, LogDamagedError, type LogDirectory } from "@ottla/log";
-import { reportOpenAtGap } from "./doubtful-outcome.ts";
+import { passGap } from "./doubtful-outcome.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 
@@ -44,25 +44,24 @@ export class ProducerSnapshotFiles {
     // could miss the marker of a transaction that is open in the snapshot, and would leave it open forever. So forget those transactions.
     // They have all ended, because compaction never passes an open transaction.
     if (offset < log.tombstonesRemovedTo) producers.transactions.forgetUndecided();
-    const reportGap = (gap: { from: number; until: number }): void =>
-      reportOpenAtGap(this.#logger, `log ${log.name}`, producers.transactions, gap);
+    const onGap = (gap: { from: number; until: number }): void => passGap(this.#logger, `log ${log.name}`, producers, gap);
     let batchesRead = 0;
     for (let from = Math.max(offset, log.startOffset); from < log.endOffset;) {
       try {
         for await (const { header, bytes } of log.batches(from)) {
           // Reads skip the offsets that an operator has given up.
-          if (header.baseOffset > from) reportGap({ from, until: header.baseOffset });
+          if (header.baseOffset > from) onGap({ from, until: header.baseOffset });
           from = header.lastOffset + 1;
           batchesRead++;
           // The log does not record when the batch was appended. Using the current time ensures that no producer expires too early.
           producers.replay(header, bytes, nowMs);
         }
-        if (from < log.endOffset) reportGap({ from, until: log.endOffset });
+        if (from < log.endOffset) onGap({ from, until: log.endOffset });
         break;
       } catch (error) {
         if (!(error instanceof LogDamagedError)) throw error;
         // Skip the damaged range of offsets.
-        reportGap({ from, until: error.until });
+        onGap({ from, until: error.until });
         from = error.until;
       }
     }

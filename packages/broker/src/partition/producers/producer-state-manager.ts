@@ -1,7 +1,7 @@
 import type { Limiter, Logger } from "@ottla/host";
 import type { Gap, Log } from "@ottla/log";
 import type { BatchHeader, pb } from "@ottla/protocol";
-import { reportOpenAtGap } from "./doubtful-outcome.ts";
+import { passGap } from "./doubtful-outcome.ts";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
 import type { ProducerSnapshotFiles } from "./producer-snapshot-files.ts";
 import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from "./producers.ts";
@@ -169,7 +169,7 @@ export class ProducerStateManager {
 
   /** Call this when the log has skipped offsets. */
   onGap(gap: Gap): void {
-    reportOpenAtGap(this.#logger, `log ${this.#log.name}`, this.#producers.transactions, gap);
+    passGap(this.#logger, `log ${this.#log.name}`, this.#producers, gap);
   }
 
   /** Counts a batch that no snapshot covers, and saves a snapshot once there are enough such batches or bytes. */

@@ -37,7 +37,7 @@ export interface ProducerState {
 export interface EndedTransaction {
   /**
    * The transaction's number: a producer's transactions count from 1 within each of its epochs. 0 if the end marker begins a new epoch, and
-   * so ends a transaction of an earlier one.
+   * so ends a transaction of an earlier one; also if a gap has followed it.
    */
   readonly number: number;
   /** The offset of its end marker. It may be below the log's start. */
@@ -100,6 +100,11 @@ export class Producers {
   /** Sets the state of a producer, for example from a snapshot. */
   restore(producerId: number, state: ProducerState): void {
     this.#states.set(producerId, state);
+  }
+
+  /** Call this at a gap, which may hide later markers of any producer. */
+  forgetNumbers(): void {
+    for (const state of this.#states.values()) state.ended &&= { ...state.ended, number: 0 };
   }
 
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */

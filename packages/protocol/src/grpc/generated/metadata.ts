@@ -771,7 +771,7 @@ export interface PartitionRecord {
   addingRate: number;
   /** Reports about the logs of replicas that may lack acknowledged records. They are kept until a leader is known to work, or the replicas are in sync again. */
   reports: ReplicaReport[];
-  /** No election after this leader epoch was unclean. Set by the first change since metadata.version 16. */
+  /** No election after this leader epoch was unclean. Set by the first change since metadata.version 16, from the cluster's events. */
   completeSinceEpoch: number | undefined;
 }
 export const PartitionRecord: MessageType<PartitionRecord> = messageType<PartitionRecord>({
