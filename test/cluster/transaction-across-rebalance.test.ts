@@ -141,9 +141,10 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(await rig.committed()).toEqual([1, 1, 1, 1]);
   });
 
-  test("a consumer that is closed while it leaves for lack of a reader calls onRevoked once, which can ask and commit", async () => {
+  test("a consumer that is closed while it leaves for lack of a reader calls onRevoked once, which can seek and commit", async () => {
     const positions: number[] = [];
     const onRevoked = async (): Promise<void> => {
+      await rig.consumer.seek({ topic: "t", partition: KEPT }, 1);
       positions.push(await rig.consumer.position({ topic: "t", partition: KEPT }));
       void rig.consumer.close();
       await delay(rig.clock, 1_000);
@@ -239,3 +240,42 @@ describe.each(["grpc", "kafka"] as const)("tx.commitOffsets(consumer) over %s", 
     expect(await rig.copies()).toEqual(expect.arrayContaining(["first", "second"]));
   });
 });
+
+test.each(["grpc", "kafka"] as const)(
+  "the transaction of a record whose partition was lost and came back aborts, over %s",
+  async (protocol) => {
+    await using rig = await groupRig();
+    const { clock } = rig;
+    await clock.run(rig.admin.createTopic({ name: "out", partitions: 1 }));
+    await clock.run(rig.ottla.producer().send("t", { value: "once", partition: 0 }));
+    const host = rig.machine("copier");
+    const ottla = new Ottla({ bootstrap: protocol === "kafka" ? "node-1:9092" : "node-1:9093", protocol, host, logger: silentLogger });
+    const consumer = ottla.consumer({ group: "g", topics: ["t"], autoCommit: false, rebalanceTimeoutMs: 5_000 });
+    const producer = ottla.producer({ transactionalId: "copier", transactionTimeoutMs: 120_000 });
+    const stop = new AbortController();
+    const running = consumer.run({
+      signal: stop.signal,
+      eachRecord: ({ topic, partition, offset, value }) =>
+        producer.transaction(async (tx) => {
+          stop.abort();
+          await tx.send("out", { value });
+          // The record takes so long that the group removes the member. Another one copies the record, and leaves.
+          const other = rig.start({ copyTo: "out", assignor: "range" });
+          const third = rig.start({ copyTo: "out", assignor: "range" });
+          host.network.setFault({ stalled: true });
+          host.network.reset();
+          while (rig.processed().length === 0) await delay(clock, 1_000);
+          await Promise.all([other.close(), third.close()]);
+          host.network.setFault({});
+          await delay(clock, 20_000);
+          await tx.commitOffsets(consumer, [{ topic, partition, offset: offset + 1 }]);
+        }),
+    });
+    const outcome = await clock.run(running.then(() => "committed", String));
+    await clock.run(ottla.close());
+    const values: string[] = [];
+    const reader = rig.ottla.consumer({ assign: [{ topic: "out" }], until: "end" });
+    await clock.run(reader.run({ eachRecord: ({ value }) => void values.push(String(value)) }));
+    expect({ values, outcome }).toEqual({ values: ["once"], outcome: expect.stringContaining("during this transaction") });
+  },
+);

@@ -220,7 +220,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.#groupPartitions?.confirmMembership();
   }
 
-  /** Tells the group that the tasks of the option `stream` have changed.
+  /** Tells the group that the tasks of the option `streamMember` have changed.
    * @internal */
   onTasksChanged(change: { readonly rebalances: boolean }): void {
     this.#groupPartitions?.onTasksChanged(change);
@@ -399,7 +399,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     return this.#stallWatch.stalls;
   }
 
-  /** Continues the partition at the target. */
+  /** Continues the partition at the target. If this rejects because no broker finds the target, the partition waits for another seek. */
   async seek(partition: TopicPartition, target: SeekTarget): Promise<void> {
     checkTarget(target);
     this.#groupPartitions?.allowRejoin();

@@ -7,7 +7,14 @@ import type { Partition } from "./partition.ts";
 
 /** A partition whose first record has just been processed. */
 const read = (label: string) =>
-  ({ label, lastDelivered: 0, committed: -1, inTransaction: null, lastFinishedAt: transactionClock.now }) as Partition;
+  ({
+    label,
+    lastDelivered: 0,
+    committed: -1,
+    inTransaction: null,
+    processing: { isActive: false },
+    lastFinishedAt: transactionClock.now,
+  }) as Partition;
 const beginAndSend = () => ({ beganAt: ++transactionClock.now, firstSentAt: ++transactionClock.now }) as OffsetTransaction;
 
 describe.each([0, 1_000, 1_001, 3_000])("a partition moves, and %i others after it", (count) => {

@@ -88,6 +88,8 @@ export class DroppedRecords {
 }
 
 function mayHaveResults({ beganAt, firstSentAt }: OffsetTransaction, { partition, droppedAt }: Drop): boolean {
+  // A partition that was lost, and perhaps assigned again, while its record is still in progress.
+  if (partition.processing.isActive) return firstSentAt !== null;
   const hadSent = firstSentAt !== null && firstSentAt <= Math.max(droppedAt, partition.lastFinishedAt);
   return hadSent && partition.lastFinishedAt >= beganAt;
 }

@@ -52,9 +52,9 @@ interface ReadOptions {
    * @internal */
   readonly failsOnLostRecords?: boolean;
   /** @internal */
-  readonly dropIn?: DropInMember;
+  readonly dropInMember?: DropInMember;
   /** @internal */
-  readonly stream?: StreamMember;
+  readonly streamMember?: StreamMember;
 }
 
 /** Options of a consumer that chooses its partitions itself (manual assignment). */

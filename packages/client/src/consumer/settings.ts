@@ -82,7 +82,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
       );
   }
   // The internal options are taken out, so that the error for an unknown option does not list them.
-  const { failsOnLostRecords = false, dropIn: _dropIn, stream: _stream, ...publicOptions } = options;
+  const { failsOnLostRecords = false, dropInMember: _dropIn, streamMember: _stream, ...publicOptions } = options;
   rejectUnknownOptions("the consumer", publicOptions, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
   if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${describeValue(rack)}: it must be a name`);

@@ -60,7 +60,7 @@ export class Member {
         return this.applySeeks();
       },
       onRevoked: () => this.committer.commitIdle(),
-      dropIn: {
+      dropInMember: {
         assignors,
         heartbeatIntervalMs,
         earliestTopics,

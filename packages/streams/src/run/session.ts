@@ -111,7 +111,7 @@ export class Session implements AsyncDisposable {
         onAssigned: (partitions) => this.#assignments.assign(partitions),
         onRevoked: (partitions) => this.#assignments.revoke(partitions),
         onLost: (partitions) => this.#assignments.onPartitionsLost(partitions),
-        stream: {
+        streamMember: {
           tasks: () => this.#tasksForGroup(),
           classicAssignor: classicTaskAssignor(() => this.#tasksForGroup()),
           idSuffix: () => (this.#time.heldTopics.size > 0 ? MEMBER_ID_SUFFIX : ""),

@@ -107,6 +107,8 @@ export class GroupPartitions implements PartitionSource {
   /** Joins the group, unless that is done already. Resolves when the consumer has its first assignment, which may be empty.
    * @throws GroupError when the cluster refuses the consumer, or no broker answers in time */
   start(): Promise<void> {
+    // A join would wait for that callback.
+    if (this.isReleasing && this.#handover.isCalledByOnRevoked) return Promise.resolve();
     const { fencedError } = this;
     if (fencedError === null) this.#dispatch({ kind: "needed" });
     else if (this.#progressWatch.isReaderActive) this.#dispatch({ kind: "reported" });

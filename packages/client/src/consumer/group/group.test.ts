@@ -54,8 +54,8 @@ describe("the members of a group", () => {
         return isOld && subscription?.assignor === "tasks" ? "UNSUPPORTED_ASSIGNOR" : undefined;
       };
       const tasks = () => ({ stages: [{ topics: ["t"], prepared: [] }], keepsCopies: false });
-      const stream = { tasks, classicAssignor: rangeAssignor, idSuffix: () => "" };
-      const consumer = cluster.client().consumer({ group: isOld ? "old" : "new", topics: ["t"], assignor: "range", stream });
+      const streamMember = { tasks, classicAssignor: rangeAssignor, idSuffix: () => "" };
+      const consumer = cluster.client().consumer({ group: isOld ? "old" : "new", topics: ["t"], assignor: "range", streamMember });
       expect(await read(cluster, consumer, 1)).toEqual(["value"]);
       await cluster.run(consumer.close());
     }

@@ -62,7 +62,7 @@ export interface GroupSettings {
 /** Validates the options of a group member and fills in the defaults.
  * @throws OptionError */
 export function groupSettings(options: GroupConsumerOptions<string | Topic<unknown, unknown>>): GroupSettings {
-  const { group, topics, instanceId, onAssigned, onRevoked, onLost, dropIn = null, stream = null } = options;
+  const { group, topics, instanceId, onAssigned, onRevoked, onLost, dropInMember: dropIn = null, streamMember: stream = null } = options;
   if ("assign" in options)
     throw new OptionError("assign", "Cannot use assign together with topics: the group decides which partitions this consumer reads");
   if (group === undefined)
