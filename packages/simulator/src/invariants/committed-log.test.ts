@@ -32,3 +32,12 @@ test("a log holds what is committed up to the first batch that it lacks or has f
     4, 2, 2, 0, 0,
   ]);
 });
+
+test("the last stable offset may fall only with a loss, which can take the marker of an earlier transaction", () => {
+  const committed = new CommittedLog("t-0");
+  committed.raiseStableOffset(1, 41, 39);
+  expect(() => committed.raiseStableOffset(1, 41, 37)).toThrow("fell from 39 to 37");
+  committed.loseFrom(39, 2);
+  committed.raiseStableOffset(2, 39, 37);
+  expect(committed.stableOffset).toBe(37);
+});

@@ -187,7 +187,8 @@ export class CommittedLog {
     this.lastLossEpoch = leaderEpoch;
     this.highWatermark = endOffset;
     this.compactedTo = Math.min(this.compactedTo, endOffset);
-    this.stableOffset = Math.min(this.stableOffset, endOffset);
+    // A lost marker opens its transaction again, however early that began.
+    this.stableOffset = 0;
     while ((this.batches.at(-1)?.baseOffset ?? -1) >= endOffset) this.batches.pop();
     this.#latest.loseFrom(endOffset);
     this.#verified.clear();
