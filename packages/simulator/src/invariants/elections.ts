@@ -42,7 +42,10 @@ export class Elections {
     if (former === null || record.leader < 0 || record.leaderEpoch === former.leaderEpoch) return;
     // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
     const eligible = former.leader < 0 ? [...former.isr, ...former.elr, ...former.lastEligible] : [...former.isr, ...former.elr];
-    if (recordedLoss) this.#checkLoss(log, record, eligible);
+    if (recordedLoss) {
+      this.#checkLoss(log, record, eligible);
+      this.#takeBack(log, record.leader);
+    }
     // When a reassignment completes, the last replica to be added may join the in-sync replicas and become the leader in the same entry.
     else if (!eligible.includes(record.leader) && record.replicas.includes(former.leader))
       throw new Violation(
@@ -73,6 +76,16 @@ export class Elections {
     if (keptTo >= highWatermark) return;
     this.losses.push({ log, historyLength: this.#eventCount(), fromOffset: keptTo, untilOffset: highWatermark });
     committed.loseFrom(keptTo, record.leaderEpoch);
+  }
+
+  /** A replica that was down may bring back records that an earlier election has lost, with the high watermark that covers them. */
+  #takeBack(log: string, nodeId: number): void {
+    const ledger = this.#ledger;
+    const committed = ledger.committedLog(log);
+    const replicaLog = ledger.observed.replicaLog(nodeId, log);
+    const { highWatermark = 0 } = ledger.node(nodeId)?.replicas.find((replica) => replica.log === log) ?? {};
+    if (committed.lastLossEpoch >= 0 && !committed.awaitsRefill)
+      committed.commitUpTo(nodeId, replicaLog, Math.min(highWatermark, replicaLog?.endOffset ?? 0));
   }
 
   /** The offset up to which a node has the committed records, or has deleted them. Its files do not show where an empty log ends. */
