@@ -61,12 +61,15 @@ export class DatabaseServer implements AsyncDisposable {
     const [program = "", ...args] = (this.#command = command);
     const child = (this.#child = spawn(program, args, { ...USER, cwd: this.#directory, stdio: ["ignore", "ignore", "pipe"] }));
     let log = "";
-    child.stderr.on("data", (chunk) => (log = (log + chunk).slice(0, 100_000)));
-    await untilTrue(
-      async () => child.exitCode !== null || /ready to accept connections|ready for connections|process up/.test(log),
-      120_000,
-      program,
-    );
+    let isReady = false;
+    // Each client that connects during a crash recovery adds a line, so the log may be long by the time the server is ready.
+    child.stderr.on("data", (chunk) => {
+      log = (log + chunk).slice(-100_000);
+      isReady ||= /ready to accept connections|ready for connections|process up/.test(log);
+    });
+    await untilTrue(async () => child.exitCode !== null || isReady, 120_000, program).catch((cause: unknown) => {
+      throw new Error(`${program} is not ready:\n${log.slice(-2_000)}`, { cause });
+    });
     if (child.exitCode !== null) throw new Error(`${program} has ended:\n${log}`);
     return this;
   }
