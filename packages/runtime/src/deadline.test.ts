@@ -15,3 +15,11 @@ test("many waits for one signal cause no warning of a leak, and all end with it"
   expect(warned).not.toHaveBeenCalled();
   warned.mockRestore();
 });
+
+test("a deadline passes also where DOMException is no global, as in Jest 27", async () => {
+  const clock = new ManualClock();
+  const { signal } = deadline(clock, 10, "The call");
+  vi.stubGlobal("DOMException", undefined);
+  await clock.advance(10).finally(() => vi.unstubAllGlobals());
+  expect(signal.reason).toMatchObject({ name: "TimeoutError", message: "The call took longer than 10 ms" });
+});

@@ -14,7 +14,7 @@ export function deadline(clock: Clock, delayMs: number, what: string, parent?: A
   const removeAbortListener = parent === undefined || parent.aborted ? undefined : onAbort(parent, abort);
   const timer = clock.after(delayMs, () => {
     removeAbortListener?.();
-    controller.abort(new DOMException(`${what} took longer than ${delayMs} ms`, "TimeoutError"));
+    controller.abort(timeoutError(`${what} took longer than ${delayMs} ms`));
   });
   if (parent?.aborted) abort();
   return {
@@ -24,6 +24,12 @@ export function deadline(clock: Clock, delayMs: number, what: string, parent?: A
       removeAbortListener?.();
     },
   };
+}
+
+/** Jest 27 runs tests without the global DOMException. */
+function timeoutError(message: string): Error {
+  const name = "TimeoutError";
+  return typeof DOMException === "undefined" ? Object.assign(new Error(message), { name }) : new DOMException(message, name);
 }
 
 /** Resolves after `delayMs`; rejects with the signal's reason when aborted. */
