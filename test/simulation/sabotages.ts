@@ -275,6 +275,8 @@ export const sabotages = {
       intact: "return state.ended?.offset ?? state.batches[0]?.baseOffset ?? -1;",
       broken: "return state.ended?.offset ?? -1;",
     },
+    // The assertion would stop the node before a reader sees anything.
+    { file: "packages/broker/src/partition/leader/leader.ts", intact: "if (producerEpoch < knownEpoch)", broken: "if (false)" },
   ],
   /** Consumers with `read_committed` are not told which transactions were aborted. */
   "forget-aborted": [
