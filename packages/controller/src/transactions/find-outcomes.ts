@@ -31,7 +31,7 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
     const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
     const number = open.lastEnded + 1;
-    // The log's is a later one if the controllers have lost entries.
+    // The open transaction can also be later than the latest, if the controllers have lost entries.
     const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
     if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
       if (latestNumber === 1 || latestNumber === number) return ONGOING;
