@@ -250,18 +250,18 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** The partitions that the consumer reads. For a group member they may change with each rebalance. */
   async assignment(): Promise<TopicPartition[]> {
-    return (await this.#heldPartitions()).all.map(({ topic, partition }) => ({ topic: topic.name, partition }));
+    return (await this.#startedPartitions()).all.map(({ topic, partition }) => ({ topic: topic.name, partition }));
   }
 
   /** The offset of the next record to be delivered; -1 while no broker can say where the partition begins. */
   async position(partition: TopicPartition): Promise<number> {
-    return (await this.#heldPartitions()).find(partition).position;
+    return (await this.#startedPartitions()).find(partition).position;
   }
 
   /** How many records are not processed yet, in each partition that the consumer reads.
    * @throws ConsumeError when the leader of a partition does not answer in time */
   async lag(): Promise<ConsumerLag> {
-    const { all } = await this.#heldPartitions();
+    const { all } = await this.#startedPartitions();
     const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(this.#cluster, requests, this.#settings.isolation, this.#closing.signal);
     const partitions = [...ends].map(([{ topic, partition, processed }, end]) => ({
@@ -286,7 +286,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
   async committed(): Promise<TopicPartitionOffset[]> {
     const commits = this.#requireCommits("read committed offsets");
-    const offsets = await commits.fetchCommitted((await this.#heldPartitions()).all);
+    const offsets = await commits.fetchCommitted((await this.#startedPartitions()).all);
     return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
   }
 
@@ -348,7 +348,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
-    const partitions = await this.#heldPartitions();
+    // Joining again waits for `onRevoked`, which may be waiting for this commit.
+    const partitions = this.#groupPartitions?.isReleasing === true ? this.#source.partitions : await this.#startedPartitions();
     const chosen = offsets?.map(({ topic, partition, offset, metadata }): OffsetToStore => {
       const found = partitions.find({ topic, partition });
       if (Number.isSafeInteger(offset) && offset >= 0 && offset <= found.position) return { partition: found, offset, metadata };
@@ -507,12 +508,6 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   async #startedPartitions(): Promise<Partitions> {
     await this.#source.start();
-    return this.#source.partitions;
-  }
-
-  /** Does not join while the consumer releases its partitions: a join waits for `onRevoked`, which may be the caller. */
-  async #heldPartitions(): Promise<Partitions> {
-    if (this.#groupPartitions?.isReleasing !== true) await this.#source.start();
     return this.#source.partitions;
   }
 
