@@ -23,6 +23,7 @@ export async function restoreDeliveries(
 ): Promise<Deliveries> {
   const { startOffset } = source.partition;
   const end = survivingEnd(source.partition, progress);
+  reportLostEpoch(components, source.partition, progress, end);
   const runs = blocks.flatMap(decodeRuns);
   // Cut each run to the offsets that the log still has.
   const survivingRuns = runs.flatMap((run) => {
@@ -58,6 +59,18 @@ function survivingEnd(partition: Partition, progress: pb.ShareProgressRecord): n
   if (by === "reset" && (epoch < 0 || epoch >= completeSinceEpoch)) return progress.end;
   const endOffset = epoch < 0 ? -1 : log.epochEnd(epoch).endOffset;
   return Math.min(progress.end, endOffset < 0 ? log.endOffset : endOffset);
+}
+
+/** If the log lacks the epoch of the progress, the two histories may part before `end`, and nothing shows where. */
+function reportLostEpoch({ logger }: ShareComponents, partition: Partition, progress: pb.ShareProgressRecord, end: number): void {
+  const { epoch } = shareProgressOrigin(progress);
+  const { completeSinceEpoch = 0 } = partition.requireLeader().record;
+  if (epoch < 0 || epoch >= completeSinceEpoch || partition.log.epochEnd(epoch).epoch === epoch) return;
+  const { group } = progress;
+  logger.error(
+    { group, topic: partition.topicName, partition: partition.index },
+    `Share group "${group}" continues at offset ${end} of partition ${partition.index} of topic ${partition.topicName} after an unclean election. If that election brought back records that an earlier one had lost, the group skips them: reset it to get them`,
+  );
 }
 
 /** Creates the state of a group that has no progress in this partition.
