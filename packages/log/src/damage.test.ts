@@ -1,3 +1,4 @@
+import { withFile } from "@ottla/host";
 import { expect, test } from "vitest";
 import { LogDamagedError } from "./errors.ts";
 import type { Log } from "./log/log.ts";
@@ -173,6 +174,23 @@ test("accepting the loss makes reads skip the damaged records, and returns their
   expect(log.damagedRanges).toEqual([]);
   expect(await contentOf(rig, log)).toEqual([content[0], content[2]]);
   expect((await rig.run(log.read({ from: 1, until: 3, maxBytes: 1 }))).nextOffset).toBe(3);
+});
+
+test.each(["damaged", "lost", "deleted"])("a file that was %s is whole once a copy is put back", async (how) => {
+  const rig = new Rig();
+  const content = await threeBatches(rig);
+  const copy = new Uint8Array(3 * 69);
+  await rig.run(withFile(rig.disk, file, "read", (open) => open.read(copy, 0)));
+  if (how === "deleted") await rig.run(rig.disk.remove(file));
+  else rig.disk.flipBit(file, 69 + 62);
+  const directory = await rig.open();
+  const damaged = await rig.openLog(directory);
+  expect(await readAt(rig, damaged, 1)).toBe("damaged");
+  if (how === "lost") await rig.run(damaged.markLost(1));
+  await rig.run(directory.close({ brokerEpoch: 1 }));
+  await rig.run(withFile(rig.disk, file, "create", (open) => open.write([copy], 0)));
+  const log = await rig.openLog(await rig.open());
+  expect([log.recovery.damaged, log.unreadableRanges, await contentOf(rig, log)]).toEqual([false, [], content]);
 });
 
 test("a read that skips an accepted loss finds and records new damage behind it", async () => {

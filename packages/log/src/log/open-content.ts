@@ -6,6 +6,7 @@ import type { LogSettings } from "../settings.ts";
 import type { LogContent } from "./core.ts";
 import { EpochCache } from "./epoch-cache.ts";
 import { recover } from "./recover.ts";
+import { isRestorable } from "./restored-files.ts";
 
 /**
  * Loads the content of a log. After a clean shutdown the saved state is enough and no file is read. Otherwise, or if files may be missing,
@@ -37,7 +38,7 @@ export async function openContent(
 }
 
 function isDamaged({ damage }: LogState): boolean {
-  return damage.some(({ status }) => status === "damaged");
+  return damage.some((range) => range.status === "damaged" || isRestorable(range));
 }
 
 function endsAtRecoveryPoint({ recoveryPoint, segments }: LogState): boolean {

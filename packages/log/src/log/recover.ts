@@ -10,6 +10,7 @@ import { backUpDamagedFile } from "./damaged-file.ts";
 import { clipDamage, coversOffsets, type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 import { EpochCache } from "./epoch-cache.ts";
 import { listSegmentBases, makeDurable, removeSegments } from "./recover-files.ts";
+import { damageAfterRestore, isRestorable } from "./restored-files.ts";
 import { scanSegment } from "./scan-segment.ts";
 import { TornTail } from "./torn-tail.ts";
 
@@ -50,6 +51,7 @@ class Recovery {
   #lastEpoch = -1;
   /** Whether the scan found leader epochs that are not in the saved state. */
   #foundEpochs = false;
+  #hasRestoredFiles = false;
   /** Removes a torn tail and counts its bytes. */
   readonly #tornTail: TornTail;
   #scannedBatches = 0;
@@ -90,6 +92,7 @@ class Recovery {
     await this.#loadSegments(await this.#removeDeletedSegments(bases));
     const scannedEnd = this.#end.offset;
     await this.#setEnd();
+    await this.#forgetRestoredDamage();
     await this.#save(scannedEnd);
   }
 
@@ -258,14 +261,27 @@ class Recovery {
     this.#damage = clipDamage(this.#damage, this.#startOffset, this.#end.offset);
   }
 
+  /** An operator may have put a copy in place of a file that an earlier start found damaged. */
+  async #forgetRestoredDamage(): Promise<void> {
+    const { resources, name } = this.#options;
+    const bases = new Set(this.#state?.damage.filter(isRestorable).map(({ segmentBase }) => segmentBase));
+    for (const segment of this.#segments.filter(({ base }) => bases.has(base))) {
+      const left = await damageAfterRestore(resources, this.#path, segment, this.#damage, this.#epochs);
+      if (left === null) continue;
+      this.#damage = left;
+      this.#hasRestoredFiles = true;
+      resources.logger.warn({ log: name, file: `${this.#path}/${segmentName(segment.base)}` }, "Damaged records are back in a segment");
+    }
+  }
+
   /** Makes the recovered batches durable, and saves the state and the mark of the log if they have changed.
    * @param scannedEnd the end of the batches that were found */
   async #save(scannedEnd: number): Promise<void> {
     const { resources, name, statesDamaged } = this.#options;
     if (scannedEnd > this.#syncedMark.offset && this.onDisk) await makeDurable(resources, this.#path, this.#segments, this.#syncedMark);
     const swapped = (this.#state?.compaction.swap ?? null) !== null;
-    const hasChanged =
-      this.#damage.length > (this.#state?.damage.length ?? 0) || this.#tornTail.bytes > 0 || this.#foundEpochs || statesDamaged || swapped;
+    const hasOtherDamage = this.#hasRestoredFiles || this.#damage.length > (this.#state?.damage.length ?? 0);
+    const hasChanged = hasOtherDamage || this.#tornTail.bytes > 0 || this.#foundEpochs || statesDamaged || swapped;
     // Save the state before the mark: the next recovery expects the saved state to have the leader epoch of every batch below the mark.
     if (hasChanged) await resources.states.put(name, this.#newState());
     if (this.#end.offset !== resources.marks.get(name)?.offset && this.onDisk) await resources.marks.set(name, this.#end);
