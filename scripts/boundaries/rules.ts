@@ -75,6 +75,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/settings",
       "@ottla/log",
       "@ottla/controller",
+      "@ottla/broker",
       "@ottla/client",
       "@ottla/records",
       "@ottla/mirror",

@@ -1,4 +1,5 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
+import type { UnseenGap } from "./producers/unseen-gaps.ts";
 
 // The errors of partitions. In every function, `partition` is a name for messages, such as "partition 0 of topic orders".
 
@@ -64,11 +65,11 @@ function describeTooFew(inSync: number, replicas: number, minInSync: number): st
 /** @param action such as "append to partition 0 of topic orders"
  * @param failure why the log has failed; null if it is recovering */
 export function logNotWritable(action: string, failure: Error | null): ProtocolError {
-  const when = failure === null ? "while it recovers" : `after a failure: ${failure.message}`;
-  return new ProtocolError(
-    "KAFKA_STORAGE_ERROR",
-    `Cannot ${action}: its log accepts no writes ${when}. It reopens automatically once the disk has space`,
-  );
+  const when =
+    failure === null
+      ? "while it recovers. Try again"
+      : `after a failure: ${failure.message}. It reopens automatically once the disk has space`;
+  return new ProtocolError("KAFKA_STORAGE_ERROR", `Cannot ${action}: its log accepts no writes ${when}`);
 }
 
 /** The error for producers that wait for an acknowledgement when the log fails. */
@@ -122,6 +123,15 @@ export function inDoubtError(
     "KAFKA_STORAGE_ERROR",
     `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: the log may have lost its end marker, and the controllers cannot tell its outcome. Its producer and read_committed consumers cannot go on until an operator runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
     { notAppended: true },
+  );
+}
+
+/** For a read_committed consumer that has reached a transaction whose end marker may be damaged. */
+export function unseenMarkerError(partition: string, { from, until, stableOffset }: UnseenGap): ProtocolError {
+  return new ProtocolError(
+    "KAFKA_STORAGE_ERROR",
+    `Cannot tell which records at offsets ${stableOffset} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Restore the file from a copy, or give up the damaged offsets with ottla recover --accept-loss`,
+    { details: { damagedOffsets: { fromOffset: stableOffset, untilOffset: until } } },
   );
 }
 

@@ -10,7 +10,7 @@ import { Leader } from "./leader/leader.ts";
 import { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import { PRODUCERS_MAX, ProducerSnapshotFiles } from "./producers/producer-snapshot-files.ts";
 import type { ReadableRange } from "./reading/readable.ts";
-import { logFailedError, leadershipUncertainError, notLeading, followerCannotServe, wrongEpochError } from "./errors.ts";
+import { logFailedError, leadershipUncertainError, notLeading, followerCannotServe, unseenMarkerError, wrongEpochError } from "./errors.ts";
 import { Replica } from "./replica.ts";
 import { deleteExpiredSegments } from "./cleanup/retention.ts";
 import { Roles } from "./roles.ts";
@@ -157,7 +157,7 @@ export class Partition {
     this.#replica.raiseHighWatermark(offset);
   }
 
-  /** Whether the log has failed. It accepts no writes until {@link reopen} has succeeded. */
+  /** Whether the log has failed, or a repair has outdated the producers' state. It accepts no writes until {@link reopen} has succeeded. */
   get failed(): boolean {
     // A failure shows as a producers' state that does not match the log. But a mismatch is normal while a follower is truncating or
     // resetting the log.
@@ -272,6 +272,19 @@ export class Partition {
     return { epoch, highWatermark, lastStableOffset: this.#stableOffset(highWatermark) };
   }
 
+  /**
+   * Where a read_committed read must stop: at `until`, or before a transaction whose end marker may be in an unseen gap.
+   * @throws ProtocolError KAFKA_STORAGE_ERROR if `from` is past that point
+   */
+  knownOutcomesEnd(from: number, until: number): number {
+    const gap = this.#replica.producers.unseenGapAfter(from);
+    if (gap === undefined) return until;
+    if (from < gap.stableOffset) return Math.min(until, gap.stableOffset);
+    // The read itself fails then, with an error that names the file.
+    if (this.log.gapAt(from)?.accepted === false) return until;
+    throw unseenMarkerError(this.#replica.name, gap);
+  }
+
   /** @throws as `Log.read`; below the local start offset DownloadPendingError, RemoteReadError, and as {@link requireLeader} */
   read(from: number, until: number, maxBytes: number): Promise<PartitionRead> {
     const local = this.log.read({ from, until, maxBytes });
@@ -363,7 +376,10 @@ export class Partition {
     const { producers, environment, name, log } = this.#replica;
     await producers.reopen(environment.clock.wallMs());
     if (this.leader !== null) environment.onLeading(this.leader);
-    environment.logger.warn({ partition: name, endOffset: log.endOffset }, `The log of ${name} accepts writes again after a failure`);
+    environment.logger.warn(
+      { partition: name, endOffset: log.endOffset },
+      `The log of ${name} accepts writes again after a failure or a repair`,
+    );
     this.#onLogChanged();
     this.#replica.wakeReaders();
     // A follower cannot reset its log without the producers' state, so it may have put off replication until this recovery.
@@ -379,6 +395,7 @@ export class Partition {
     const role = this.#roles.current;
     if (role instanceof Leader) role.onReplicaChanged();
     else role?.onLogChanged();
+    if (this.#replica.producers.lacksRepairs) this.#onFailed();
     const { failure } = this.log;
     if (failure === null || this.#reopening !== null) return;
     this.leader?.failWaiting(logFailedError(this.#replica.name, failure));

@@ -160,7 +160,7 @@ test.each([
       if (!log.isDamaged) await tableOf(cluster, cluster.partition(1)).catch(() => {});
       expect(log.isDamaged).toBe(true);
       await cluster.boot(2, second);
-      await cluster.until(() => cluster.record().isr.length === 2 && !log.isDamaged);
+      await cluster.until(() => cluster.record().isr.length === 2 && !log.isDamaged && !cluster.partition(1).failed);
       expect(log.unreadableRanges).toEqual([]);
       expect(cluster.logged.some(({ message }) => message.startsWith("Repaired damaged offsets"))).toBe(true);
       for (const nodeId of [1, 2]) expect(await tableOf(cluster, cluster.partition(nodeId))).toEqual(expected);

@@ -1,5 +1,6 @@
 import type { MemoryHost } from "@ottla/host";
 import { describe, expect, test } from "vitest";
+import { batchOf, transactional } from "../partition/partition.test.kit.ts";
 import { bytesOf, produce, ReplicationCluster, topicId } from "./replication.test.kit.ts";
 
 const segmentAt = (base: number): string => `/data/log/${topicId}-0/${String(base).padStart(20, "0")}.log`;
@@ -52,6 +53,33 @@ test.each([
     expect(cluster.partition(nodeId).log.unreadableRanges).toEqual([]);
     expect(await bytesOf(cluster, cluster.partition(nodeId))).toBe(content);
   }
+});
+
+test("a leader that gets a damaged abort marker back from a follower hides the aborted records again", async () => {
+  const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
+  await cluster.createTopic([{ replicas: [1, 2] }, { replicas: [1, 2] }]);
+  const leader = cluster.partition(1).requireLeader();
+  const ends: number[] = [];
+  for (const number of [1, 2]) {
+    const batch = batchOf(cluster.node(1).host, { ...transactional, sequence: number - 1, isTransactional: true });
+    leader.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: cluster.clock.wallMs(), transaction: number });
+    await cluster.run(leader.endTransaction({ ...transactional, number, committed: number === 2 }, 1_000, cluster.clock.wallMs()));
+    ends.push(leader.replica.log.sizeBytes);
+  }
+  await cluster.clock.advance(100);
+  const [second, first] = [2, 1].map((nodeId) => cluster.crash(nodeId, "all").restart());
+  first!.disk.flipBit(segment, ends[0]! - 1);
+  second!.disk.flipBit(segment, ends[1]! - 1);
+  await cluster.boot(1, first!);
+  for (const index of [0, 1]) cluster.elect(1, [1], index);
+  const partition = cluster.partition(1);
+  expect(() => partition.knownOutcomesEnd(0, 4)).toThrow("Cannot tell which records at offsets 0 to 1");
+  await cluster.boot(2, second!);
+  await cluster.until(() => cluster.record().isr.length === 2 && !partition.failed);
+  expect([partition.knownOutcomesEnd(0, 4), partition.producers.abortedWithin(0, 4)]).toMatchObject([
+    4,
+    [{ firstOffset: 0, endOffset: 1 }],
+  ]);
 });
 
 const ways = {

@@ -57,10 +57,11 @@ export class ShareRecordReader {
   }
 
   /**
-   * Scans some records of a partition from offset `from`, at most up to `until` (exclusive). Control batches and aborted records are
+   * Scans some records of a partition from offset `from`, at most up to `wantedUntil` (exclusive). Control batches and aborted records are
    * skipped.
    */
-  async find(partition: Partition, isolation: Isolation, from: number, until: number): Promise<ScanResult> {
+  async find(partition: Partition, isolation: Isolation, from: number, wantedUntil: number): Promise<ScanResult> {
+    const until = isolation === "read_committed" ? partition.knownOutcomesEnd(from, wantedUntil) : wantedUntil;
     const read = await readRecords(partition, from, until, LOOK_AHEAD_BYTES);
     const visible = read.parts.flatMap((part) => [...batches(part)]).filter(({ header }) => !isHidden(partition, read, isolation, header));
     const records: FoundRecord[] = [];

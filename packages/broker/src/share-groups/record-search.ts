@@ -1,3 +1,4 @@
+import { ProtocolError } from "@ottla/protocol";
 import { readableEnd } from "../partition/reading/readable.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { isRemoteError } from "./record-reading.ts";
@@ -80,8 +81,9 @@ export class RecordSearch {
       try {
         await this.#runningScan;
       } catch (error) {
-        // The records found so far do not wait for the object store.
-        if (isRemoteError(error) && this.#deliveries.availableCount > 0) return;
+        // The records found so far do not wait for the object store, or for a repair.
+        const isUnreadable = isRemoteError(error) || (error instanceof ProtocolError && error.error === "KAFKA_STORAGE_ERROR");
+        if (isUnreadable && this.#deliveries.availableCount > 0) return;
         throw error;
       }
     }

@@ -199,6 +199,13 @@ test("a follower that had forgotten a producer without records learns its number
   expect(await elect(follower, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
 });
 
+test("a gap puts a transaction in doubt at a low metadata.version too", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  await skip(rig, 1, 2);
+  expect(await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] })).toMatchObject({ state: "in doubt" });
+});
+
 test("a transaction that a low metadata.version cannot tell from a later one is reported", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);

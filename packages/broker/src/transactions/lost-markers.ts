@@ -3,7 +3,6 @@ import { assert, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { inDoubtError } from "../partition/errors.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
-import { reportDoubtfulOutcome } from "../partition/producers/doubtful-outcome.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
 import { isLogCompleteFor, provenLastEnded } from "./identify.ts";
 
@@ -11,7 +10,6 @@ import { isLogCompleteFor, provenLastEnded } from "./identify.ts";
 const ASK_AGAIN_MS = 1_000;
 /** No caller waits for these markers. If one is lost before it is replicated, the next leader writes it again. */
 const COMMIT_WITHIN_MS = 10_000;
-const LEVEL_TOO_LOW = "it counts as the producer's latest, which metadata.version is too low to prove";
 
 const { ONGOING, COMMITTED } = pb.TransactionState;
 
@@ -94,7 +92,16 @@ export class LostMarkers {
     const outcomes = new Map<string, Outcome>();
     for (const [at, each] of transactions.entries()) {
       const state = reply.outcomes[at];
-      if (reply.doubtfulProducerIds.includes(each.producerId)) reportDoubtfulOutcome(logger, replica.name, each, LEVEL_TOO_LOW);
+      const { producerId, firstOffset } = each;
+      // Below metadata.version 16 the controllers only remember no unclean election. They know nothing of gaps.
+      if (reply.doubtfulProducerIds.includes(producerId)) {
+        if (replica.log.hasGapWithin(firstOffset, replica.log.endOffset)) unproven.add(at);
+        else
+          logger.error(
+            { partition: replica.name, producerId, firstOffset },
+            `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may get another outcome than in its other partitions: it counts as the producer's latest, which metadata.version is too low to prove. Compare it with the application's results`,
+          );
+      }
       const isKnown = !unproven.has(at) || (state === ONGOING && (isLogCompleteFor(leader, each) || isDeleted(leader, each)));
       outcomes.set(keyOf(each), !isKnown ? "unknown" : state === ONGOING ? "ongoing" : state === COMMITTED ? "committed" : "aborted");
     }

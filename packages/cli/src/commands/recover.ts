@@ -3,10 +3,13 @@ import { nodeHost } from "@ottla/host";
 import { type DamagedOffsets, type Log, LogDamagedError } from "@ottla/log";
 import { loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
+import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
+import { collectRepeated } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { printItems } from "../output/show.ts";
 import { lockDataDirectory, withLogs } from "../recover/data-directory.ts";
+import { type GivenOutcomes, parseOutcomes, TransactionsAtGaps } from "../recover/transactions-at-gaps.ts";
 import { nodeEnvironment } from "../security-flags.ts";
 import { readValueFile } from "../text-files.ts";
 
@@ -14,7 +17,7 @@ interface DamagedLog extends DamagedOffsets {
   readonly log: string;
 }
 
-interface Options {
+interface Options extends GivenOutcomes {
   dataDir?: string;
   acceptLoss: boolean;
   json: boolean;
@@ -25,12 +28,16 @@ export function recoverCommand(context: CommandContext): Command {
     .description("read everything in the data directory of a stopped node, list the damaged offsets, and give them up with --accept-loss")
     .option("--data-dir <path>", "default: data.dir")
     .option("--accept-loss", "give up the damaged offsets: a copy of each file is kept beside it, readers skip the gap", false)
+    .option("--commit <log:offset>", "with --accept-loss: this transaction in doubt was committed; may be repeated", collectRepeated, [])
+    .option("--abort <log:offset>", "with --accept-loss: this transaction in doubt was aborted; may be repeated", collectRepeated, [])
     .option("--json", "print JSON, for programs", false)
     .action((options: Options) => recover(options, context));
 }
 
 async function recover(options: Options, context: CommandContext): Promise<void> {
   const { terminal, env } = context;
+  const outcomes = parseOutcomes(options);
+  if (outcomes.size > 0 && !options.acceptLoss) throw new UsageError("--commit and --abort need --accept-loss");
   const nodeEnv = nodeEnvironment(env);
   const { config } = loadNodeConfig({
     readFile: readValueFile,
@@ -42,9 +49,12 @@ async function recover(options: Options, context: CommandContext): Promise<void>
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
     let found: DamagedLog[] = [];
+    let inDoubt = "";
     await withLogs(host, config, join(dataDir, "log"), async (logs) => {
       found = await damageIn(logs, dataDir, context);
-      if (options.acceptLoss) for (const log of logs) await log.acceptLoss();
+      const transactions = await TransactionsAtGaps.find(logs, host.disk);
+      if (options.acceptLoss) await transactions.acceptLoss(outcomes, host.clock.wallMs());
+      else inDoubt = transactions.describe();
       // If anything is damaged, `withLogs` does not mark the directory as cleanly shut down, so the next start recovers the logs.
       return found.length > 0;
     });
@@ -53,10 +63,9 @@ async function recover(options: Options, context: CommandContext): Promise<void>
       columns: [{ title: "LOG" }, { title: "FROM", align: "right" }, { title: "UNTIL", align: "right" }, { title: "FILE" }, { title: "" }],
       row: ({ log, from, until, file }) => [log, from, until, file, options.acceptLoss ? "given up" : "damaged"],
     });
+    if (inDoubt !== "") terminal.error(`${inDoubt}\n`);
     if (found.length === 0) return;
-    terminal.error(
-      "A transaction with records at these offsets is incomplete without them, and one that ended there may get another outcome\n",
-    );
+    terminal.error("A transaction with records at these offsets is incomplete without them\n");
     if (!options.acceptLoss)
       terminal.error("Reading these offsets is an error until they are restored from a copy, or given up with --accept-loss\n");
   } finally {

@@ -250,6 +250,15 @@ export class Log extends LogStatus {
     return this.#maintenance.setDamageStatus("lost", ({ from, status }) => status === "damaged" && from === offset, offset);
   }
 
+  /**
+   * Gives the first offsets of a gap to new batches, durably. Sets their base offsets and leader epochs in place. The rest stays a gap.
+   * @param markers batches of one offset each, and no more than the gap has offsets
+   * @throws LogFailedError while the log refuses writes
+   */
+  fillGap(from: number, markers: readonly Uint8Array[]): Promise<void> {
+    return this.#maintenance.fillGap(from, markers);
+  }
+
   /** Accepts the loss of all damaged and lost records: reads skip them from now on.
    * @returns their ranges */
   async acceptLoss(): Promise<readonly DamagedOffsets[]> {

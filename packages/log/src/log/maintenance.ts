@@ -8,6 +8,7 @@ import { assert as assertJournal } from "../journal/assert.ts";
 import type { Appender } from "./appender.ts";
 import { type DamageStatus, type DamageRange, splitDamage } from "./damage.ts";
 import { raiseStart } from "./deletion.ts";
+import { placeInGap } from "./fill-gap.ts";
 import type { Gap } from "./log-status.ts";
 import { reopen } from "./reopen.ts";
 import { reset } from "./reset.ts";
@@ -154,6 +155,24 @@ export class LogMaintenance {
         return true;
       } catch (error) {
         this.#fatal(`Cannot repair log ${core.name} in ${core.path}`, error);
+        throw error;
+      }
+    });
+  }
+
+  fillGap(from: number, batches: readonly Uint8Array[]): Promise<void> {
+    return this.#core.exclusive(async () => {
+      const core = this.#core;
+      if (core.failure !== null) throw core.failure;
+      try {
+        // The gap may consist of several ranges.
+        for (let next = from; next < from + batches.length;) {
+          const replacement = placeInGap(core, next, batches.slice(next - from));
+          await this.#replaceDamage(replacement);
+          next = replacement.until;
+        }
+      } catch (error) {
+        this.#fatal(`Cannot write into the gap at offset ${from} of log ${core.name} in ${core.path}`, error);
         throw error;
       }
     });

@@ -1,9 +1,10 @@
 import { copyReadResult } from "@ottla/log";
-import { invariantBroken, type pb } from "@ottla/protocol";
+import { invariantBroken, type pb, readBatchHeader } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { FetchedPartition, FetchPartition } from "./fetch.ts";
 import { asProtocolError, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import type { PartitionView } from "./partition-view.ts";
+import type { Partition } from "../../partition/partition.ts";
 import { hasRecordsOrTime, readRecords } from "../../partition/reading/read-records.ts";
 import { DownloadPendingError } from "../../partition/reading/download-errors.ts";
 import type { PartitionRead } from "../../tiered/tiered-reader.ts";
@@ -56,6 +57,11 @@ function readOne(
   if (view.diverging !== null || wanted.fetchOffset >= readableEndOffset || (limit <= 0 && !mayExceedLimit))
     return successResult(view, wanted.fetchOffset, null);
   const options = { from: wanted.fetchOffset, until: readableEndOffset, maxBytes: Math.max(1, limit) };
+  try {
+    if (view.isolation === "read_committed") options.until = partition.knownOutcomesEnd(options.from, options.until);
+  } catch (error) {
+    return errorResult(components, wanted, asProtocolError(error));
+  }
   // The cache may still have batches below the local start offset, but their aborted transactions may be forgotten.
   const recent = options.from < partition.log.startOffset ? null : partition.log.readCached(options);
   if (recent !== null) {
@@ -93,13 +99,16 @@ function successResult(
     leaderEpoch: epoch,
     diverging,
     preferredReplica,
-    aborted:
-      read && partition && isolation === "read_committed"
-        ? (read.aborted ?? partition.producers.abortedWithin(from, read.nextOffset))
-        : NO_ABORTED,
+    aborted: read && partition && isolation === "read_committed" ? (read.aborted ?? abortedIn(partition, from, read)) : NO_ABORTED,
     records: read?.parts ?? NO_RECORDS,
     bytes: read?.bytes ?? 0,
   };
+}
+
+/** Leaves out the transactions that ended in a gap which the read has skipped. A consumer would wait for their markers, and skip records. */
+function abortedIn({ log, producers }: Partition, from: number, { parts: [first], nextOffset }: PartitionRead): readonly pb.AbortedRange[] {
+  const hasSkipped = first !== undefined && log.hasGapWithin(from, nextOffset);
+  return producers.abortedWithin(hasSkipped ? Math.max(from, readBatchHeader(first).baseOffset) : from, nextOffset);
 }
 
 function errorResult(

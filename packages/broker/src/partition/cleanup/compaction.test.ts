@@ -105,6 +105,26 @@ test("compaction removes aborted records and keeps committed ones, and forgets t
   expect(rig.partition.requireReadable(-1).lastStableOffset).toBe(82);
 });
 
+test("compaction keeps the records of a transaction whose marker is damaged in a later segment", async () => {
+  const intact = await openRig(undefined, { overrides: compacted });
+  await transact(intact, 1, "first", true, 940);
+  for (let number = 2; number <= 20; number++) await transact(intact, number, "filler", false);
+  await intact.run(intact.directory.close());
+  const host = intact.host.restart();
+  const flip = ({ disk } = host) => disk.flipBit(`${intact.partition.log.directory}/00000000000000000001.log`, 70);
+  flip();
+  const damaged = await openRig(host, { overrides: compacted });
+  await host.clock.advance(10);
+  await compact(damaged);
+  await damaged.close();
+  const again = host.restart();
+  flip(again);
+  const restored = await openRig(again, { overrides: compacted });
+  await again.clock.advance(10);
+  await compact(restored);
+  expect(await plainKeys(restored)).toEqual(["first"]);
+});
+
 test.each([true, false])(
   "a replica that is added after compaction needs no marker that was given up (committed: %s)",
   async (committed) => {

@@ -23,10 +23,11 @@ export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: numbe
   return ratio >= minCleanableDirtyRatio || nowMs - oldestMs > maxCompactionLagMs ? ratio : null;
 }
 
-/** Compaction stops at the last stable offset, and spares records that are younger than min.compaction.lag.ms. */
+/** Compaction stops where the outcome of a transaction is not known, and spares records that are younger than min.compaction.lag.ms. */
 function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number): CompactableLimits {
   const { producers, highWatermark, settings, environment } = replica;
-  const upTo = Math.min(producers.stableOffset(highWatermark), environment.backup?.compactableTo(replica, leader) ?? Infinity);
+  const knownTo = Math.min(producers.stableOffset(highWatermark), producers.unseenGapAfter(-1)?.stableOffset ?? Infinity);
+  const upTo = Math.min(knownTo, environment.backup?.compactableTo(replica, leader) ?? Infinity);
   return { upTo, minLagMs: settings.minCompactionLagMs, deleteRetentionMs: settings.deleteRetentionMs, nowMs };
 }
 

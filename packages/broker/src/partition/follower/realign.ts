@@ -66,6 +66,12 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   const { log, environment, name } = replica;
   await log.skipTo(gap);
   replica.producers.onGap(gap);
+  // A gap does not show whether `ottla recover` has given it its markers, which earlier releases did not do.
+  for (const { producerId, firstOffset } of gap.accepted ? replica.producers.transactionsOpenBefore(gap.from) : [])
+    environment.logger.error(
+      { partition: name, producerId, firstOffset },
+      `The transaction at offset ${firstOffset} of ${name} is open where offsets were given up, and gets its producer's next outcome. That may be wrong only if an earlier release gave them up: then run ottla recover --accept-loss on the leader, and add this replica again`,
+    );
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
     `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which no replica has any more; reading them fails`,

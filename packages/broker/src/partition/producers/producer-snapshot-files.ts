@@ -1,8 +1,9 @@
 import { DiskError, type Disk, type Logger, replaceFile, withFile } from "@ottla/host";
-import { type Log, LogDamagedError, type LogDirectory } from "@ottla/log";
-import { passGap } from "./doubtful-outcome.ts";
+import type { Log, LogDirectory } from "@ottla/log";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
+import { hasChanged } from "./unseen-gaps.ts";
+import { walkLog } from "./walk-log.ts";
 
 /** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
 export const PRODUCERS_MAX = 5000;
@@ -10,6 +11,12 @@ export const PRODUCERS_MAX = 5000;
 const SNAPSHOTS_KEPT = 2;
 const SUFFIX = ".snapshot";
 const TEMPORARY = ".tmp";
+
+/** The producers' state that results from the batches below `offset`. */
+export interface Snapshot {
+  readonly offset: number;
+  readonly producers: Producers;
+}
 
 /** The files with snapshots of a partition's producers. They are in the directory of the log, beside its segments. */
 export class ProducerSnapshotFiles {
@@ -39,32 +46,20 @@ export class ProducerSnapshotFiles {
   async load(log: Log, nowMs: number): Promise<{ producers: Producers; batchesRead: number }> {
     await this.#writing?.catch(() => {});
     this.#newestOffset = -1;
-    const { producers, offset } = await this.#newestSnapshot(log);
+    const { producers, offset } = await this.#newest(log);
     // Below `tombstonesRemovedTo`, compaction has removed the end markers of transactions. If the snapshot is below that offset, the replay
     // could miss the marker of a transaction that is open in the snapshot, and would leave it open forever. So forget those transactions.
     // They have all ended, because compaction never passes an open transaction.
     if (offset < log.tombstonesRemovedTo) producers.transactions.forgetUndecided();
-    const onGap = (gap: { from: number; until: number }): void => passGap(this.#logger, `log ${log.name}`, producers, gap);
     let batchesRead = 0;
-    for (let from = Math.max(offset, log.startOffset); from < log.endOffset;) {
-      try {
-        for await (const { header, bytes } of log.batches(from)) {
-          // Reads skip the offsets that an operator has given up.
-          if (header.baseOffset > from) onGap({ from, until: header.baseOffset });
-          from = header.lastOffset + 1;
-          batchesRead++;
-          // The log does not record when the batch was appended. Using the current time ensures that no producer expires too early.
-          producers.replay(header, bytes, nowMs);
-        }
-        if (from < log.endOffset) onGap({ from, until: log.endOffset });
-        break;
-      } catch (error) {
-        if (!(error instanceof LogDamagedError)) throw error;
-        // Skip the damaged range of offsets.
-        onGap({ from, until: error.until });
-        from = error.until;
-      }
-    }
+    await walkLog(log, Math.max(offset, log.startOffset), {
+      onGap: (gap) => producers.passGap(gap),
+      onBatch(header, bytes) {
+        batchesRead++;
+        // The log does not record when the batch was appended. Using the current time ensures that no producer expires too early.
+        producers.replay(header, bytes, nowMs);
+      },
+    });
     return { producers, batchesRead };
   }
 
@@ -77,7 +72,7 @@ export class ProducerSnapshotFiles {
     const offset = log.endOffset;
     if (offset === this.#newestOffset || offset === 0) return Promise.resolve();
     const bytes = encodeProducerSnapshot(offset, producers);
-    this.#writing = this.#write(log, offset, bytes).finally(() => {
+    this.#writing = this.#write(log, offset, bytes, producers.unseenGaps[0]?.from ?? offset).finally(() => {
       this.#writing = null;
     });
     return this.#writing;
@@ -95,42 +90,51 @@ export class ProducerSnapshotFiles {
     await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
   }
 
-  async #write(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
+  /** @param seenTo the newest snapshot up to this offset is kept too, so that a repair of later offsets needs no read of the whole log */
+  async #write(log: Log, offset: number, bytes: Uint8Array, seenTo: number): Promise<void> {
     await log.whenWritten(offset);
+    // A log that has only skipped a gap has no directory yet.
+    if (log.sizeBytes === 0) await this.#disk.makeDirectory(log.directory);
     // On a full disk, batches must be deleted to free space, but only those that a snapshot covers may be. So this write may use the
     // reserved space.
     await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
     this.#newestOffset = offset;
     const offsets = offsetsOf(await this.#names(log.directory));
-    for (const old of offsets.slice(SNAPSHOTS_KEPT)) await this.#disk.remove(snapshotPath(log.directory, old));
+    const whole = offsets.find((each) => each <= seenTo);
+    for (const old of offsets.slice(SNAPSHOTS_KEPT)) if (old !== whole) await this.#disk.remove(snapshotPath(log.directory, old));
   }
 
-  async #newestSnapshot(log: Log): Promise<{ producers: Producers; offset: number }> {
+  async #newest(log: Log): Promise<Snapshot> {
+    for await (const snapshot of this.usable(log)) {
+      this.#newestOffset = snapshot.offset;
+      return snapshot;
+    }
+    return { producers: new Producers(this.#maxProducers), offset: 0 };
+  }
+
+  /** The snapshots that are intact and still true of the log, the newest first. */
+  async *usable(log: Log): AsyncGenerator<Snapshot, void, undefined> {
     const names = await this.#names(log.directory);
     const offsets = offsetsOf(names);
     const unfinished = names.filter((name) => name.endsWith(`${SUFFIX}${TEMPORARY}`));
     for (const name of unfinished) await this.#disk.remove(`${log.directory}/${name}`);
-    await this.#removeAboveLogEnd(log, offsets);
+    // These cover batches that were lost in a power failure. They would be wrong once other batches have those offsets.
+    if (offsets.some((offset) => offset > log.endOffset)) await this.removeAbove(log, log.endOffset);
     for (const offset of offsets.filter((each) => each <= log.endOffset)) {
       const path = snapshotPath(log.directory, offset);
       try {
         const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#maxProducers);
         if (snapshot.offset !== offset) throw new Error(`its content is for offset ${snapshot.offset}, which differs from its name`);
-        this.#newestOffset = offset;
-        return snapshot;
+        if (!snapshot.producers.unseenGaps.some((gap) => hasChanged(gap, log))) yield snapshot;
       } catch (error) {
         this.#logger.warn({ path, err: error }, `Cannot use the producer snapshot ${path}; reading an older one, or the log itself`);
       }
     }
-    return { producers: new Producers(this.#maxProducers), offset: 0 };
   }
 
-  /**
-   * Removes snapshots above the log end, which cover batches that were lost in a power failure. They would be wrong once other batches have
-   * those offsets, so they must be durably removed before the first append.
-   */
-  async #removeAboveLogEnd(log: Log, offsets: readonly number[]): Promise<void> {
-    const lost = offsets.filter((offset) => offset > log.endOffset);
+  /** Removes the snapshots above an offset, durably. */
+  async removeAbove(log: Log, limit: number): Promise<void> {
+    const lost = offsetsOf(await this.#names(log.directory)).filter((offset) => offset > limit);
     if (lost.length === 0) return;
     for (const offset of lost) await this.#disk.remove(snapshotPath(log.directory, offset));
     await this.#disk.syncDirectory(log.directory);

@@ -1,13 +1,14 @@
 import { crc32c } from "@ottla/protocol";
 import { Producers, type ProducedBatch, type ProducerState } from "./producers.ts";
 import type { Transactions } from "./transactions.ts";
+import type { UnseenGap } from "./unseen-gaps.ts";
 
 const MAGIC = 0x4f505253; // "OPRS"
 /**
- * The latest format version, which adds transactions. A state without transactions is still written as version 1, so that older brokers can
- * read it.
+ * Version 2 adds transactions, and the latest adds unseen gaps. A state is written in the lowest version that can hold it, so that older
+ * brokers can read it.
  */
-const VERSION = 2;
+const VERSION = 3;
 const HEADER_BYTES = 20;
 const PRODUCER_BYTES = 20;
 const BATCH_BYTES = 24;
@@ -21,6 +22,8 @@ const UNDECIDED_BYTES = 24;
 const ABORTED_BYTES = 32;
 /** The two counts, of undecided and of aborted transactions, that precede their lists. */
 const TRANSACTION_COUNTS_BYTES = 8;
+const GAP_COUNT_BYTES = 4;
+const GAP_BYTES = 24;
 const CRC_BYTES = 4;
 const SEQUENCE_MODULUS = 2 ** 31;
 
@@ -29,7 +32,8 @@ const SEQUENCE_MODULUS = 2 ** 31;
  */
 export function encodeProducerSnapshot(offset: number, producers: Producers): Uint8Array {
   let batches = 0;
-  let hasNoTransactions = producers.transactions.isEmpty;
+  const { unseenGaps } = producers;
+  let hasNoTransactions = producers.transactions.isEmpty && unseenGaps.length === 0;
   for (const [, state] of producers.entries()) {
     batches += state.batches.length;
     hasNoTransactions &&= state.ended === null;
@@ -38,10 +42,12 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
   const transactionBytes = hasNoTransactions
     ? 0
     : producers.size * ENDED_BYTES + TRANSACTION_COUNTS_BYTES + undecided.length * UNDECIDED_BYTES + aborted.length * ABORTED_BYTES;
-  const bytes = new Uint8Array(HEADER_BYTES + producers.size * PRODUCER_BYTES + batches * BATCH_BYTES + transactionBytes + CRC_BYTES);
+  const gapBytes = unseenGaps.length === 0 ? 0 : GAP_COUNT_BYTES + unseenGaps.length * GAP_BYTES;
+  const producerBytes = producers.size * PRODUCER_BYTES + batches * BATCH_BYTES;
+  const bytes = new Uint8Array(HEADER_BYTES + producerBytes + transactionBytes + gapBytes + CRC_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
-  view.setUint16(4, hasNoTransactions ? 1 : VERSION);
+  view.setUint16(4, hasNoTransactions ? 1 : gapBytes === 0 ? 2 : VERSION);
   setInt64(view, 8, offset);
   view.setUint32(16, producers.size);
   let at = HEADER_BYTES;
@@ -64,6 +70,7 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
     at += ENDED_BYTES;
   }
   if (!hasNoTransactions) at = writeTransactions(view, at, producers.transactions);
+  if (gapBytes > 0) at = writeGaps(view, at, unseenGaps);
   view.setUint32(at, crc32c(bytes.subarray(0, at)));
   return bytes;
 }
@@ -94,7 +101,8 @@ export function decodeProducerSnapshot(bytes: Uint8Array, maxProducers: number):
     }
     producers.restore(producerId, state);
   }
-  if (version > 1) readTransactions(view, at, producers.transactions);
+  if (version > 1) at = readTransactions(view, at, producers.transactions);
+  if (version > 2) producers.unseenGaps = readGaps(view, at);
   return { offset: getInt64(view, 8), producers };
 }
 
@@ -110,7 +118,8 @@ function writeTransactions(view: DataView, from: number, { undecided, aborted }:
   return at;
 }
 
-function readTransactions(view: DataView, from: number, transactions: Transactions): void {
+/** @returns the position after what was read */
+function readTransactions(view: DataView, from: number, transactions: Transactions): number {
   let at = from + TRANSACTION_COUNTS_BYTES;
   // Reads the int64 at `at`, and moves `at` past it.
   const next = (): number => getInt64(view, (at += 8) - 8);
@@ -119,6 +128,22 @@ function readTransactions(view: DataView, from: number, transactions: Transactio
     return { producerId: next(), firstOffset: next(), endOffset: next(), stableOffset: next() };
   });
   transactions.restore(undecided, aborted);
+  return at;
+}
+
+/** @returns the position after what was written */
+function writeGaps(view: DataView, start: number, gaps: readonly UnseenGap[]): number {
+  view.setUint32(start, gaps.length);
+  let at = start + GAP_COUNT_BYTES;
+  for (const { from, until, stableOffset } of gaps) at = setInt64s(view, at, from, until, stableOffset);
+  return at;
+}
+
+function readGaps(view: DataView, start: number): UnseenGap[] {
+  return Array.from({ length: view.getUint32(start) }, (_, index) => {
+    const at = start + GAP_COUNT_BYTES + index * GAP_BYTES;
+    return { from: getInt64(view, at), until: getInt64(view, at + 8), stableOffset: getInt64(view, at + 16) };
+  });
 }
 
 function setInt64s(view: DataView, from: number, ...values: readonly number[]): number {

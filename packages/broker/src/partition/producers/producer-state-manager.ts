@@ -1,12 +1,12 @@
 import type { Limiter, Logger } from "@ottla/host";
 import type { Gap, Log } from "@ottla/log";
 import type { BatchHeader, pb } from "@ottla/protocol";
-import { passGap } from "./doubtful-outcome.ts";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
 import type { ProducerSnapshotFiles } from "./producer-snapshot-files.ts";
 import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from "./producers.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import type { AbortedTransaction } from "./transactions.ts";
+import { hasChanged, type UnseenGap } from "./unseen-gaps.ts";
 
 /** A snapshot is written after this many batches or bytes, which limits how much of the log must be read to rebuild the state. */
 const SNAPSHOT_EVERY_BATCHES = 20_000;
@@ -56,11 +56,28 @@ export class ProducerStateManager {
   }
 
   /**
-   * Whether the state matches the current end of the log. False while the log is being truncated, and after a failure of the log until
-   * {@link reopen} has succeeded.
+   * Whether the state matches the current end of the log. False while the log is being truncated, and after a failure or a repair of the
+   * log until {@link reopen} has succeeded.
    */
   get matchesLog(): boolean {
-    return !this.#stale && this.#log.failure === null;
+    return !this.#stale && this.#log.failure === null && !this.lacksRepairs;
+  }
+
+  /** Whether the log has got back batches that the state has skipped. */
+  get lacksRepairs(): boolean {
+    for (const gap of this.#producers.unseenGaps) if (hasChanged(gap, this.#log)) return true;
+    return false;
+  }
+
+  /** The oldest unseen gap that ends after an offset, and is not deleted. */
+  unseenGapAfter(offset: number): UnseenGap | undefined {
+    return this.#producers.unseenGaps.find(({ until }) => until > offset && until > this.#log.startOffset);
+  }
+
+  /** Whether a transaction of the producer may have begun in an unseen gap, and still be open. */
+  mayHaveUnseenRecords(producerId: number): boolean {
+    const state = this.#producers.get(producerId);
+    return this.unseenGapAfter(state?.ended?.offset ?? -1) !== undefined;
   }
 
   /** A snapshot covers all batches below this offset, so the log may delete them. */
@@ -169,7 +186,7 @@ export class ProducerStateManager {
 
   /** Call this when the log has skipped offsets. */
   onGap(gap: Gap): void {
-    passGap(this.#logger, `log ${this.#log.name}`, this.#producers, gap);
+    this.#producers.passGap(gap);
   }
 
   /** Counts a batch that no snapshot covers, and saves a snapshot once there are enough such batches or bytes. */
@@ -195,6 +212,7 @@ export class ProducerStateManager {
    */
   expire(beforeMs: number): void {
     this.#producers.expire(beforeMs);
+    this.#producers.unseenGaps = this.#producers.unseenGaps.filter(({ until }) => until > this.#log.startOffset);
     this.#producers.transactions.forgetBelow(Math.max(this.#log.startOffset, this.#log.tombstonesRemovedTo));
   }
 
@@ -215,9 +233,12 @@ export class ProducerStateManager {
     if (this.matchesLog && this.#unsavedBatches >= SNAPSHOT_AT_STOP_BATCHES) await this.save();
   }
 
-  /** Reopens a failed log. It has lost its newest batches, so the state is read again. */
+  /** Reads the state again after a repair, or after reopening a failed log, which has lost its newest batches. */
   reopen(nowMs: number): Promise<void> {
-    return this.reloadAfter(nowMs, () => this.#log.reopen());
+    return this.reloadAfter(nowMs, async () => {
+      await this.#log.reopen();
+      await this.#log.whenWritten(this.#log.endOffset);
+    });
   }
 
   /**

@@ -2,6 +2,8 @@ import { assert, type BatchHeader, type EndMarker, ProtocolError, readEndMarker 
 import { EarlierBatches } from "./earlier-batches.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { Transactions } from "./transactions.ts";
+import type { UnseenGap } from "./unseen-gaps.ts";
+import type { GapOffsets } from "./walk-log.ts";
 
 /**
  * A producer may have five requests in flight, and sends a batch again when its response is lost. So a duplicate may be of any of its last
@@ -61,6 +63,8 @@ export interface OpenTransaction {
  */
 export class Producers {
   readonly transactions = new Transactions();
+  /** In order of offset. */
+  unseenGaps: readonly UnseenGap[] = [];
   readonly #limit: number;
   /** In order of activity, the least recently active producer first. Every producer with an open transaction is among them. */
   readonly #states = new Map<number, ProducerState>();
@@ -102,9 +106,12 @@ export class Producers {
     this.#states.set(producerId, state);
   }
 
-  /** Call this at a gap, which may hide later markers of any producer. */
-  forgetNumbers(): void {
+  /** Call this at a gap, which may hide later markers of any producer. One that was given up has got those that matter (`GapMarkers`). */
+  passGap({ from, until, accepted }: GapOffsets): void {
     for (const state of this.#states.values()) state.ended &&= { ...state.ended, number: 0 };
+    if (accepted) return;
+    const stableOffset = this.transactions.undecided.find(({ endOffset }) => endOffset === -1)?.firstOffset ?? from;
+    this.unseenGaps = [...this.unseenGaps, { from, until, stableOffset }];
   }
 
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */

@@ -1,7 +1,9 @@
 import { DiskError, memoryHost } from "@ottla/host";
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, readBatchHeader } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { batchOf, openRig, type Rig } from "../partition.test.kit.ts";
+import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
+import { Producers } from "./producers.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -149,3 +151,16 @@ test(
     expect(await snapshots()).toHaveLength(1);
   },
 );
+
+test("a stored snapshot of version 3 keeps its unseen gap", () => {
+  const producers = new Producers(10);
+  producers.record(readBatchHeader(batchOf(memoryHost(), { producerId: 5, isTransactional: true })), 1, 1_000, -1);
+  producers.passGap({ from: 2, until: 4, accepted: false });
+  const stored =
+    "4f50525300030000000000000000000400000001000000000000000500000000000003e80000010000000000000000000000" +
+    "000000000001ffffffffffffffffffffffffffffffffffffffff000000010000000000000000000000050000000000000001" +
+    "ffffffffffffffff000000010000000000000002000000000000000400000000000000019d0ecf39";
+  expect(Buffer.from(encodeProducerSnapshot(4, producers)).toString("hex")).toBe(stored);
+  const read = decodeProducerSnapshot(Buffer.from(stored, "hex"), 10).producers;
+  expect([read.unseenGaps, read.transactions.openSince(5)]).toEqual([[{ from: 2, until: 4, stableOffset: 1 }], 1]);
+});
