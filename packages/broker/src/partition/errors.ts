@@ -127,11 +127,11 @@ export function inDoubtError(
 }
 
 /** For a read_committed consumer that has reached a transaction whose end marker may be damaged. */
-export function unseenMarkerError(partition: string, { from, until, stableOffset }: UnseenGap): ProtocolError {
+export function unseenMarkerError(partition: string, { from, until, openFrom }: UnseenGap): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot tell which records at offsets ${stableOffset} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Restore the file from a copy, or give up the damaged offsets with ottla recover --accept-loss`,
-    { details: { damagedOffsets: { fromOffset: stableOffset, untilOffset: until } } },
+    `Cannot tell which records at offsets ${openFrom} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Restore the file from a copy, or give up the damaged offsets with ottla recover --accept-loss`,
+    { details: { damagedOffsets: { fromOffset: openFrom, untilOffset: until } } },
   );
 }
 

@@ -1,4 +1,4 @@
-import type { CompactionResult, Log } from "@ottla/log";
+import { type CompactionResult, type Log, LogDamagedError } from "@ottla/log";
 import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "./topic-metrics.ts";
@@ -279,10 +279,9 @@ export class Partition {
   knownOutcomesEnd(from: number, until: number): number {
     const gap = this.#replica.producers.unseenGapAfter(from);
     if (gap === undefined) return until;
-    if (from < gap.stableOffset) return Math.min(until, gap.stableOffset);
-    // The read itself fails then, with an error that names the file.
-    if (this.log.gapAt(from)?.accepted === false) return until;
-    throw unseenMarkerError(this.#replica.name, gap);
+    if (from < gap.openFrom) return Math.min(until, gap.openFrom);
+    const damage = this.log.unreadableRanges.find((range) => range.from <= from && from < range.until);
+    throw damage ? new LogDamagedError(this.log.name, damage.file, damage.from, damage.until) : unseenMarkerError(this.#replica.name, gap);
   }
 
   /** @throws as `Log.read`; below the local start offset DownloadPendingError, RemoteReadError, and as {@link requireLeader} */

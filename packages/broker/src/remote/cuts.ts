@@ -55,6 +55,11 @@ export class Cuts {
           return;
         }
         const { log, producers } = leader.replica;
+        // The cut would not list a decided transaction whose records are all damaged, and a restore would abort it.
+        if (producers.unseenGapAfter(-1) !== undefined && [...image.markers.keys()].some((id) => producers.mayHaveUnseenRecords(id))) {
+          this.giveUp(obstacle({ topicId: topic.id, index: partition }, "its damaged offsets may hold a transaction that is ending"));
+          return;
+        }
         this.#cuts.set(leader, {
           topicId: topic.idBytes,
           partition,
@@ -81,7 +86,8 @@ export class Cuts {
     const cut = this.#cuts.get(leader);
     if (cut === undefined) return undefined;
     const remote = this.#options.image.remoteLog(leader.replica.topicId, cut.partition);
-    return { leader, remote, startOffset: cut.startOffset, endOffset: cut.endOffset, isExact: true, open: cut.transactions };
+    const goal = { leader, remote, startOffset: cut.startOffset, endOffset: cut.endOffset, isExact: true };
+    return leader.replica.producers.unseenGapAfter(-1) === undefined ? { ...goal, open: cut.transactions } : goal;
   }
 
   /** Call this when uploads were committed, and regularly. Reports the cuts once all are uploaded. */

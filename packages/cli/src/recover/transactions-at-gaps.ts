@@ -1,7 +1,6 @@
 import { GapMarkers, type Outcome, type TransactionPart } from "@ottla/broker";
 import type { Disk } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { assert } from "@ottla/protocol";
 import { UsageError } from "../exit-codes.ts";
 
 /** The flags of `ottla recover`. Each value names a transaction as LOG:OFFSET. */
@@ -20,12 +19,9 @@ export function parseOutcomes({ commit, abort }: GivenOutcomes): Map<string, Out
 /** The transactions whose end markers may be among the damaged offsets of some logs. */
 export class TransactionsAtGaps {
   readonly #markers: ReadonlyMap<Log, GapMarkers>;
-  /** By the name that the flags take. */
-  readonly #inDoubt = new Map<string, TransactionPart>();
 
   private constructor(markers: ReadonlyMap<Log, GapMarkers>) {
     this.#markers = markers;
-    for (const [log, { inDoubt }] of markers) for (const part of inDoubt) this.#inDoubt.set(nameOf(log, part), part);
   }
 
   static async find(logs: readonly Log[], disk: Disk): Promise<TransactionsAtGaps> {
@@ -37,7 +33,7 @@ export class TransactionsAtGaps {
 
   /** Asks for the outcomes that are neither saved nor given; empty if there are none. */
   describe(given: ReadonlyMap<string, Outcome> = new Map()): string {
-    const lines = [...this.#inDoubt]
+    const lines = this.#named("inDoubt")
       .filter(([name]) => !given.has(name))
       .map(
         ([name, { producerId, firstOffset, lastOffset }]) => `  ${name}  producer ${producerId}, offsets ${firstOffset} to ${lastOffset}`,
@@ -53,19 +49,27 @@ export class TransactionsAtGaps {
   /** Writes the markers that the gaps need, and gives up their other offsets.
    * @throws Error before anything is changed, if an outcome is missing or impossible, or names no transaction in doubt */
   async acceptLoss(given: ReadonlyMap<string, Outcome>, nowMs: number): Promise<void> {
-    const unknown = [...given.keys()].find((name) => !this.#inDoubt.has(name));
+    const decidable = new Map(this.#named("decidable"));
+    const unknown = [...given.keys()].find((name) => !decidable.has(name));
     if (unknown !== undefined)
       throw new UsageError(`Nothing was given up: ${JSON.stringify(unknown)} is no transaction in doubt. List them with ottla recover`);
     const missing = this.describe(given);
     if (missing !== "") throw new Error(`Nothing was given up. ${missing}`);
-    const writes = [...this.#markers].map(([log, markers]) =>
-      markers.plan((part) => {
+    const writes = [...this.#markers].map(([log, markers]) => {
+      const outcomes = new Map<TransactionPart, Outcome>();
+      for (const part of markers.decidable) {
         const outcome = given.get(nameOf(log, part));
-        assert(outcome !== undefined, `${nameOf(log, part)} has no outcome`);
-        return outcome;
-      }, nowMs),
-    );
+        if (outcome !== undefined) outcomes.set(part, outcome);
+      }
+      return markers.plan(outcomes, nowMs);
+    });
     for (const write of writes) await write();
+  }
+
+  #named(list: "inDoubt" | "decidable"): [name: string, part: TransactionPart][] {
+    return [...this.#markers].flatMap(([log, markers]) =>
+      markers[list].map((part): [string, TransactionPart] => [nameOf(log, part), part]),
+    );
   }
 }
 

@@ -26,7 +26,7 @@ export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: numbe
 /** Compaction stops where the outcome of a transaction is not known, and spares records that are younger than min.compaction.lag.ms. */
 function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number): CompactableLimits {
   const { producers, highWatermark, settings, environment } = replica;
-  const knownTo = Math.min(producers.stableOffset(highWatermark), producers.unseenGapAfter(-1)?.stableOffset ?? Infinity);
+  const knownTo = Math.min(producers.stableOffset(highWatermark), producers.unseenGapAfter(-1)?.openFrom ?? Infinity);
   const upTo = Math.min(knownTo, environment.backup?.compactableTo(replica, leader) ?? Infinity);
   return { upTo, minLagMs: settings.minCompactionLagMs, deleteRetentionMs: settings.deleteRetentionMs, nowMs };
 }

@@ -70,7 +70,7 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   for (const { producerId, firstOffset } of gap.accepted ? replica.producers.transactionsOpenBefore(gap.from) : [])
     environment.logger.error(
       { partition: name, producerId, firstOffset },
-      `The transaction at offset ${firstOffset} of ${name} is open where offsets were given up, and gets its producer's next outcome. That may be wrong only if an earlier release gave them up: then run ottla recover --accept-loss on the leader, and add this replica again`,
+      `The transaction at offset ${firstOffset} of ${name} is open where offsets were given up, and gets its producer's next outcome. That is right unless an earlier release gave them up (see "Upgrade" in the manual)`,
     );
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },

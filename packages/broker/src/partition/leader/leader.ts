@@ -226,8 +226,9 @@ export class Leader {
     // Batches carry no transaction number: an open transaction has the number of the producer's last end marker plus one. So the marker of
     // the previous transaction must precede this batch. Write it now if it is missing, because it was lost or that transaction wrote
     // nothing here. If `transaction` is null, the marker aborts an open transaction of an older producer epoch, and gets the number 0.
-    if (producers.missesEndMarker(header, transaction))
-      this.#writeEndMarker({ ...header, number: (transaction ?? 1) - 1, committed: producers.openSince(header.producerId) === -1 }, nowMs);
+    // A transaction that may have begun in an unseen gap goes without the number, since the marker would split it.
+    if (producers.missesEndMarker(header, transaction) && !(header.baseSequence > 0 && producers.mayHaveUnseenRecords(header.producerId)))
+      this.#writeEndMarker({ ...header, number: (transaction ?? 1) - 1, committed: false }, nowMs);
     if (appendTimeMs !== -1) stampAppendTime(batch, nowMs);
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
@@ -279,10 +280,7 @@ export class Leader {
     if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
     // The marker would end the transaction in doubt. Its own transaction needs none here, since its batches were rejected.
     if (this.inheritedTransactions.inDoubtOf(marker.producerId) !== undefined) return Promise.resolve(null);
-    // Without records here, the marker says committed even after an abort. Some clients would apply an abort marker without records to the
-    // producer's earlier records, and then skip committed ones or deliver aborted ones.
-    const hasRecords = producers.openSince(marker.producerId) >= 0 || producers.mayHaveUnseenRecords(marker.producerId);
-    const { offset, sizeBytes } = this.#writeEndMarker({ ...marker, committed: marker.committed || !hasRecords }, nowMs);
+    const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }
 
@@ -382,12 +380,19 @@ export class Leader {
     return { baseOffset, appendTimeMs, acknowledged: this.#acknowledgements.waitForResent(lastOffset + 1, acks, timeoutMs, reached) };
   }
 
+  /**
+   * Appends the marker that ends a transaction. If the transaction has no records here, the marker says committed even when it was aborted.
+   * Some clients would apply an abort marker without records to the producer's earlier records, and then skip committed ones or deliver
+   * aborted ones.
+   */
   #writeEndMarker(marker: TransactionEnd, nowMs: number): { offset: number; sizeBytes: number } {
     const { log, producers } = this.replica;
-    const { producerId, producerEpoch, number, committed } = marker;
+    const { producerId, producerEpoch, number } = marker;
     const knownEpoch = producers.get(producerId)?.epoch ?? 0;
     if (producerEpoch < knownEpoch)
       invariantBroken(`a marker of epoch ${producerEpoch} would end a transaction of producer ${producerId} in epoch ${knownEpoch} (T1)`);
+    const hasRecords = producers.openSince(producerId) >= 0 || producers.mayHaveUnseenRecords(producerId);
+    const committed = marker.committed || !hasRecords;
     const batch = encodeEndMarker({ committed, number }, { producerId, producerEpoch, timestamp: nowMs });
     const { baseOffset } = log.append(batch, this.epoch);
     producers.replay({ ...readBatchHeader(batch), baseOffset }, batch, nowMs);

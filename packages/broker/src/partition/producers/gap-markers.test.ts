@@ -5,7 +5,17 @@ import { expect, test } from "vitest";
 import { readPartitions } from "../../operations/records/read-partitions.ts";
 import { ShareRecordReader } from "../../share-groups/record-reading.ts";
 import { skipLostOffsets } from "../follower/realign.ts";
-import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, topicId } from "../partition.test.kit.ts";
+import {
+  batchOf,
+  type BatchOptions,
+  beginTransaction,
+  endTransaction,
+  openRig,
+  recordOf,
+  type Rig,
+  topicId,
+  transactional,
+} from "../partition.test.kit.ts";
 import type { Isolation } from "../reading/readable.ts";
 import { GapMarkers } from "./gap-markers.ts";
 import { walkLog } from "./walk-log.ts";
@@ -31,18 +41,20 @@ const incident = fc.record({
 });
 type Drawn<T> = T extends fc.Arbitrary<infer Value> ? Value : never;
 
+/** @returns the offset of the record */
+async function send({ partition, host, run }: Rig, batch: BatchOptions, transaction: number | null = null): Promise<number> {
+  const appended = partition.produce(batchOf(host, batch), { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction });
+  await run(appended.acknowledged);
+  return appended.baseOffset;
+}
+
 /** @returns for the offset of each record, whether it is committed */
 async function write(rig: Rig, steps: Drawn<typeof step>[]): Promise<Map<number, boolean>> {
   const { partition, host, run } = rig;
   const outcomes = new Map<number, boolean>();
   const states = new Map(PRODUCERS.map((id) => [id, { epoch: 0, sequence: 0, number: 1, offsets: [] as number[] }]));
-  const produce = async (batch: Uint8Array, transaction: number | null = null) => {
-    const { baseOffset, acknowledged } = partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs(), transaction });
-    await run(acknowledged);
-    return baseOffset;
-  };
   for (const each of [{ kind: "plain" } as const, ...steps, ...PRODUCERS.map((id) => ({ kind: "abort", producer: id }) as const)]) {
-    if (each.kind === "plain") outcomes.set(await produce(batchOf(host)), true);
+    if (each.kind === "plain") outcomes.set(await send(rig, {}), true);
     else if (each.kind === "roll") await run(partition.log.roll());
     else if (each.kind === "elect") partition.lead(recordOf({ leaderEpoch: partition.leaderEpoch + 1 }));
     else if (each.kind === "snapshot") await run(partition.requireLeader().replica.producers.save());
@@ -50,8 +62,8 @@ async function write(rig: Rig, steps: Drawn<typeof step>[]): Promise<Map<number,
     const { producer: producerId, kind } = each;
     const state = states.get(producerId)!;
     if (kind === "send") {
-      const batch = batchOf(host, { producerId, epoch: state.epoch, sequence: state.sequence++, isTransactional: true });
-      state.offsets.push(await produce(batch, state.number));
+      const batch = { producerId, epoch: state.epoch, sequence: state.sequence++, isTransactional: true };
+      state.offsets.push(await send(rig, batch, state.number));
     } else if (state.offsets.length > 0) {
       if (producerId === RAISES_EPOCH) Object.assign(state, { epoch: state.epoch + 1, sequence: 0, number: 0 });
       const marker = { producerId, producerEpoch: state.epoch, number: state.number++, committed: kind === "commit" };
@@ -141,7 +153,8 @@ async function newReplicaOf({ partition: { log }, run }: Rig): Promise<Rig> {
 /** What `ottla recover --accept-loss` does, with an operator who knows the truth. */
 async function acceptLoss({ partition: { log }, host }: Rig, outcomes: Map<number, boolean>): Promise<void> {
   const markers = await GapMarkers.find(log, host.disk);
-  await markers.plan(({ firstOffset }) => (outcomes.get(firstOffset) ? "committed" : "aborted"), host.clock.wallMs())();
+  const given = markers.inDoubt.map((part) => [part, outcomes.get(part.firstOffset) ? "committed" : "aborted"] as const);
+  await markers.plan(new Map(given), host.clock.wallMs())();
 }
 
 /** Ends each producer's last transaction if its marker is lost, as the controllers would. */
@@ -213,6 +226,11 @@ async function withDamage(offsets: number[], { hasSnapshot = false, endsFirst = 
     await endTransaction(intact, 2, true);
   }
   if (hasSnapshot) await intact.run(intact.partition.requireLeader().replica.producers.save());
+  return await damage(intact, offsets);
+}
+
+/** @returns the restarted leader, and a function that undoes the damage */
+async function damage(intact: Rig, offsets: number[]) {
   const places = (await placesOf(intact)).filter(({ offset }) => offsets.includes(offset));
   const flip = (disk: Rig["host"]["disk"]) => places.forEach(({ path, position }) => disk.flipBit(path, position));
   const rig = await restart(intact, flip);
@@ -232,6 +250,40 @@ test("a transaction whose records are all damaged when it aborts stays aborted w
   const { rig, flip } = await withDamage([1], { endsFirst: false });
   await endTransaction(rig, 1, false);
   expect(await consume(await restart(rig, flip))).toEqual({ offsets: [0], failed: [] });
+});
+
+test("a transaction that goes on while its first batch is damaged keeps one outcome", async () => {
+  const intact = await openRig();
+  await write(intact, []);
+  await send(intact, { ...transactional, isTransactional: true }, 2);
+  const { rig, flip } = await damage(intact, [1, 2]);
+  await send(rig, { ...transactional, sequence: 1, isTransactional: true }, 2);
+  await endTransaction(rig, 2, false);
+  expect(await consume(await restart(rig, flip))).toEqual({ offsets: [0], failed: [] });
+});
+
+test("a repair does not bring back a producers' state from before deleted records", async () => {
+  const intact = await openRig();
+  await beginTransaction(intact, 1);
+  await send(intact, { producerId: 9 });
+  await intact.run(intact.partition.requireLeader().replica.producers.save());
+  await endTransaction(intact, 1, true);
+  await send(intact, { producerId: 9, sequence: 1 });
+  for (let count = 0; count < 3; count++) await send(intact, {});
+  const { rig, flip } = await damage(intact, [5]);
+  await rig.run(rig.partition.deleteRecords(4, 1_000));
+  const restored = await restart(rig, flip);
+  expect([restored.partition.lastStableOffset, await send(restored, { producerId: 9, sequence: 2 })]).toEqual([7, 7]);
+});
+
+test("an operator can correct the outcome that an earlier release took for a gap that it gave up", async () => {
+  const damaged = await withDamage([2]);
+  await damaged.rig.run(damaged.rig.partition.log.acceptLoss());
+  const rig = await restart(damaged.rig);
+  await rig.run(rig.partition.requireLeader().replica.producers.save());
+  const markers = await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk));
+  await rig.run(markers.plan(new Map(markers.decidable.map((part) => [part, "aborted"])), 0)());
+  expect(await consume(await restart(rig))).toEqual({ offsets: [0, 3], failed: [] });
 });
 
 test("a gap that an earlier release gave up hides no later records, and gets its marker afterwards", async () => {

@@ -2,7 +2,7 @@
 // reader of the log would end a transaction with the marker of its producer's next one.
 import { type Disk, silentLogger } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { type BatchHeader, encodeEndMarker, readEndMarker } from "@ottla/protocol";
+import { assert, type BatchHeader, encodeEndMarker, readEndMarker } from "@ottla/protocol";
 import { PRODUCERS_MAX, ProducerSnapshotFiles, type Snapshot } from "./producer-snapshot-files.ts";
 import { type GapOffsets, walkLog } from "./walk-log.ts";
 
@@ -35,6 +35,8 @@ interface Marker {
 export class GapMarkers {
   /** The parts whose outcome only an operator can tell. The next leader asks the controllers about a producer's last part. */
   readonly inDoubt: readonly TransactionPart[];
+  /** Those in doubt, and those before offsets that were given up earlier, of which a snapshot may hold an earlier release's guess. */
+  readonly decidable: readonly TransactionPart[];
   readonly #log: Log;
   readonly #snapshots: ProducerSnapshotFiles;
   /** The parts that a gap follows, in the order of those gaps. */
@@ -45,6 +47,9 @@ export class GapMarkers {
     this.#snapshots = snapshots;
     this.#parts = parts;
     this.inDoubt = parts.filter(({ next, saved }) => next !== null && saved === undefined);
+    this.decidable = parts.filter(
+      ({ next, saved, gaps }) => next !== null && (saved === undefined || gaps.some(({ accepted }) => accepted)),
+    );
   }
 
   /** Reads the whole log, which must not be in use. */
@@ -57,20 +62,20 @@ export class GapMarkers {
 
   /**
    * Decides where the markers go, and changes nothing yet.
-   * @param given returns the operator's outcome for each of {@link inDoubt}
+   * @param given the operator's outcomes: for all of {@link inDoubt}, and any of {@link decidable}
    * @returns a function that writes them and gives up the other offsets, durably. If it is interrupted, {@link find} finds the rest
    * @throws Error if the gaps have fewer offsets than these outcomes need
    */
-  plan(given: (part: TransactionPart) => Outcome, nowMs: number): () => Promise<void> {
-    const markers = this.#neededMarkers(given);
-    const byGap = placeMarkers(this.#log, markers);
-    const givenFrom = Math.min(...markers.filter(({ part }) => this.inDoubt.includes(part)).map(({ part }) => part.lastOffset));
+  plan(given: ReadonlyMap<TransactionPart, Outcome>, nowMs: number): () => Promise<void> {
+    for (const part of this.inDoubt) assert(given.has(part), `the transaction at offset ${part.firstOffset} has no outcome`);
+    const byGap = placeMarkers(this.#log, this.#neededMarkers(given));
+    const givenFrom = Math.min(...[...given.keys()].map(({ lastOffset }) => lastOffset));
     return async () => {
-      // A later snapshot has those transactions open, and would never see their markers.
+      // A later snapshot has those transactions open or with another outcome, and would never see their markers.
       await this.#snapshots.removeAbove(this.#log, givenFrom);
       for (const [{ from }, placed] of byGap) await this.#log.fillGap(from, placed.map(encode));
       await this.#log.acceptLoss();
-      if (this.inDoubt.length === 0) return;
+      if (given.size === 0) return;
       // Not every outcome needs a marker. With a snapshot of them, the operator is not asked again.
       const { producers } = await this.#snapshots.load(this.#log, nowMs);
       await this.#snapshots.save(this.#log, producers);
@@ -78,7 +83,7 @@ export class GapMarkers {
   }
 
   /** A part needs a marker only if it would otherwise get another outcome. Its own was in the gap then, so there is an offset for it. */
-  #neededMarkers(given: (part: TransactionPart) => Outcome): Marker[] {
+  #neededMarkers(given: ReadonlyMap<TransactionPart, Outcome>): Marker[] {
     const outcomes = new Map<Part, Outcome | null>();
     const outcomeAfter = ({ next }: Part): Outcome | null =>
       next === null || typeof next === "string" ? next : next.gaps.length > 0 ? (outcomes.get(next) ?? null) : outcomeAfter(next);
@@ -86,7 +91,7 @@ export class GapMarkers {
     for (const part of this.#parts.toReversed()) {
       const following = outcomeAfter(part);
       const { saved } = part;
-      const outcome = saved === "committed" || saved === "aborted" ? saved : this.inDoubt.includes(part) ? given(part) : following;
+      const outcome = given.get(part) ?? (saved === "committed" || saved === "aborted" ? saved : following);
       outcomes.set(part, outcome);
       if (outcome !== null && outcome !== following) markers.push({ part, outcome });
     }

@@ -90,8 +90,8 @@ export class ProducerSnapshotFiles {
     await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
   }
 
-  /** @param seenTo the newest snapshot up to this offset is kept too, so that a repair of later offsets needs no read of the whole log */
-  async #write(log: Log, offset: number, bytes: Uint8Array, seenTo: number): Promise<void> {
+  /** @param firstGap where the first unseen gap begins. The newest snapshot before it stays, so that a repair need not read the whole log */
+  async #write(log: Log, offset: number, bytes: Uint8Array, firstGap: number): Promise<void> {
     await log.whenWritten(offset);
     // A log that has only skipped a gap has no directory yet.
     if (log.sizeBytes === 0) await this.#disk.makeDirectory(log.directory);
@@ -100,27 +100,30 @@ export class ProducerSnapshotFiles {
     await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
     this.#newestOffset = offset;
     const offsets = offsetsOf(await this.#names(log.directory));
-    const whole = offsets.find((each) => each <= seenTo);
-    for (const old of offsets.slice(SNAPSHOTS_KEPT)) if (old !== whole) await this.#disk.remove(snapshotPath(log.directory, old));
+    const beforeGap = offsets.find((each) => each <= firstGap);
+    for (const old of offsets.slice(SNAPSHOTS_KEPT)) if (old !== beforeGap) await this.#disk.remove(snapshotPath(log.directory, old));
   }
 
   async #newest(log: Log): Promise<Snapshot> {
-    for await (const snapshot of this.usable(log)) {
+    const names = await this.#names(log.directory);
+    const unfinished = names.filter((name) => name.endsWith(`${SUFFIX}${TEMPORARY}`));
+    for (const name of unfinished) await this.#disk.remove(`${log.directory}/${name}`);
+    // These cover batches that were lost in a power failure. They would be wrong once other batches have those offsets.
+    if (offsetsOf(names).some((offset) => offset > log.endOffset)) await this.removeAbove(log, log.endOffset);
+    for await (const snapshot of this.usable(log, names)) {
       this.#newestOffset = snapshot.offset;
       return snapshot;
     }
     return { producers: new Producers(this.#maxProducers), offset: 0 };
   }
 
-  /** The snapshots that are intact and still true of the log, the newest first. */
-  async *usable(log: Log): AsyncGenerator<Snapshot, void, undefined> {
-    const names = await this.#names(log.directory);
-    const offsets = offsetsOf(names);
-    const unfinished = names.filter((name) => name.endsWith(`${SUFFIX}${TEMPORARY}`));
-    for (const name of unfinished) await this.#disk.remove(`${log.directory}/${name}`);
-    // These cover batches that were lost in a power failure. They would be wrong once other batches have those offsets.
-    if (offsets.some((offset) => offset > log.endOffset)) await this.removeAbove(log, log.endOffset);
-    for (const offset of offsets.filter((each) => each <= log.endOffset)) {
+  /**
+   * The snapshots that are intact and still true of the log, the newest first. One below the log's start has missed deleted batches.
+   * @param names the files in the log's directory, if they are known
+   */
+  async *usable(log: Log, names?: readonly string[]): AsyncGenerator<Snapshot, void, undefined> {
+    const offsets = offsetsOf(names ?? (await this.#names(log.directory)));
+    for (const offset of offsets.filter((each) => each >= log.startOffset && each <= log.endOffset)) {
       const path = snapshotPath(log.directory, offset);
       try {
         const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#maxProducers);

@@ -135,14 +135,14 @@ function readTransactions(view: DataView, from: number, transactions: Transactio
 function writeGaps(view: DataView, start: number, gaps: readonly UnseenGap[]): number {
   view.setUint32(start, gaps.length);
   let at = start + GAP_COUNT_BYTES;
-  for (const { from, until, stableOffset } of gaps) at = setInt64s(view, at, from, until, stableOffset);
+  for (const { from, until, openFrom } of gaps) at = setInt64s(view, at, from, until, openFrom);
   return at;
 }
 
 function readGaps(view: DataView, start: number): UnseenGap[] {
   return Array.from({ length: view.getUint32(start) }, (_, index) => {
     const at = start + GAP_COUNT_BYTES + index * GAP_BYTES;
-    return { from: getInt64(view, at), until: getInt64(view, at + 8), stableOffset: getInt64(view, at + 16) };
+    return { from: getInt64(view, at), until: getInt64(view, at + 8), openFrom: getInt64(view, at + 16) };
   });
 }
 

@@ -110,8 +110,8 @@ export class Producers {
   passGap({ from, until, accepted }: GapOffsets): void {
     for (const state of this.#states.values()) state.ended &&= { ...state.ended, number: 0 };
     if (accepted) return;
-    const stableOffset = this.transactions.undecided.find(({ endOffset }) => endOffset === -1)?.firstOffset ?? from;
-    this.unseenGaps = [...this.unseenGaps, { from, until, stableOffset }];
+    const openFrom = this.transactions.undecided.find(({ endOffset }) => endOffset === -1)?.firstOffset ?? from;
+    this.unseenGaps = [...this.unseenGaps, { from, until, openFrom }];
   }
 
   /** Whether a batch in the log is the last known one of its producer or, for a control batch, the end marker of its last transaction. */

@@ -162,5 +162,5 @@ test("a stored snapshot of version 3 keeps its unseen gap", () => {
     "ffffffffffffffff000000010000000000000002000000000000000400000000000000019d0ecf39";
   expect(Buffer.from(encodeProducerSnapshot(4, producers)).toString("hex")).toBe(stored);
   const read = decodeProducerSnapshot(Buffer.from(stored, "hex"), 10).producers;
-  expect([read.unseenGaps, read.transactions.openSince(5)]).toEqual([[{ from: 2, until: 4, stableOffset: 1 }], 1]);
+  expect([read.unseenGaps, read.transactions.openSince(5)]).toEqual([[{ from: 2, until: 4, openFrom: 1 }], 1]);
 });

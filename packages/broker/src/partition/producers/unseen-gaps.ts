@@ -9,7 +9,7 @@ export interface UnseenGap {
   /** Exclusive. */
   readonly until: number;
   /** The first offset of the oldest transaction that was open at `from`; `from` if none was. */
-  readonly stableOffset: number;
+  readonly openFrom: number;
 }
 
 /** Whether some of the gap's offsets were repaired, restored or given up. A state that has skipped them must be read again. */

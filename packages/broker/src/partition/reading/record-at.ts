@@ -28,7 +28,8 @@ export async function recordAt(
   const end = partition.requireReadable(clientEpoch, from).highWatermark;
   while (from < end) {
     // A read returns at least one batch, so a limit of 1 byte reads a single batch.
-    const read = await afterDownloads(host.clock, waitUntilMs, () => readRecords(partition, from, end, 1));
+    const until = isolation === "read_committed" ? partition.knownOutcomesEnd(from, end) : end;
+    const read = await afterDownloads(host.clock, waitUntilMs, () => readRecords(partition, from, until, 1));
     const [batch] = read.parts;
     if (batch === undefined) break;
     const header = readBatchHeader(batch);
