@@ -7,6 +7,7 @@ import { isolationOf } from "../../../../partition/reading/readable.ts";
 import { type Api, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
+import { inOrderOfRecords } from "./aborted-order.ts";
 import { epochAfter, type FetchSession, SessionPartition } from "./fetch-session.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import { CurrentLeaders, errorByTopicName, topicIdOf } from "../topic-names.ts";
@@ -208,10 +209,7 @@ function partitionResponseOf(
     logStartOffset,
     abortedTransactions:
       context.isolation === "read_committed"
-        ? // kafkajs needs the aborted transactions sorted by first offset.
-          result.aborted
-            .map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
-            .toSorted((a, b) => a.firstOffset - b.firstOffset)
+        ? inOrderOfRecords(result.aborted, records).map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
         : null,
     preferredReadReplica,
     // Never null, even without records: librdkafka treats null as an error.
