@@ -13,6 +13,6 @@ export type { ClientWarnings } from "./client-warnings.ts";
 export { hostOf } from "./operations/context.ts";
 export type { LockObserver } from "./share-groups/lock-observer.ts";
 export { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
-export { GapMarkers, type Outcome, type TransactionPart } from "./partition/producers/gap-markers.ts";
+export { GapMarkers, type Outcome, type PartState, type TransactionPart } from "./partition/producers/gap-markers.ts";
 export type { SchemaStore } from "./schemas/schema-store.ts";
 export { type LogToRestore, restoreLogs } from "./restore/restore-logs.ts";

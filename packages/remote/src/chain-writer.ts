@@ -81,10 +81,11 @@ export class ChainWriter {
     this.#tombstonesRemovedTo = this.#context.log.tombstonesRemovedTo;
   }
 
-  /** Removes the extents at the end that are not of the log's history. */
-  async dropDiverged(): Promise<void> {
+  /** Removes the extents at the end that are not of the log's history, or end above `limit`. */
+  async dropDiverged(limit = Infinity): Promise<void> {
     const { log, read, startOffset, clock } = this.#context;
-    for (let last = this.#extents.at(-1); last !== undefined && !continuesLog(last, log); last = this.#extents.at(-1)) {
+    const isKept = (extent: pb.Extent): boolean => extent.endOffset <= limit && continuesLog(extent, log);
+    for (let last = this.#extents.at(-1); last !== undefined && !isKept(last); last = this.#extents.at(-1)) {
       this.#extents.pop();
       if (last.level > 0) {
         this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));

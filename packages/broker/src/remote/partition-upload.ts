@@ -11,6 +11,7 @@ import {
 } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
+import { givenUpAround } from "../partition/producers/given-up.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
@@ -118,6 +119,9 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
+  // The open transactions may have ended in the rest of the gap. They get their markers if the whole gap is uploaded as the log has it.
+  const givenUp = chain.stableOffset < chain.endOffset ? await givenUpAround(log, chain.endOffset) : null;
+  if (givenUp !== null) await chain.dropDiverged(givenUp.from);
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -126,7 +130,7 @@ export async function uploadPartition(
     const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
     if (from < Math.min(log.startOffset, leader.replica.startOffset)) throw new Error("its records were deleted before they were uploaded");
     if (!isAppended) startAgain(chain, goal);
-    else if (round.endsEarly()) break;
+    else if (round.endsEarly() && chain.endOffset >= (givenUp?.until ?? 0)) break;
   }
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
@@ -135,7 +139,7 @@ export async function uploadPartition(
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
-    replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
+    replacement = new ChainWriter(context, isDiverged || givenUp !== null ? undefined : manifest.replacement);
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);

@@ -9,7 +9,13 @@ import { collectRepeated } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { printItems } from "../output/show.ts";
 import { lockDataDirectory, withLogs } from "../recover/data-directory.ts";
-import { type GivenOutcomes, parseOutcomes, TransactionsAtGaps } from "../recover/transactions-at-gaps.ts";
+import {
+  describeTransactions,
+  type GivenOutcomes,
+  parseOutcomes,
+  type TransactionAtGap,
+  TransactionsAtGaps,
+} from "../recover/transactions-at-gaps.ts";
 import { nodeEnvironment } from "../security-flags.ts";
 import { readValueFile } from "../text-files.ts";
 
@@ -28,8 +34,8 @@ export function recoverCommand(context: CommandContext): Command {
     .description("read everything in the data directory of a stopped node, list the damaged offsets, and give them up with --accept-loss")
     .option("--data-dir <path>", "default: data.dir")
     .option("--accept-loss", "give up the damaged offsets: a copy of each file is kept beside it, readers skip the gap", false)
-    .option("--commit <log:offset>", "with --accept-loss: this transaction in doubt was committed; may be repeated", collectRepeated, [])
-    .option("--abort <log:offset>", "with --accept-loss: this transaction in doubt was aborted; may be repeated", collectRepeated, [])
+    .option("--commit <log:offset>", "with --accept-loss: this listed transaction was committed; may be repeated", collectRepeated, [])
+    .option("--abort <log:offset>", "with --accept-loss: this listed transaction was aborted; may be repeated", collectRepeated, [])
     .option("--json", "print JSON, for programs", false)
     .action((options: Options) => recover(options, context));
 }
@@ -49,21 +55,22 @@ async function recover(options: Options, context: CommandContext): Promise<void>
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
     let found: DamagedLog[] = [];
-    let inDoubt = "";
+    let transactions: TransactionAtGap[] = [];
     await withLogs(host, config, join(dataDir, "log"), async (logs) => {
       found = await damageIn(logs, dataDir, context);
-      const transactions = await TransactionsAtGaps.find(logs, host.disk);
-      if (options.acceptLoss) await transactions.acceptLoss(outcomes, host.clock.wallMs());
-      else inDoubt = transactions.describe();
+      const atGaps = await TransactionsAtGaps.find(logs, host.disk);
+      if (options.acceptLoss) await atGaps.acceptLoss(outcomes, host.clock.wallMs());
+      transactions = atGaps.list(outcomes);
       // If anything is damaged, `withLogs` does not mark the directory as cleanly shut down, so the next start recovers the logs.
       return found.length > 0;
     });
-    await printItems(terminal, options.json, found, {
+    const items = found.map((range) => ({ ...range, transactions: transactions.filter(({ log }) => log === range.log) }));
+    await printItems(terminal, options.json, items, {
       emptyMessage: `Nothing is damaged in ${dataDir}`,
       columns: [{ title: "LOG" }, { title: "FROM", align: "right" }, { title: "UNTIL", align: "right" }, { title: "FILE" }, { title: "" }],
       row: ({ log, from, until, file }) => [log, from, until, file, options.acceptLoss ? "given up" : "damaged"],
     });
-    if (inDoubt !== "") terminal.error(`${inDoubt}\n`);
+    if (transactions.length > 0) terminal.error(`${describeTransactions(transactions)}\n`);
     if (found.length === 0) return;
     terminal.error("A transaction with records at these offsets is incomplete without them\n");
     if (!options.acceptLoss)

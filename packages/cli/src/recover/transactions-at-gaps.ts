@@ -1,4 +1,4 @@
-import { GapMarkers, type Outcome, type TransactionPart } from "@ottla/broker";
+import { GapMarkers, type Outcome, type PartState, type TransactionPart } from "@ottla/broker";
 import type { Disk } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { UsageError } from "../exit-codes.ts";
@@ -16,6 +16,28 @@ export function parseOutcomes({ commit, abort }: GivenOutcomes): Map<string, Out
   return new Map([...commit.map((name) => [name, "committed"] as const), ...abort.map((name) => [name, "aborted"] as const)]);
 }
 
+export interface TransactionAtGap extends TransactionPart {
+  /** What the flags take. */
+  readonly name: string;
+  readonly log: string;
+  readonly state: PartState;
+}
+
+/** Lists the transactions, and asks for the outcomes of those in doubt. */
+export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
+  const lines = transactions.map(
+    ({ name, producerId, firstOffset, lastOffset, state }) =>
+      `  ${name}  producer ${producerId}, offsets ${firstOffset} to ${lastOffset}: ${state}`,
+  );
+  if (transactions.some(({ state }) => state === "in doubt"))
+    lines.push(
+      "Read those in doubt with read_uncommitted, and compare them with your application's results. Then give --accept-loss with --commit LOG:OFFSET or --abort LOG:OFFSET for each",
+    );
+  if (transactions.some(({ state }) => state === "open"))
+    lines.push("The node ends the open ones when it starts, or lists them in ottla transaction list --in-doubt");
+  return ["The end markers of these transactions may be among offsets that are damaged or given up:", ...lines].join("\n");
+}
+
 /** The transactions whose end markers may be among the damaged offsets of some logs. */
 export class TransactionsAtGaps {
   readonly #markers: ReadonlyMap<Log, GapMarkers>;
@@ -31,46 +53,38 @@ export class TransactionsAtGaps {
     return new TransactionsAtGaps(markers);
   }
 
-  /** Asks for the outcomes that are neither saved nor given; empty if there are none. */
-  describe(given: ReadonlyMap<string, Outcome> = new Map()): string {
-    const lines = this.#named("inDoubt")
-      .filter(([name]) => !given.has(name))
-      .map(
-        ([name, { producerId, firstOffset, lastOffset }]) => `  ${name}  producer ${producerId}, offsets ${firstOffset} to ${lastOffset}`,
-      );
-    if (lines.length === 0) return "";
-    return [
-      "These transactions are in doubt, because their end markers may be among the damaged offsets:",
-      ...lines,
-      "Read their records with read_uncommitted, and compare them with your application's results. Then give --accept-loss with --commit LOG:OFFSET or --abort LOG:OFFSET for each",
-    ].join("\n");
+  list(given: ReadonlyMap<string, Outcome> = new Map()): TransactionAtGap[] {
+    return [...this.#markers].flatMap(([log, markers]) =>
+      [...markers.states(outcomesIn(log, markers, given))].map(([part, state]) => {
+        const { producerId, firstOffset, lastOffset } = part;
+        return { name: nameOf(log, part), log: log.name, producerId, firstOffset, lastOffset, state };
+      }),
+    );
   }
 
   /** Writes the markers that the gaps need, and gives up their other offsets.
-   * @throws Error before anything is changed, if an outcome is missing or impossible, or names no transaction in doubt */
+   * @throws Error before anything is changed, if an outcome is missing or impossible, or names no transaction of the list */
   async acceptLoss(given: ReadonlyMap<string, Outcome>, nowMs: number): Promise<void> {
-    const decidable = new Map(this.#named("decidable"));
-    const unknown = [...given.keys()].find((name) => !decidable.has(name));
+    const transactions = this.list(given);
+    const unknown = [...given.keys()].find((wanted) => !transactions.some(({ name }) => name === wanted));
     if (unknown !== undefined)
-      throw new UsageError(`Nothing was given up: ${JSON.stringify(unknown)} is no transaction in doubt. List them with ottla recover`);
-    const missing = this.describe(given);
-    if (missing !== "") throw new Error(`Nothing was given up. ${missing}`);
-    const writes = [...this.#markers].map(([log, markers]) => {
-      const outcomes = new Map<TransactionPart, Outcome>();
-      for (const part of markers.decidable) {
-        const outcome = given.get(nameOf(log, part));
-        if (outcome !== undefined) outcomes.set(part, outcome);
-      }
-      return markers.plan(outcomes, nowMs);
-    });
+      throw new UsageError(
+        `Nothing was changed: ottla recover lists no transaction ${JSON.stringify(unknown)}. An earlier attempt may have ended it`,
+      );
+    const inDoubt = transactions.filter(({ state }) => state === "in doubt");
+    if (inDoubt.length > 0) throw new Error(`Nothing was changed. ${describeTransactions(inDoubt)}`);
+    const writes = [...this.#markers].map(([log, markers]) => markers.plan(outcomesIn(log, markers, given), nowMs));
     for (const write of writes) await write();
   }
+}
 
-  #named(list: "inDoubt" | "decidable"): [name: string, part: TransactionPart][] {
-    return [...this.#markers].flatMap(([log, markers]) =>
-      markers[list].map((part): [string, TransactionPart] => [nameOf(log, part), part]),
-    );
+function outcomesIn(log: Log, markers: GapMarkers, given: ReadonlyMap<string, Outcome>): Map<TransactionPart, Outcome> {
+  const outcomes = new Map<TransactionPart, Outcome>();
+  for (const part of markers.states().keys()) {
+    const outcome = given.get(nameOf(log, part));
+    if (outcome !== undefined) outcomes.set(part, outcome);
   }
+  return outcomes;
 }
 
 function nameOf(log: Log, { firstOffset }: TransactionPart): string {

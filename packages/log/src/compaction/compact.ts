@@ -69,6 +69,8 @@ export class Compaction {
   #tombstoneBytes = 0;
   #readBytes = 0;
   #stopped = false;
+  /** Why a segment was skipped. */
+  #spaceError: LackOfSpaceError | null = null;
 
   constructor(core: LogCore, maintenance: LogMaintenance, options: CompactionOptions) {
     this.#core = core;
@@ -119,18 +121,17 @@ export class Compaction {
     // The second pass rewrites the segments, also those below `from`: newer records may have superseded some of theirs.
     const rewritten = segments.filter(({ base }) => base < this.#until);
     let bytes = 0;
-    let spaceError: LackOfSpaceError | null = null;
     for (let at = 0; at < rewritten.length;) {
       const done = await this.#rewrite(rewritten, at, rules).catch((error: unknown) => {
         if (!(error instanceof LackOfSpaceError)) throw error;
         // Skip this segment for now: compacting the later ones may free the space that it needs.
-        spaceError ??= error;
+        this.#spaceError ??= error;
         return { count: 1, bytes: 0 };
       });
       bytes += done.bytes;
       at += done.count;
     }
-    if (spaceError !== null) throw spaceError;
+    if (this.#spaceError !== null) throw this.#spaceError;
     const timeMs = core.resources.clock.wallMs();
     await this.#maintenance.recordCompaction({ offset: this.#until, timeMs }, deleteRetentionMs, this.#tombstoneBytes, () => this.#isValid);
     const formerBytes = rewritten.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -243,6 +244,10 @@ export class Compaction {
 
   #swap(former: readonly Segment[], segment: Segment): Promise<boolean> {
     const core = this.#core;
+    // A gap disappears with the markers that it held, so a follower that ends before its end must start anew. That also tells readers that
+    // no aborted records precede it, which is true only if no segment was skipped.
+    const gap = this.#spaceError === null ? core.damage.findLast(({ until }) => until <= segment.endOffset) : undefined;
+    this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, gap?.until ?? 0);
     return this.#maintenance.swapSegments(
       former,
       segment,

@@ -127,11 +127,15 @@ export class LogStatus {
 
   /** The gap from an offset to the next readable one; null if the offset can be read. */
   gapAt(offset: number): Gap | null {
-    const { damage, epochs } = this.#core;
-    const range = damage.find(({ from, until }) => from <= offset && offset < until);
+    const range = this.#core.damage.find(({ from, until }) => from <= offset && offset < until);
     if (range === undefined) return null;
-    const inside = epochs.entries.filter(({ startOffset }) => startOffset >= offset && startOffset < range.until);
-    return { from: offset, until: range.until, epochs: inside, accepted: range.status === "accepted" };
+    return { from: offset, until: range.until, epochs: this.epochsWithin(offset, range.until), accepted: range.status === "accepted" };
+  }
+
+  /** The leader epochs that start at these offsets.
+   * @param until exclusive */
+  epochsWithin(from: number, until: number): EpochEntry[] {
+    return this.#core.epochs.entries.filter(({ startOffset }) => startOffset >= from && startOffset < until);
   }
 
   /** The range of `damage`, of any status, that contains an offset, and its size in the segment file; null if the offset can be read. */

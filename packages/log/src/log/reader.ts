@@ -230,6 +230,6 @@ type Walk =
 function unexplainedDamageError(core: LogCore, segment: Segment, from: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot read offset ${from} of log ${core.name}: its bytes in ${core.filePath(segment)} failed verification, but no damage was found when the file was read again; the disk may be failing`,
+    `Cannot read offset ${from} of log ${core.name}: its bytes in ${core.filePath(segment)} failed verification, but no new damage was found when the file was read again. The disk may be failing. If the file was replaced after offsets in it were given up, undo that, or delete it and give up all its offsets`,
   );
 }

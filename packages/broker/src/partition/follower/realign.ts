@@ -66,12 +66,6 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   const { log, environment, name } = replica;
   await log.skipTo(gap);
   replica.producers.onGap(gap);
-  // A gap does not show whether `ottla recover` has given it its markers, which earlier releases did not do.
-  for (const { producerId, firstOffset } of gap.accepted ? replica.producers.transactionsOpenBefore(gap.from) : [])
-    environment.logger.error(
-      { partition: name, producerId, firstOffset },
-      `The transaction at offset ${firstOffset} of ${name} is open where offsets were given up, and gets its producer's next outcome. That is right unless an earlier release gave them up (see "Upgrade" in the manual)`,
-    );
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
     `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which no replica has any more; reading them fails`,

@@ -150,10 +150,12 @@ async function newReplicaOf({ partition: { log }, run }: Rig): Promise<Rig> {
   return await restart(rig);
 }
 
+const inDoubtOf = (markers: GapMarkers) => [...markers.states()].flatMap(([part, state]) => (state === "in doubt" ? part : []));
+
 /** What `ottla recover --accept-loss` does, with an operator who knows the truth. */
 async function acceptLoss({ partition: { log }, host }: Rig, outcomes: Map<number, boolean>): Promise<void> {
   const markers = await GapMarkers.find(log, host.disk);
-  const given = markers.inDoubt.map((part) => [part, outcomes.get(part.firstOffset) ? "committed" : "aborted"] as const);
+  const given = inDoubtOf(markers).map((part) => [part, outcomes.get(part.firstOffset) ? "committed" : "aborted"] as const);
   await markers.plan(new Map(given), host.clock.wallMs())();
 }
 
@@ -203,7 +205,7 @@ test("whatever is damaged, a consumer gets exactly the committed records that ar
             await rig.run(acceptLoss(rig, outcomes));
           });
           rig = await restart(rig);
-          expect((await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk))).inDoubt).toEqual([]);
+          expect(inDoubtOf(await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk)))).toEqual([]);
         }
         await endOpenTransactions(rig, outcomes);
         expect(await consume(rig)).toEqual({ offsets: [...committed], failed: [] });
@@ -282,7 +284,7 @@ test("an operator can correct the outcome that an earlier release took for a gap
   const rig = await restart(damaged.rig);
   await rig.run(rig.partition.requireLeader().replica.producers.save());
   const markers = await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk));
-  await rig.run(markers.plan(new Map(markers.decidable.map((part) => [part, "aborted"])), 0)());
+  await rig.run(markers.plan(new Map([...markers.states().keys()].map((part) => [part, "aborted"])), 0)());
   expect(await consume(await restart(rig))).toEqual({ offsets: [0, 3], failed: [] });
 });
 

@@ -3,6 +3,7 @@
 import { type Disk, silentLogger } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { assert, type BatchHeader, encodeEndMarker, readEndMarker } from "@ottla/protocol";
+import { GAP_MARKER_NUMBER } from "./given-up.ts";
 import { PRODUCERS_MAX, ProducerSnapshotFiles, type Snapshot } from "./producer-snapshot-files.ts";
 import { type GapOffsets, walkLog } from "./walk-log.ts";
 
@@ -12,6 +13,9 @@ export interface TransactionPart {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
+
+/** "in doubt": only an operator can tell. "open": no marker is known, and the next leader asks the controllers. */
+export type PartState = Outcome | "in doubt" | "open";
 
 export type Outcome = "committed" | "aborted";
 
@@ -33,23 +37,14 @@ interface Marker {
 
 /** The end markers for the gaps of one log. */
 export class GapMarkers {
-  /** The parts whose outcome only an operator can tell. The next leader asks the controllers about a producer's last part. */
-  readonly inDoubt: readonly TransactionPart[];
-  /** Those in doubt, and those before offsets that were given up earlier, of which a snapshot may hold an earlier release's guess. */
-  readonly decidable: readonly TransactionPart[];
   readonly #log: Log;
   readonly #snapshots: ProducerSnapshotFiles;
-  /** The parts that a gap follows, in the order of those gaps. */
   readonly #parts: readonly Part[];
 
   private constructor(log: Log, snapshots: ProducerSnapshotFiles, parts: readonly Part[]) {
     this.#log = log;
     this.#snapshots = snapshots;
     this.#parts = parts;
-    this.inDoubt = parts.filter(({ next, saved }) => next !== null && saved === undefined);
-    this.decidable = parts.filter(
-      ({ next, saved, gaps }) => next !== null && (saved === undefined || gaps.some(({ accepted }) => accepted)),
-    );
   }
 
   /** Reads the whole log, which must not be in use. */
@@ -60,14 +55,24 @@ export class GapMarkers {
     return new GapMarkers(log, snapshots, parts);
   }
 
+  /** The parts that a gap follows, in the order of those gaps.
+   * @param given outcomes from an operator, which go before those of a snapshot: an earlier release may have saved a guess */
+  states(given: ReadonlyMap<TransactionPart, Outcome> = new Map()): Map<TransactionPart, PartState> {
+    const states = new Map<TransactionPart, PartState>();
+    for (const part of this.#parts.toReversed()) {
+      const unsaved = part.next === null ? "open" : "in doubt";
+      states.set(part, given.get(part) ?? (part.saved === "continued" ? stateAfter(part, states) : (part.saved ?? unsaved)));
+    }
+    return new Map([...states].reverse());
+  }
+
   /**
    * Decides where the markers go, and changes nothing yet.
-   * @param given the operator's outcomes: for all of {@link inDoubt}, and any of {@link decidable}
+   * @param given as for {@link states}; no part may stay in doubt
    * @returns a function that writes them and gives up the other offsets, durably. If it is interrupted, {@link find} finds the rest
    * @throws Error if the gaps have fewer offsets than these outcomes need
    */
   plan(given: ReadonlyMap<TransactionPart, Outcome>, nowMs: number): () => Promise<void> {
-    for (const part of this.inDoubt) assert(given.has(part), `the transaction at offset ${part.firstOffset} has no outcome`);
     const byGap = placeMarkers(this.#log, this.#neededMarkers(given));
     const givenFrom = Math.min(...[...given.keys()].map(({ lastOffset }) => lastOffset));
     return async () => {
@@ -84,19 +89,19 @@ export class GapMarkers {
 
   /** A part needs a marker only if it would otherwise get another outcome. Its own was in the gap then, so there is an offset for it. */
   #neededMarkers(given: ReadonlyMap<TransactionPart, Outcome>): Marker[] {
-    const outcomes = new Map<Part, Outcome | null>();
-    const outcomeAfter = ({ next }: Part): Outcome | null =>
-      next === null || typeof next === "string" ? next : next.gaps.length > 0 ? (outcomes.get(next) ?? null) : outcomeAfter(next);
-    const markers: Marker[] = [];
-    for (const part of this.#parts.toReversed()) {
-      const following = outcomeAfter(part);
-      const { saved } = part;
-      const outcome = given.get(part) ?? (saved === "committed" || saved === "aborted" ? saved : following);
-      outcomes.set(part, outcome);
-      if (outcome !== null && outcome !== following) markers.push({ part, outcome });
-    }
-    return markers;
+    const states = this.states(given);
+    return this.#parts.flatMap((part) => {
+      const outcome = states.get(part);
+      assert(outcome !== undefined && outcome !== "in doubt", `the transaction at offset ${part.firstOffset} has no outcome`);
+      return outcome === "open" || outcome === stateAfter(part, states) ? [] : { part, outcome };
+    });
   }
+}
+
+/** The state that a part has without a marker of its own. */
+function stateAfter({ next }: Part, later: ReadonlyMap<TransactionPart, PartState>): PartState {
+  if (next === null) return "open";
+  return typeof next === "string" ? next : (later.get(next) ?? stateAfter(next, later));
 }
 
 async function partsBeforeGaps(log: Log): Promise<Part[]> {
@@ -151,8 +156,7 @@ function placeMarkers(log: Log, markers: readonly Marker[]): Map<GapOffsets, Mar
   return byGap;
 }
 
-/** The number 0 says that the transaction's number is unknown. */
 function encode({ part, outcome }: Marker): Uint8Array {
   const { producerId, producerEpoch, maxTimestamp: timestamp } = part.lastBatch;
-  return encodeEndMarker({ committed: outcome === "committed", number: 0 }, { producerId, producerEpoch, timestamp });
+  return encodeEndMarker({ committed: outcome === "committed", number: GAP_MARKER_NUMBER }, { producerId, producerEpoch, timestamp });
 }

@@ -3,7 +3,7 @@ import type { Log, LogDirectory } from "@ottla/log";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
 import { Producers } from "./producers.ts";
 import { hasChanged } from "./unseen-gaps.ts";
-import { walkLog } from "./walk-log.ts";
+import { type GapOffsets, walkLog } from "./walk-log.ts";
 
 /** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
 export const PRODUCERS_MAX = 5000;
@@ -53,7 +53,7 @@ export class ProducerSnapshotFiles {
     if (offset < log.tombstonesRemovedTo) producers.transactions.forgetUndecided();
     let batchesRead = 0;
     await walkLog(log, Math.max(offset, log.startOffset), {
-      onGap: (gap) => producers.passGap(gap),
+      onGap: (gap) => this.passGap(log, producers, gap),
       onBatch(header, bytes) {
         batchesRead++;
         // The log does not record when the batch was appended. Using the current time ensures that no producer expires too early.
@@ -61,6 +61,16 @@ export class ProducerSnapshotFiles {
       },
     });
     return { producers, batchesRead };
+  }
+
+  /** Lets a state skip a gap. One that is given up does not show whether it got its markers, which earlier releases did not write. */
+  passGap(log: Log, producers: Producers, gap: GapOffsets): void {
+    producers.passGap(gap);
+    for (const { producerId, firstOffset } of gap.accepted ? producers.transactionsOpenBefore(gap.from) : [])
+      this.#logger.error(
+        { log: log.name, producerId, firstOffset },
+        `The transaction ${log.name}:${firstOffset} is open where offsets were given up, and gets its producer's next outcome. If an earlier release gave them up, check that with ottla recover`,
+      );
   }
 
   /**

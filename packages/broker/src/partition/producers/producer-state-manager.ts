@@ -186,7 +186,7 @@ export class ProducerStateManager {
 
   /** Call this when the log has skipped offsets. */
   onGap(gap: Gap): void {
-    this.#producers.passGap(gap);
+    this.#files.passGap(this.#log, this.#producers, gap);
   }
 
   /** Counts a batch that no snapshot covers, and saves a snapshot once there are enough such batches or bytes. */

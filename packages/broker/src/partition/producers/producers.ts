@@ -231,7 +231,8 @@ export class Producers {
     this.transactions.end(producerId, offset, committed);
     const existing = this.#states.get(producerId);
     const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
-    state.ended = { number, offset };
+    // A marker that was written into a gap has no number.
+    state.ended = { number: Math.max(0, number), offset };
     this.#store(producerId, state, nowMs);
   }
 

@@ -1,5 +1,6 @@
-import { LogDamagedError } from "@ottla/log";
+import { type Gap, type Log, LogDamagedError } from "@ottla/log";
 import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { givenUpAround } from "../../partition/producers/given-up.ts";
 import type { Attachment } from "./attachment.ts";
 
 /**
@@ -11,7 +12,7 @@ import type { Attachment } from "./attachment.ts";
  * @returns null if the offsets are not lost, and only this read has failed
  * @throws ProtocolError that names the offsets, while another replica may have them
  */
-export async function buildGapMessage({ leader, nextOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
+export async function buildGapMessage({ leader, nextOffset, attachOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
@@ -28,10 +29,25 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
       );
     }
   }
-  const gap = log.gapAt(nextOffset);
+  // A follower that has some of the given-up batches needs other markers, so its operator has to give up the rest.
+  const around = nextOffset === attachOffset ? await givenUpAround(log, nextOffset) : null;
+  const gap = around === null ? wholeGapAt(log, nextOffset) : gapBetween(log, nextOffset, around.until, false);
   if (gap === null) return null;
   const { from: fromOffset, until: untilOffset, epochs, accepted } = gap;
   return { topicId: uuidToBytes(topicId), partition, leaderEpoch, fromOffset, untilOffset, epochs: [...epochs], accepted };
+}
+
+/** Given-up ranges that adjoin are skipped as one, or the follower would attach again among them. */
+function wholeGapAt(log: Log, offset: number): Gap | null {
+  const gap = log.gapAt(offset);
+  if (gap?.accepted !== true) return gap;
+  let { until } = gap;
+  for (let next = log.gapAt(until); next?.accepted === true; next = log.gapAt(until)) until = next.until;
+  return gapBetween(log, offset, until, true);
+}
+
+function gapBetween(log: Log, from: number, until: number, accepted: boolean): Gap {
+  return { from, until, epochs: log.epochsWithin(from, until), accepted };
 }
 
 function mayExistOnOtherReplica(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
