@@ -1,5 +1,5 @@
 import type { Clock } from "@ottla/host";
-import { assert, batches, pb } from "@ottla/protocol";
+import { assert, batches, emptyBatch, pb, readBatchHeader, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
 import type { BlobReader } from "./blobs.ts";
 import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
 import { emptyChain, readPage } from "./extents.ts";
@@ -81,11 +81,10 @@ export class ChainWriter {
     this.#tombstonesRemovedTo = this.#context.log.tombstonesRemovedTo;
   }
 
-  /** Removes the extents at the end that are not of the log's history, or end above `limit`. */
-  async dropDiverged(limit = Infinity): Promise<void> {
+  /** Removes the extents at the end that are not of the log's history. */
+  async dropDiverged(): Promise<void> {
     const { log, read, startOffset, clock } = this.#context;
-    const isKept = (extent: pb.Extent): boolean => extent.endOffset <= limit && continuesLog(extent, log);
-    for (let last = this.#extents.at(-1); last !== undefined && !isKept(last); last = this.#extents.at(-1)) {
+    for (let last = this.#extents.at(-1); last !== undefined && !continuesLog(last, log); last = this.#extents.at(-1)) {
       this.#extents.pop();
       if (last.level > 0) {
         this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));
@@ -114,6 +113,50 @@ export class ChainWriter {
     if (next === null || (next.extent.baseOffset < this.#endOffset && this.#extents.length > 0)) return false;
     await this.#add(next);
     return true;
+  }
+
+  /**
+   * Continues a chain that ends among offsets that the log has given up, to their end. Nobody knows the outcome of an open transaction that
+   * began among them, so its records are given up here too. All others stay.
+   * @param markers those that the log has at these offsets, for transactions that began before them
+   */
+  async finishGap({ from, until }: pb.OffsetRange, markers: readonly Uint8Array[]): Promise<void> {
+    const { log, clock } = this.#context;
+    await this.#removeTransactions(this.#open.filter(({ firstOffset }) => firstOffset >= from));
+    const range = { from: this.#endOffset, until, open: this.#open };
+    const epochAt = (offset: number): number => log.epochAt(offset) ?? 0;
+    // Their own markers were in the rest of the gap, so it has an offset for each.
+    const parts = markers
+      .filter((marker) => range.open.some(({ producerId }) => producerId === readBatchHeader(marker).producerId))
+      .slice(0, until - range.from)
+      .map((marker, at): Uint8Array => {
+        const moved = Uint8Array.from(marker);
+        setBaseOffset(moved, range.from + at);
+        setLeaderEpoch(moved, epochAt(range.from + at));
+        return moved;
+      });
+    if (range.from + parts.length < until)
+      parts.push(emptyBatch({ baseOffset: until - 1, lastOffset: until - 1, leaderEpoch: epochAt(until - 1) }));
+    await this.#add(describeExtent(Buffer.concat(parts), range, epochAt(until - 1), clock.wallMs()));
+  }
+
+  /** Writes the last extents again, with empty batches in place of those of some open transactions. */
+  async #removeTransactions(removed: readonly pb.TransactionStart[]): Promise<void> {
+    const { read, startOffset } = this.#context;
+    const from = Math.min(...removed.map(({ firstOffset }) => firstOffset));
+    const rewritten: pb.Extent[] = [];
+    for (let last = this.#extents.at(-1); last !== undefined && last.endOffset > from; last = this.#extents.at(-1)) {
+      this.#extents.pop();
+      if (last.level > 0) this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));
+      else rewritten.unshift(last);
+    }
+    this.#open = rewritten[0]?.open ?? this.#open;
+    for (const { blob, baseOffset, endOffset, lastEpoch, newestMs } of rewritten) {
+      const parts = [...batches(await read(blob))].map(({ header, bytes }) =>
+        removed.some((each) => each.producerId === header.producerId && each.firstOffset <= header.baseOffset) ? emptyBatch(header) : bytes,
+      );
+      await this.#add(describeExtent(Buffer.concat(parts), { from: baseOffset, until: endOffset, open: this.#open }, lastEpoch, newestMs));
+    }
   }
 
   /** Forgets all other open transactions. Their markers were lost, and they would hold back the stable offset for ever. */

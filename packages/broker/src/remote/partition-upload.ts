@@ -1,3 +1,4 @@
+import type { Log } from "@ottla/log";
 import { assert, type pb, uuidToBytes } from "@ottla/protocol";
 import {
   type ChainContext,
@@ -119,9 +120,7 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
-  // The open transactions may have ended in the rest of the gap. They get their markers if the whole gap is uploaded as the log has it.
-  const givenUp = chain.stableOffset < chain.endOffset ? await givenUpAround(log, chain.endOffset) : null;
-  if (givenUp !== null) await chain.dropDiverged(givenUp.from);
+  if (!(await leaveGap(chain, log, goal.endOffset))) return { change, manifest };
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -130,7 +129,7 @@ export async function uploadPartition(
     const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
     if (from < Math.min(log.startOffset, leader.replica.startOffset)) throw new Error("its records were deleted before they were uploaded");
     if (!isAppended) startAgain(chain, goal);
-    else if (round.endsEarly() && chain.endOffset >= (givenUp?.until ?? 0)) break;
+    else if (round.endsEarly()) break;
   }
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
@@ -139,7 +138,8 @@ export async function uploadPartition(
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
-    replacement = new ChainWriter(context, isDiverged || givenUp !== null ? undefined : manifest.replacement);
+    replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
+    if (!(await leaveGap(replacement, log, chain.endOffset))) replacement.clear();
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
@@ -153,6 +153,15 @@ export async function uploadPartition(
   const version = (remote?.upload?.version ?? 0) + 1;
   const upload = { version, manifest: blob, endOffset, stableOffset, lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1, sizeBytes };
   return { change: { ...change, upload }, manifest: next };
+}
+
+/** A chain that ends among given-up offsets would miss the markers of its open transactions.
+ * @returns false if it has to wait, because those offsets reach beyond `limit` */
+async function leaveGap(chain: ChainWriter, log: Log, limit: number): Promise<boolean> {
+  const gap = chain.stableOffset < chain.endOffset ? await givenUpAround(log, chain.endOffset) : null;
+  if (gap === null) return true;
+  if (gap.until <= limit) await chain.finishGap(gap, gap.markers);
+  return gap.until <= limit;
 }
 
 /** Uploads more of a compacted log for the second time.

@@ -24,11 +24,11 @@ async function writeTo({ host, partition, run }: Leading, until: number): Promis
   }
 }
 
-/** Damages offsets 2 to 4, and gives them up. The markers take 2 and 3. */
-async function giveUp({ host, partition: { log }, run }: Leading): Promise<void> {
+/** Damages offsets, and gives them up. By default the new markers take 2 and 3. */
+async function giveUp({ host, partition: { log }, run }: Leading, damaged = [2, 3, 4]): Promise<void> {
   await run(log.flush());
   const ends = [];
-  for (const until of [3, 4, 5]) ends.push((await run(log.read({ from: 0, until, maxBytes: 1 << 20 }))).bytes);
+  for (const offset of damaged) ends.push((await run(log.read({ from: 0, until: offset + 1, maxBytes: 1 << 20 }))).bytes);
   for (const end of ends) host.disk.flipBit(`${log.directory}/00000000000000000000.log`, end - 1);
   // Empties the cache.
   await run(log.skipTo({ from: log.endOffset, until: log.endOffset + 1, epochs: [], accepted: true }));
@@ -76,14 +76,31 @@ test("a follower that ends within a gap starts anew once compaction has removed 
   expect([log.tombstonesRemovedTo >= 5, log.unreadableRanges]).toEqual([true, []]);
 });
 
-test.each([3, 4])("a remote log that ends at offset %i, within a gap, gets the markers too", async (endOffset) => {
+test("a new replica takes gaps that adjoin as given up", async () => {
+  const { log } = await followerEndingAt(1, async ({ host, partition: { log: leaderLog }, run }) => {
+    const { bytes } = await run(leaderLog.read({ from: 0, until: 2, maxBytes: 1 << 20 }));
+    host.disk.flipBit(`${leaderLog.directory}/00000000000000000000.log`, bytes - 1);
+    await run((await run(GapMarkers.find(leaderLog, host.disk))).plan(new Map(), 0)());
+  });
+  expect([log.isLost(1), log.unreadableRanges]).toEqual([true, []]);
+});
+
+test.each([
+  { endOffset: 3, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6] },
+  { endOffset: 4, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6] },
+  // The transaction at offset 1 is open at the end of the remote log, and the local log knows nothing of it.
+  { endOffset: 3, damaged: [1, 2, 3], aborted: [0], stored: [0, 2, 5, 6] },
+  // The transaction at offset 5 too, and those before it have their markers in the remote log.
+  { endOffset: 6, damaged: [3, 4, 5, 6, 7], aborted: [0, 1], stored: [0, 1, 2] },
+])("a remote log that ends within a gap keeps what it has, and ends its transactions (%o)", async ({ endOffset, damaged, ...expected }) => {
   const rig = await uploading(8192);
   await writeTo(rig, endOffset);
   await rig.upload();
   await writeTo(rig, STEPS.length);
-  await giveUp(rig);
+  await giveUp(rig, damaged);
   await rig.host.clock.advance(10);
   await rig.upload();
-  const aborted = await rig.run(abortedWithin(rig.read, (await rig.manifest()).log.extents, 0, 9));
-  expect(aborted.map(({ firstOffset }) => firstOffset).toSorted()).toEqual([0, 1]);
+  const { log } = await rig.manifest();
+  const aborted = (await rig.run(abortedWithin(rig.read, log.extents, 0, 9))).map(({ firstOffset }) => firstOffset).toSorted();
+  expect({ aborted, stored: (await rig.stored()).map(({ offset }) => offset), open: log.open }).toEqual({ ...expected, open: [] });
 });

@@ -12,22 +12,28 @@ export function beginsWithGapMarker(bytes: Uint8Array): boolean {
   return header.isControl && readEndMarker(header, bytes.subarray(0, header.sizeBytes))?.number === GAP_MARKER_NUMBER;
 }
 
-/** The given-up offsets, with the markers among them, that include both `offset` and the one before it; null if there are none. */
-export async function givenUpAround(log: Log, offset: number): Promise<pb.OffsetRange | null> {
-  let [from, until] = [offset, offset];
-  for (let next; (next = await givenUpAt(log, until)) !== null;) until = next.until;
-  if (until === offset) return null;
-  for (let previous; (previous = await givenUpAt(log, from - 1)) !== null;) from = previous.from;
-  return from === offset ? null : { from, until };
+interface GivenUp extends pb.OffsetRange {
+  /** Those that were written at these offsets. */
+  readonly markers: readonly Uint8Array[];
 }
 
-async function givenUpAt(log: Log, offset: number): Promise<pb.OffsetRange | null> {
+/** The given-up offsets that include both `offset` and the one before it; null if there are none. */
+export async function givenUpAround(log: Log, offset: number): Promise<GivenUp | null> {
+  let [from, until] = [offset, offset];
+  const markers: Uint8Array[] = [];
+  for (let next; (next = await givenUpAt(log, until)) !== null; until = next.until) markers.push(...next.markers);
+  if (until === offset) return null;
+  for (let previous; (previous = await givenUpAt(log, from - 1)) !== null; from = previous.from) markers.unshift(...previous.markers);
+  return from === offset ? null : { from, until, markers };
+}
+
+async function givenUpAt(log: Log, offset: number): Promise<GivenUp | null> {
   if (offset < log.startOffset || offset >= log.endOffset) return null;
   const gap = log.gapAt(offset);
-  if (gap !== null) return gap.accepted ? log.damageAt(offset) : null;
+  if (gap !== null) return gap.accepted ? { from: log.damageAt(offset)?.from ?? offset, until: gap.until, markers: [] } : null;
   try {
     const [bytes] = (await log.read({ from: offset, until: offset + 1, maxBytes: 1 })).parts;
-    return bytes !== undefined && beginsWithGapMarker(bytes) ? { from: offset, until: offset + 1 } : null;
+    return bytes !== undefined && beginsWithGapMarker(bytes) ? { from: offset, until: offset + 1, markers: [bytes] } : null;
   } catch (error) {
     if (error instanceof LogDamagedError) return null;
     throw error;

@@ -45,8 +45,8 @@ export class Attachment implements FollowerStream {
   isReadingDisk = false;
   /** Where the next batch to send begins. */
   nextOffset: number;
-  /** Where the follower's log ended when it attached. */
-  readonly attachOffset: number;
+  /** Where the follower's log ended when it attached; -1 if it had just skipped a gap, and so has no batches that were given up. */
+  attachOffset: number;
   /** The pieces that were sent and that the follower has not written yet. */
   #unwritten: { readonly endOffset: number; readonly bytes: number }[] = [];
   #unwrittenBytes = 0;

@@ -1,4 +1,4 @@
-import { type Gap, type Log, LogDamagedError } from "@ottla/log";
+import { LogDamagedError } from "@ottla/log";
 import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { givenUpAround } from "../../partition/producers/given-up.ts";
 import type { Attachment } from "./attachment.ts";
@@ -31,23 +31,11 @@ export async function buildGapMessage({ leader, nextOffset, attachOffset }: Atta
   }
   // A follower that has some of the given-up batches needs other markers, so its operator has to give up the rest.
   const around = nextOffset === attachOffset ? await givenUpAround(log, nextOffset) : null;
-  const gap = around === null ? wholeGapAt(log, nextOffset) : gapBetween(log, nextOffset, around.until, false);
+  const rest = around && { from: nextOffset, until: around.until, epochs: log.epochsWithin(nextOffset, around.until), accepted: false };
+  const gap = rest ?? log.gapAt(nextOffset);
   if (gap === null) return null;
   const { from: fromOffset, until: untilOffset, epochs, accepted } = gap;
   return { topicId: uuidToBytes(topicId), partition, leaderEpoch, fromOffset, untilOffset, epochs: [...epochs], accepted };
-}
-
-/** Given-up ranges that adjoin are skipped as one, or the follower would attach again among them. */
-function wholeGapAt(log: Log, offset: number): Gap | null {
-  const gap = log.gapAt(offset);
-  if (gap?.accepted !== true) return gap;
-  let { until } = gap;
-  for (let next = log.gapAt(until); next?.accepted === true; next = log.gapAt(until)) until = next.until;
-  return gapBetween(log, offset, until, true);
-}
-
-function gapBetween(log: Log, from: number, until: number, accepted: boolean): Gap {
-  return { from, until, epochs: log.epochsWithin(from, until), accepted };
 }
 
 function mayExistOnOtherReplica(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
