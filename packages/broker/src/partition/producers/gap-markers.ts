@@ -80,7 +80,7 @@ export class GapMarkers {
       await this.#snapshots.removeAbove(this.#log, givenFrom);
       for (const [{ from }, placed] of byGap) await this.#log.fillGap(from, placed.map(encode));
       await this.#log.acceptLoss();
-      if (given.size === 0) return;
+      if (this.#parts.length === 0) return;
       // Not every outcome needs a marker. With a snapshot of them, the operator is not asked again.
       const { producers } = await this.#snapshots.load(this.#log, nowMs);
       await this.#snapshots.save(this.#log, producers);
