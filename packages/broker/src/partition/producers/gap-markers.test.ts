@@ -168,54 +168,58 @@ async function endOpenTransactions({ partition, host, run }: Rig, outcomes: Map<
   }
 }
 
-test("whatever is damaged, a consumer gets exactly the committed records that are left, or an error until an operator has acted", async () => {
-  const property = fc.asyncProperty(
-    fc.array(step, { minLength: 5, maxLength: 40, size: "max" }),
-    fc.array(incident, { minLength: 1, maxLength: 2 }),
-    async (steps, incidents) => {
-      let rig = await openRig();
-      const outcomes = await write(rig, steps);
-      const committed = new Set([...outcomes.keys()].filter((offset) => outcomes.get(offset)).toSorted((one, other) => one - other));
-      for (const { damaged, meanwhile, isRestored, powerFailsAt } of incidents) {
-        rig = await restart(rig);
-        const all = await placesOf(rig);
-        const places = new Set(damaged.flatMap(({ at, batches: count }) => all.slice(at % all.length).slice(0, count)));
-        const flip = (disk: Rig["host"]["disk"]) => places.forEach(({ path, position }) => disk.flipBit(path, position));
-        rig = await restart(rig, flip);
-        await placesOf(rig);
-        if (meanwhile === "replica") rig = await newReplicaOf(rig);
-        if (meanwhile === "runs") await rig.run(rig.partition.requireLeader().replica.producers.save());
-        rig = await restart(rig);
-        const { offsets, failed } = await consume(rig);
-        expect(offsets).toEqual([...committed].filter((offset) => offset < rig.partition.lastStableOffset && !failed.includes(offset)));
-
-        if (isRestored && meanwhile !== "replica") rig = await restart(rig, flip);
-        else for (const { offset } of places) committed.delete(offset);
-        // New damage takes in the offsets beside it that were given up before.
-        if (rig.partition.log.unreadableRanges.length > 0) {
-          let operations = 0;
-          rig.host.disk.fault = () => (operations++ === powerFailsAt ? "crash" : undefined);
-          void acceptLoss(rig, outcomes).catch(() => {});
-          await rig.host.clock.advance(1_000);
-          rig = await openRig(rig.host.restart(), options);
-          await placesOf(rig);
-          await rig.run(acceptLoss(rig, outcomes)).catch(async (error) => {
-            expect(error.message).toContain("start the node until it has ended");
-            await endOpenTransactions(rig, outcomes);
-            await rig.run(acceptLoss(rig, outcomes));
-          });
+test(
+  "whatever is damaged, a consumer gets exactly the committed records that are left, or an error until an operator has acted",
+  { tags: "slow" },
+  async () => {
+    const property = fc.asyncProperty(
+      fc.array(step, { minLength: 5, maxLength: 40, size: "max" }),
+      fc.array(incident, { minLength: 1, maxLength: 2 }),
+      async (steps, incidents) => {
+        let rig = await openRig();
+        const outcomes = await write(rig, steps);
+        const committed = new Set([...outcomes.keys()].filter((offset) => outcomes.get(offset)).toSorted((one, other) => one - other));
+        for (const { damaged, meanwhile, isRestored, powerFailsAt } of incidents) {
           rig = await restart(rig);
-          expect(inDoubtOf(await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk)))).toEqual([]);
+          const all = await placesOf(rig);
+          const places = new Set(damaged.flatMap(({ at, batches: count }) => all.slice(at % all.length).slice(0, count)));
+          const flip = (disk: Rig["host"]["disk"]) => places.forEach(({ path, position }) => disk.flipBit(path, position));
+          rig = await restart(rig, flip);
+          await placesOf(rig);
+          if (meanwhile === "replica") rig = await newReplicaOf(rig);
+          if (meanwhile === "runs") await rig.run(rig.partition.requireLeader().replica.producers.save());
+          rig = await restart(rig);
+          const { offsets, failed } = await consume(rig);
+          expect(offsets).toEqual([...committed].filter((offset) => offset < rig.partition.lastStableOffset && !failed.includes(offset)));
+
+          if (isRestored && meanwhile !== "replica") rig = await restart(rig, flip);
+          else for (const { offset } of places) committed.delete(offset);
+          // New damage takes in the offsets beside it that were given up before.
+          if (rig.partition.log.unreadableRanges.length > 0) {
+            let operations = 0;
+            rig.host.disk.fault = () => (operations++ === powerFailsAt ? "crash" : undefined);
+            void acceptLoss(rig, outcomes).catch(() => {});
+            await rig.host.clock.advance(1_000);
+            rig = await openRig(rig.host.restart(), options);
+            await placesOf(rig);
+            await rig.run(acceptLoss(rig, outcomes)).catch(async (error) => {
+              expect(error.message).toContain("start the node until it has ended");
+              await endOpenTransactions(rig, outcomes);
+              await rig.run(acceptLoss(rig, outcomes));
+            });
+            rig = await restart(rig);
+            expect(inDoubtOf(await rig.run(GapMarkers.find(rig.partition.log, rig.host.disk)))).toEqual([]);
+          }
+          await endOpenTransactions(rig, outcomes);
+          expect(await consume(rig)).toEqual({ offsets: [...committed], failed: [] });
+          // The log says the same without a snapshot.
+          expect(await consume(await newReplicaOf(rig))).toEqual({ offsets: [...committed], failed: [] });
         }
-        await endOpenTransactions(rig, outcomes);
-        expect(await consume(rig)).toEqual({ offsets: [...committed], failed: [] });
-        // The log says the same without a snapshot.
-        expect(await consume(await newReplicaOf(rig))).toEqual({ offsets: [...committed], failed: [] });
-      }
-    },
-  );
-  await fc.assert(property, { numRuns: 40 });
-});
+      },
+    );
+    await fc.assert(property, { numRuns: 40 });
+  },
+);
 
 /** A restarted leader whose log has a record, an aborted transaction at offset 1 with its marker at 2, and a committed one at 3. */
 async function withDamage(offsets: number[], { hasSnapshot = false, endsFirst = true } = {}) {
