@@ -20,6 +20,8 @@ export async function restoreStaleDisk(fault: Fault, context: FaultContext): Pro
   // The copy is taken while the node is stopped or has just been killed.
   if (random.below(2) === 0) await machine.stop();
   else machine.kill();
+  // Another fault may have cut the power during the stop. The record of the batches would not match a copy taken now.
+  if (machine.hasLostPower) return await cluster.start(node);
   const snapshot = machine.host.disk.takeSnapshot();
   // The simulator's own record of the batches on this disk must be restored together with the disk.
   const logs = machine.logs.copy();

@@ -92,6 +92,11 @@ export class Machine {
     return this.#process !== null;
   }
 
+  /** Whether the last process ended with a power failure. {@link logs} describes the disk again once the next one has started. */
+  get hasLostPower(): boolean {
+    return this.#powerLost;
+  }
+
   /** How many starts have failed since the node last served. */
   get failedStarts(): number {
     return this.#failedStarts;
