@@ -309,3 +309,24 @@ test("outcomes that need more markers than the gap has offsets are refused", asy
   await expect(rig.run(acceptLoss(rig, new Map()))).rejects.toThrow("than it has offsets");
   expect(rig.partition.log.unreadableRanges).toMatchObject([{ from: 3, until: 4 }]);
 });
+
+test("a snapshot from within a gap does not hide the marker that the gap gets", async () => {
+  const intact = await openRig();
+  const [one, other] = [{ producer: 1 }, { producer: 2 }];
+  // The abort at offset 3 lies between two snapshots. The operator's outcome for offset 4 removes the later one.
+  const steps = [
+    { kind: "send", ...one },
+    { kind: "plain" },
+    { kind: "snapshot" },
+    { kind: "abort", ...one },
+    { kind: "send", ...other },
+    { kind: "snapshot" },
+    { kind: "send", ...one },
+    { kind: "commit", ...one },
+    { kind: "plain" },
+  ] as const;
+  const outcomes = await write(intact, [...steps]);
+  const { rig } = await damage(intact, [2, 3, 7]);
+  await rig.run(acceptLoss(rig, outcomes));
+  expect(await consume(await restart(rig))).toEqual({ offsets: [0, 5], failed: [] });
+});

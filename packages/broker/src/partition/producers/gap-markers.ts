@@ -28,6 +28,8 @@ interface Part extends TransactionPart {
   next: Part | Outcome | null;
   /** What a snapshot from before the damage proves; "continued" if the transaction went on after the gaps. */
   saved?: Outcome | "continued" | undefined;
+  /** Whether a snapshot after its last batch has its transaction open. */
+  isOpenInSnapshot?: boolean;
 }
 
 interface Marker {
@@ -51,7 +53,11 @@ export class GapMarkers {
   static async find(log: Log, disk: Disk): Promise<GapMarkers> {
     const snapshots = new ProducerSnapshotFiles(disk, { withReserve: (write) => write() }, silentLogger, PRODUCERS_MAX);
     const parts = await partsBeforeGaps(log);
-    for await (const snapshot of snapshots.usable(log)) for (const part of parts) part.saved ??= savedOutcome(snapshot, part);
+    for await (const snapshot of snapshots.usable(log))
+      for (const part of parts) {
+        part.saved ??= savedOutcome(snapshot, part);
+        part.isOpenInSnapshot ||= isOpenIn(snapshot, part);
+      }
     return new GapMarkers(log, snapshots, parts);
   }
 
@@ -73,11 +79,12 @@ export class GapMarkers {
    * @throws Error if the gaps have fewer offsets than these outcomes need
    */
   plan(given: ReadonlyMap<TransactionPart, Outcome>, nowMs: number): () => Promise<void> {
-    const byGap = placeMarkers(this.#log, this.#neededMarkers(given));
-    const givenFrom = Math.min(...[...given.keys()].map(({ lastOffset }) => lastOffset));
+    const markers = this.#neededMarkers(given);
+    const byGap = placeMarkers(this.#log, markers);
+    const contradicted = [...given.keys(), ...markers.map(({ part }) => part).filter(({ isOpenInSnapshot }) => isOpenInSnapshot)];
     return async () => {
       // A later snapshot has those transactions open or with another outcome, and would never see their markers.
-      await this.#snapshots.removeAbove(this.#log, givenFrom);
+      await this.#snapshots.removeAbove(this.#log, Math.min(...contradicted.map(({ lastOffset }) => lastOffset)));
       for (const [{ from }, placed] of byGap) await this.#log.fillGap(from, placed.map(encode));
       await this.#log.acceptLoss();
       if (this.#parts.length === 0) return;
@@ -132,12 +139,17 @@ async function partsBeforeGaps(log: Log): Promise<Part[]> {
   return found;
 }
 
-function savedOutcome({ offset, producers }: Snapshot, part: Part): Part["saved"] {
+function isOpenIn({ offset, producers }: Snapshot, { producerId, lastOffset }: Part): boolean {
+  const openSince = producers.transactions.openSince(producerId);
+  return offset > lastOffset && openSince >= 0 && openSince <= lastOffset;
+}
+
+function savedOutcome(snapshot: Snapshot, part: Part): Part["saved"] {
+  const { offset, producers } = snapshot;
   const { producerId, firstOffset, lastOffset, gaps } = part;
   if (offset <= lastOffset || producers.unseenGaps.some(({ until }) => until > firstOffset)) return undefined;
   const { transactions } = producers;
-  const openSince = transactions.openSince(producerId);
-  if (openSince >= 0 && openSince <= lastOffset) return gaps.every(({ until }) => until <= offset) ? "continued" : undefined;
+  if (isOpenIn(snapshot, part)) return gaps.every(({ until }) => until <= offset) ? "continued" : undefined;
   return transactions.abortedWithin(lastOffset, lastOffset + 1).some((each) => each.producerId === producerId) ? "aborted" : "committed";
 }
 
