@@ -93,7 +93,7 @@ export class LostMarkers {
     for (const [at, each] of transactions.entries()) {
       const state = reply.outcomes[at];
       const { producerId, firstOffset } = each;
-      // Below metadata.version 16 the controllers only remember no unclean election. They know nothing of gaps.
+      // Below metadata.version 16 this means only that the controllers found no unclean election. They know nothing of gaps.
       if (reply.doubtfulProducerIds.includes(producerId)) {
         if (replica.log.hasGapWithin(firstOffset, replica.log.endOffset)) unproven.add(at);
         else

@@ -53,7 +53,7 @@ export class TransactionsAtGaps {
     return new TransactionsAtGaps(markers);
   }
 
-  list(given: ReadonlyMap<string, Outcome> = new Map()): TransactionAtGap[] {
+  list(given: ReadonlyMap<string, Outcome>): TransactionAtGap[] {
     return [...this.#markers].flatMap(([log, markers]) =>
       [...markers.states(outcomesIn(log, markers, given))].map(([part, state]) => {
         const { producerId, firstOffset, lastOffset } = part;

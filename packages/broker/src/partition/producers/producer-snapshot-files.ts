@@ -118,7 +118,8 @@ export class ProducerSnapshotFiles {
     const names = await this.#names(log.directory);
     const unfinished = names.filter((name) => name.endsWith(`${SUFFIX}${TEMPORARY}`));
     for (const name of unfinished) await this.#disk.remove(`${log.directory}/${name}`);
-    // These cover batches that were lost in a power failure. They would be wrong once other batches have those offsets.
+    // These cover batches that were lost in a power failure. They would be wrong once other batches have those offsets,
+    // so they must be durably removed before the first append.
     if (offsetsOf(names).some((offset) => offset > log.endOffset)) await this.removeAbove(log, log.endOffset);
     for await (const snapshot of this.usable(log, names)) {
       this.#newestOffset = snapshot.offset;
