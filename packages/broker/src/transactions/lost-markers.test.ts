@@ -210,5 +210,5 @@ test("a transaction that a low metadata.version cannot tell from a later one is 
   const rig = await openRig();
   await beginTransaction(rig, 1);
   const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
-  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* may get another outcome.*metadata.version/)]);
+  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* counts as the producer's latest.*feature upgrade/)]);
 });

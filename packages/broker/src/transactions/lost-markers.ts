@@ -99,7 +99,7 @@ export class LostMarkers {
         else
           logger.error(
             { partition: replica.name, producerId, firstOffset },
-            `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may get another outcome than in its other partitions: it counts as the producer's latest, which metadata.version is too low to prove. Compare it with the application's results`,
+            `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
           );
       }
       const isKnown = !unproven.has(at) || (state === ONGOING && (isLogCompleteFor(leader, each) || isDeleted(leader, each)));

@@ -1,5 +1,6 @@
 import type { Logger } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { MAX_EVENTS } from "../state/facts.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Context } from "../commands/context.ts";
@@ -11,6 +12,7 @@ type EventKind =
   | "elected" // the leader of a partition has changed
   | "feature" // metadata.version was raised
   | "fenced"
+  | "forgotten" // unclean elections have left the history, and nothing else records them
   | "founded" // the cluster was created
   | "isr"
   | "reassigned"
@@ -36,13 +38,18 @@ interface About {
 const MAX_PER_PARTITION_EVENTS = 10;
 /** How many partitions a summary event lists by name. */
 const MAX_NAMED = 5;
+const FORGOTTEN_TEXT =
+  "An unclean election has left this history, so below metadata.version 16 any change of a leader can put a transaction in doubt; run ottla feature upgrade if the level is lower";
 
 /** Appends an event to the cluster's event history, which `ottla cluster events` shows. */
 export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, text: string): void {
+  const { state } = entry;
+  const number = state.events.lastNumber + 1;
+  const replaced = state.events.get(number - MAX_EVENTS);
   entry.write({
     case: "event",
     value: {
-      number: entry.state.events.lastNumber + 1,
+      number,
       timeMs: entry.decidedAtMs,
       kind,
       nodeId: about.nodeId ?? -1,
@@ -51,12 +58,24 @@ export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, t
       text,
     },
   });
+  if (replaced && isOnlyRecordOfLoss(state, replaced) && ![...state.events.after(0)].some((event) => event.kind === "forgotten"))
+    writeEvent(entry, "forgotten", {}, FORGOTTEN_TEXT);
+}
+
+/** Whether the event may tell of an unclean election that its partition's record lacks, as all do below metadata.version 16. */
+function isOnlyRecordOfLoss({ topics }: State, { kind, topicId, partition }: pb.EventRecord): boolean {
+  const mayLackIt = (record?: pb.PartitionRecord): boolean =>
+    record !== undefined && record.leaderEpoch > 0 && record.completeSinceEpoch === undefined;
+  if (kind === "unclean") return mayLackIt(topics.get(uuidFromBytes(topicId))?.partitions[partition]);
+  return kind === "forgotten" && [...topics.all()].some(({ partitions }) => partitions.some(mayLackIt));
 }
 
 /** For the time before metadata.version 16, when nothing else recorded an unclean election. */
-export function hasUncleanEvent({ events }: State, { topicId, partition }: pb.PartitionRecord): boolean {
-  for (const event of events.after(0))
+export function mayHaveHadUncleanElection({ events }: State, { topicId, partition }: pb.PartitionRecord): boolean {
+  for (const event of events.after(0)) {
+    if (event.kind === "forgotten") return true;
     if (event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId)) return true;
+  }
   return false;
 }
 
@@ -105,7 +124,7 @@ export function describeEvents({ entry }: Context, { afterNumber, limit }: pb.De
 
 /** Kinds of events that {@link logEvents} leaves out, because the code that causes them logs them. */
 const LOGGED_ELSEWHERE: ReadonlySet<string> = new Set(["backup", "controller", "voters"]);
-const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["fenced", "unclean"]);
+const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["fenced", "forgotten", "unclean"]);
 
 /**
  * Passes the events among the records to the logger, with the text that `ottla cluster events` shows. An operator can then also read in the

@@ -8,6 +8,10 @@ export class EventHistory<E extends { readonly number: number }> {
     return this.#last;
   }
 
+  get(number: number): E | undefined {
+    return this.#byNumber.get(number);
+  }
+
   /** The events whose number is higher than `number`, oldest first. */
   *after(number: number): Iterable<E> {
     const oldest = this.#last - this.#byNumber.size;

@@ -10,7 +10,7 @@ import type { State } from "./state.ts";
 import { transactionFacts } from "./transactions.ts";
 
 /** How many events of the cluster the state keeps. Event 1001 has the key of event 1 and so replaces it. */
-const MAX_EVENTS = 1000;
+export const MAX_EVENTS = 1000;
 
 /**
  * How each type of metadata record changes the controllers' state: one handler per type. The state is a map from keys to facts; a fact is a

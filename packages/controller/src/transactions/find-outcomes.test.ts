@@ -2,6 +2,7 @@ import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { writeEvent } from "../cluster/events.ts";
 import { changePartition } from "../partitions/partition-change.ts";
 import { Rig } from "./transactions.test.kit.ts";
 
@@ -310,4 +311,43 @@ test("a transaction that is later than the controllers' latest, because they hav
   const producer = transact(rig, rig.begin(), true, false);
   rig.join(producer, 0);
   expect([1, 3].map((lastEnded) => provenOutcome(rig, producer, lastEnded))).toEqual([ONGOING, "unknown"]);
+});
+
+describe("below metadata.version 16, when the event history has overflowed", () => {
+  function secondTransaction({ isUnclean }: { isUnclean: boolean }) {
+    const rig = new Rig({}, 15);
+    const { decisions } = rig;
+    const producer = transact(rig, rig.begin(), true, false);
+    rig.join(producer, 0);
+    const partition = () => decisions.partitions("t")[0]!;
+    const write = (kind: "unclean" | "isr", count: number) =>
+      decisions.entry((entry) => {
+        for (let each = 0; each < count; each++) writeEvent(entry, kind, { partition: partition() }, "it happened");
+      });
+    if (isUnclean) {
+      decisions.entry((entry) => entry.write({ case: "partition", value: { ...partition(), leaderEpoch: 1 } }));
+      write("unclean", 1_001);
+    }
+    write("isr", 2_500);
+    const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
+    const ask = () => rig.ask("findOutcomes", { topicId: decisions.topicId("t"), partition: 0, transactions });
+    const reminders = () => [...decisions.state.events.after(0)].filter(({ kind }) => kind !== "isr").length;
+    return { decisions, partition, write, ask, reminders };
+  }
+
+  test.each([true, false])("a transaction without a number is in doubt only after an unclean election (unclean: %s)", (isUnclean) => {
+    const { ask, reminders } = secondTransaction({ isUnclean });
+    expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [] });
+    expect(reminders()).toBe(isUnclean ? 1 : 0);
+  });
+
+  test("an unclean election is remembered beyond the upgrade, until the partition's record has it", () => {
+    const { decisions, partition, write, reminders } = secondTransaction({ isUnclean: true });
+    decisions.entry((entry) => entry.write({ case: "feature", value: { name: "metadata.version", level: 16 } }));
+    write("isr", 1_000);
+    decisions.entry((entry) => void changePartition(entry, decisions.environment, partition(), { addingRate: 1 }));
+    expect(partition()).toMatchObject({ leaderEpoch: 1, completeSinceEpoch: 1 });
+    write("isr", 1_000);
+    expect(reminders()).toBe(0);
+  });
 });

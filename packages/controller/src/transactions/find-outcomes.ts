@@ -1,6 +1,6 @@
 import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import { hasUncleanEvent } from "../cluster/events.ts";
+import { mayHaveHadUncleanElection } from "../cluster/events.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import type { State } from "../state/state.ts";
@@ -48,11 +48,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
 
 /**
  * Whether to report an unproven transaction as such. From metadata.version 16 on, its leader knows whether the log is complete. Below that,
- * every failover could put a live transaction in doubt, so this needs an unclean election among the cluster's events.
+ * every failover could put a live transaction in doubt, so this needs an event that tells of an unclean election.
  */
 function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
   const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
-  return record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record);
+  return record === undefined || record.completeSinceEpoch !== undefined || mayHaveHadUncleanElection(state, record);
 }
 
 /** A marker with the number 0 has raised the epoch. */

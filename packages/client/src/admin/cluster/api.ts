@@ -159,7 +159,7 @@ export interface ClusterEvent {
   readonly timeMs: number;
   /**
    * One of: founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated,
-   * reassigned, feature, backup.
+   * reassigned, feature, backup, forgotten.
    */
   readonly kind: string;
   /** null if the event does not concern a particular node. */

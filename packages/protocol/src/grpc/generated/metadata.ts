@@ -3072,7 +3072,8 @@ export const RemoveReplyRecord: MessageType<RemoveReplyRecord> = messageType<Rem
 export interface EventRecord {
   number: number;
   timeMs: number;
-  /** founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated, reassigned, feature. */
+  /** founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated, reassigned, feature,
+   * backup, forgotten. */
   kind: string;
   /** -1: about no node in particular. */
   nodeId: number;
