@@ -49,5 +49,6 @@ export async function checkSlowDisks(
   const ms = await health.until("L17", limitMs, "all disks became slow", () => committed === TRANSACTIONS, "transactions do not commit");
   trace.note(`${TRANSACTIONS} transactions have committed on slow disks in ${Math.round(ms / syncMs)} times a sync`);
   for (const machine of cluster.allMachines) machine.slowLatencyMs = null;
-  await Promise.all([starting, committing]);
+  // A sync that has begun stays slow, and would count against the limit of the next check.
+  await Promise.all([starting, committing, delay(clock, 1.2 * syncMs)]);
 }
