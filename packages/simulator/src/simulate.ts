@@ -333,20 +333,14 @@ class Simulation {
 
   /** Waits until no transaction is open any more, and then lets one processor write the results that are still missing. */
   async #finishResults(): Promise<void> {
-    const logs = [...this.#invariants.committedLogs.values()];
-    const decided = (): boolean => logs.every(({ stableOffset, highWatermark }) => stableOffset === highWatermark);
+    const decided = (): boolean => this.#invariants.undecidedLogs().length === 0;
+    const missing = (): string => `a transaction is still undecided in ${this.#invariants.undecidedLogs().join(", ")}`;
     const withinMs = transactionTimeoutMsOf(this.#scenario) + ABORTED_WITHIN_MS;
-    await this.#health.until("T3", withinMs, "the end of all programs", decided, "a transaction is still undecided");
+    await this.#health.until("T3", withinMs, "the end of all programs", decided, missing);
     await this.#processors[0]?.finish();
     // An imitated Kafka answers a commit before its markers are written.
     if (this.#scenario.kafka !== null)
-      await this.#health.until(
-        "T3",
-        TRANSACTION_TIMEOUT_MS + ABORTED_WITHIN_MS,
-        "the last commit",
-        decided,
-        "a transaction is still undecided",
-      );
+      await this.#health.until("T3", TRANSACTION_TIMEOUT_MS + ABORTED_WITHIN_MS, "the last commit", decided, missing);
   }
 
   /** Waits until the workers share the partitions evenly and have got the records that were there when the faults ended. */

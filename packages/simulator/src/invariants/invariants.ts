@@ -84,6 +84,18 @@ export class Invariants {
     return this.#elections.losses;
   }
 
+  /**
+   * The names of the logs in which a transaction is open (T3). Their leaders are asked, because {@link CommittedLog.stableOffset} lags
+   * from an unclean election until the next write.
+   */
+  undecidedLogs(): string[] {
+    const ledger = this.#ledger;
+    return [...this.metadata.partitions].flatMap(([log, { record }]) => {
+      const leader = ledger.node(record.leader)?.replicas.find((replica) => replica.log === log && replica.role === "leader");
+      return (leader?.stableOffset ?? 0) < ledger.committedLog(log).highWatermark ? [ledger.nameOf(log)] : [];
+    });
+  }
+
   /** Adds the checks of a run with an object store. The caller tells them of the store's changes. */
   checkRemoteStorage(options: RemoteChecksOptions): RemoteChecks {
     const checks = new RemoteChecks(this.#ledger, options);
