@@ -87,7 +87,7 @@ export class ChainWriter {
     for (let last = this.#extents.at(-1); last !== undefined && !continuesLog(last, log); last = this.#extents.at(-1)) {
       this.#extents.pop();
       if (last.level > 0) {
-        this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));
+        await this.#appendContentOf(last);
         continue;
       }
       this.#endOffset = last.baseOffset;
@@ -119,10 +119,12 @@ export class ChainWriter {
    * Continues a chain that ends among offsets that the log has given up, to their end. Nobody knows the outcome of an open transaction that
    * began among them, so its records are given up here too. All others stay.
    * @param markers those that the log has at these offsets, for transactions that began before them
+   * @returns the first offsets of the transactions that were given up
    */
-  async finishGap({ from, until }: pb.OffsetRange, markers: readonly Uint8Array[]): Promise<void> {
+  async finishGap({ from, until }: pb.OffsetRange, markers: readonly Uint8Array[]): Promise<number[]> {
     const { log, clock } = this.#context;
-    await this.#removeTransactions(this.#open.filter(({ firstOffset }) => firstOffset >= from));
+    const removed = this.#open.filter(({ firstOffset }) => firstOffset >= from);
+    await this.#removeTransactions(removed);
     const range = { from: this.#endOffset, until, open: this.#open };
     const epochAt = (offset: number): number => log.epochAt(offset) ?? 0;
     // Their own markers were in the rest of the gap, so it has an offset for each.
@@ -138,16 +140,17 @@ export class ChainWriter {
     if (range.from + parts.length < until)
       parts.push(emptyBatch({ baseOffset: until - 1, lastOffset: until - 1, leaderEpoch: epochAt(until - 1) }));
     await this.#add(describeExtent(Buffer.concat(parts), range, epochAt(until - 1), clock.wallMs()));
+    return removed.map(({ firstOffset }) => firstOffset);
   }
 
   /** Writes the last extents again, with empty batches in place of those of some open transactions. */
   async #removeTransactions(removed: readonly pb.TransactionStart[]): Promise<void> {
-    const { read, startOffset } = this.#context;
+    const { read } = this.#context;
     const from = Math.min(...removed.map(({ firstOffset }) => firstOffset));
     const rewritten: pb.Extent[] = [];
     for (let last = this.#extents.at(-1); last !== undefined && last.endOffset > from; last = this.#extents.at(-1)) {
       this.#extents.pop();
-      if (last.level > 0) this.#extents.push(...(await readPage(read, last)).filter(({ endOffset }) => endOffset > startOffset));
+      if (last.level > 0) await this.#appendContentOf(last);
       else rewritten.unshift(last);
     }
     this.#open = rewritten[0]?.open ?? this.#open;
@@ -201,6 +204,11 @@ export class ChainWriter {
       }
     }
     return { extents: this.#extents, endOffset: this.#endOffset, open: this.#open, tombstonesRemovedTo: this.#tombstonesRemovedTo };
+  }
+
+  async #appendContentOf(page: pb.Extent): Promise<void> {
+    const { read, startOffset } = this.#context;
+    this.#extents.push(...(await readPage(read, page)).filter(({ endOffset }) => endOffset > startOffset));
   }
 
   async #add(next: NewExtent): Promise<void> {

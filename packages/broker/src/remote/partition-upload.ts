@@ -1,4 +1,3 @@
-import type { Log } from "@ottla/log";
 import { assert, type pb, uuidToBytes } from "@ottla/protocol";
 import {
   type ChainContext,
@@ -120,7 +119,7 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
-  if (!(await leaveGap(chain, log, goal.endOffset))) return { change, manifest };
+  if (!(await leaveGap(chain, leader, goal.endOffset))) return { change, manifest };
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -139,7 +138,7 @@ export async function uploadPartition(
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
-    if (!(await leaveGap(replacement, log, chain.endOffset))) replacement.clear();
+    if (!(await leaveGap(replacement, leader, chain.endOffset))) replacement.clear();
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
@@ -157,11 +156,18 @@ export async function uploadPartition(
 
 /** A chain that ends among given-up offsets would miss the markers of its open transactions.
  * @returns false if it has to wait, because those offsets reach beyond `limit` */
-async function leaveGap(chain: ChainWriter, log: Log, limit: number): Promise<boolean> {
+async function leaveGap(chain: ChainWriter, { replica }: Leader, limit: number): Promise<boolean> {
+  const { log, name, environment } = replica;
   const gap = chain.stableOffset < chain.endOffset ? await givenUpAround(log, chain.endOffset) : null;
   if (gap === null) return true;
-  if (gap.until <= limit) await chain.finishGap(gap, gap.markers);
-  return gap.until <= limit;
+  if (gap.until > limit) return false;
+  const removed = await chain.finishGap(gap, gap.markers);
+  if (removed.length > 0)
+    environment.logger.error(
+      { partition: name, from: gap.from, until: gap.until },
+      `The remote log of ${name} drops the transactions that began at offsets ${removed.join(", ")}, because those offsets were given up and their outcome is unknown`,
+    );
+  return true;
 }
 
 /** Uploads more of a compacted log for the second time.
