@@ -212,3 +212,12 @@ test("a transaction that a low metadata.version cannot tell from a later one is 
   const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
   expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* counts as the producer's latest.*feature upgrade/)]);
 });
+
+test.each([
+  ["is aborted after an unclean election", [], "aborted"],
+  ["is in doubt if the election may have been another partition's", [transactional.producerId], "in doubt"],
+])("in a topic that allows unclean elections, an unproven transaction %s", async (_, doubtfulProducerIds, state) => {
+  const rig = await withoutNumber["had forgotten the idle producer"]!();
+  Object.assign(rig.partition.requireLeader().replica.settings, { uncleanLeaderElectionEnable: true });
+  expect(await elect(rig, 2, { isClean: false, doubtfulProducerIds })).toMatchObject({ state, errors: [expect.stringContaining(state)] });
+});

@@ -13,7 +13,8 @@ const COMMIT_WITHIN_MS = 10_000;
 
 const { ONGOING, COMMITTED } = pb.TransactionState;
 
-type Outcome = "ongoing" | "committed" | "aborted" | "unknown";
+/** "given up": unknown, and aborted rather than left in doubt. */
+type Outcome = "ongoing" | "committed" | "aborted" | "given up" | "in doubt";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -88,22 +89,17 @@ export class LostMarkers {
     const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
     assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
-    const unproven = new Set(reply.unknownIndexes);
     const outcomes = new Map<string, Outcome>();
     for (const [at, each] of transactions.entries()) {
-      const state = reply.outcomes[at];
       const { producerId, firstOffset } = each;
-      // Below metadata.version 16 this means only that the controllers found no unclean election. They know nothing of gaps.
-      if (reply.doubtfulProducerIds.includes(producerId)) {
-        if (replica.log.hasGapWithin(firstOffset, replica.log.endOffset)) unproven.add(at);
-        else
-          logger.error(
-            { partition: replica.name, producerId, firstOffset },
-            `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
-          );
-      }
-      const isKnown = !unproven.has(at) || (state === ONGOING && (isLogCompleteFor(leader, each) || isDeleted(leader, each)));
-      outcomes.set(keyOf(each), !isKnown ? "unknown" : state === ONGOING ? "ongoing" : state === COMMITTED ? "committed" : "aborted");
+      const isDoubtful = reply.doubtfulProducerIds.includes(producerId);
+      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: reply.unknownIndexes.includes(at), isDoubtful });
+      outcomes.set(keyOf(each), outcome);
+      if (isDoubtful && outcome === "ongoing")
+        logger.error(
+          { partition: replica.name, producerId, firstOffset },
+          `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
+        );
     }
     return outcomes;
   }
@@ -125,20 +121,37 @@ export class LostMarkers {
     const { replica } = leader;
     const { producerId, firstOffset, lastOffset, lastEnded } = open;
     const about = { partition: replica.name, producerId, firstOffset };
-    // A topic with unclean elections gives up committed records to stay available.
-    if (outcome === "unknown" && !isDeleted(leader, open) && !replica.settings.uncleanLeaderElectionEnable) {
+    if (outcome === "in doubt") {
       leader.inheritedTransactions.markInDoubt({ producerId, firstOffset, lastOffset });
       logger.error(about, inDoubtError(replica, open).message);
       return replica.wakeReaders();
     }
     const committed = outcome === "committed";
     void leader.endTransaction({ ...open, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-    const result = `it is ${committed ? "committed" : "aborted"} here${outcome === "unknown" ? ", although its outcome is unknown" : ""}`;
+    const result = `it is ${committed ? "committed" : "aborted"} here${outcome === "given up" ? ", although its outcome is unknown" : ""}`;
     logger.error(
       about,
       `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
     );
   }
+}
+
+/** The controllers' reply for one transaction: see `FindOutcomesReply`. */
+interface Answer {
+  readonly state: pb.TransactionState | undefined;
+  readonly isUnknown: boolean;
+  /** Only below metadata.version 16: they found no unclean election of this partition. They know nothing of gaps. */
+  readonly isDoubtful: boolean;
+}
+
+function outcomeOf(leader: Leader, open: OpenTransaction, { state, isUnknown, isDoubtful }: Answer): Outcome {
+  const { log, settings } = leader.replica;
+  const showsNoLoss = isDoubtful && !log.hasGapWithin(open.firstOffset, log.endOffset);
+  const isKnown = !isUnknown && (!isDoubtful || showsNoLoss);
+  if (state === ONGOING && (isKnown || isLogCompleteFor(leader, open) || isDeleted(leader, open))) return "ongoing";
+  if (isKnown) return state === COMMITTED ? "committed" : "aborted";
+  // A topic with unclean elections gives up committed records to stay available, but not for what may be another partition's election.
+  return isDeleted(leader, open) || (settings.uncleanLeaderElectionEnable && !showsNoLoss) ? "given up" : "in doubt";
 }
 
 /** The outcome of such a transaction changes no record. */

@@ -58,8 +58,7 @@ export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, t
       text,
     },
   });
-  if (replaced && isOnlyRecordOfLoss(state, replaced) && ![...state.events.after(0)].some((event) => event.kind === "forgotten"))
-    writeEvent(entry, "forgotten", {}, FORGOTTEN_TEXT);
+  if (replaced && isOnlyRecordOfLoss(state, replaced) && !hasForgottenElection(state)) writeEvent(entry, "forgotten", {}, FORGOTTEN_TEXT);
 }
 
 /** Whether the event may tell of an unclean election that its partition's record lacks, as all do below metadata.version 16. */
@@ -71,12 +70,15 @@ function isOnlyRecordOfLoss({ topics }: State, { kind, topicId, partition }: pb.
 }
 
 /** For the time before metadata.version 16, when nothing else recorded an unclean election. */
-export function mayHaveHadUncleanElection({ events }: State, { topicId, partition }: pb.PartitionRecord): boolean {
-  for (const event of events.after(0)) {
-    if (event.kind === "forgotten") return true;
-    if (event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId)) return true;
-  }
-  return false;
+export function hasUncleanEvent({ events }: State, { topicId, partition }: pb.PartitionRecord): boolean {
+  return events.some(
+    (event) => event.kind === "unclean" && event.partition === partition && uuidFromBytes(event.topicId) === uuidFromBytes(topicId),
+  );
+}
+
+/** Whether any partition may have had an unclean election that neither its record nor its events show. */
+export function hasForgottenElection({ events }: State): boolean {
+  return events.some(({ kind }) => kind === "forgotten");
 }
 
 export interface PartitionEvent {

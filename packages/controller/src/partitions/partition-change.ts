@@ -1,7 +1,7 @@
 import { minInSync, isActive, METADATA_VERSION_WITH_UNCLEAN_EPOCHS } from "@ottla/metadata";
 import { assert, uuidFromBytes, type pb } from "@ottla/protocol";
 import { unusedLeaderEpoch } from "../cluster/clock-counters.ts";
-import { mayHaveHadUncleanElection } from "../cluster/events.ts";
+import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -70,10 +70,10 @@ export function changePartition(
 }
 
 function completeSince(state: State, partition: pb.PartitionRecord): number {
+  const { completeSinceEpoch, leaderEpoch } = partition;
   // A new partition has had no election, and thousands of them must not each search the events.
-  return (
-    partition.completeSinceEpoch ?? (partition.leaderEpoch > 0 && mayHaveHadUncleanElection(state, partition) ? partition.leaderEpoch : 0)
-  );
+  if (completeSinceEpoch !== undefined || leaderEpoch === 0) return completeSinceEpoch ?? 0;
+  return hasUncleanEvent(state, partition) || hasForgottenElection(state) ? leaderEpoch : 0;
 }
 
 export function minInSyncOf(state: State, { config }: Environment, partition: pb.PartitionRecord): number {

@@ -12,6 +12,11 @@ export class EventHistory<E extends { readonly number: number }> {
     return this.#byNumber.get(number);
   }
 
+  some(matches: (event: E) => boolean): boolean {
+    for (const event of this.#byNumber.values()) if (matches(event)) return true;
+    return false;
+  }
+
   /** The events whose number is higher than `number`, oldest first. */
   *after(number: number): Iterable<E> {
     const oldest = this.#last - this.#byNumber.size;

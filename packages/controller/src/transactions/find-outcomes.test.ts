@@ -337,7 +337,7 @@ describe("below metadata.version 16, when the event history has overflowed", () 
 
   test.each([true, false])("a transaction without a number is in doubt only after an unclean election (unclean: %s)", (isUnclean) => {
     const { ask, reminders } = secondTransaction({ isUnclean });
-    expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [] });
+    expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [], doubtfulProducerIds: [expect.any(Number)] });
     expect(reminders()).toBe(isUnclean ? 1 : 0);
   });
 

@@ -1,6 +1,6 @@
 import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import { mayHaveHadUncleanElection } from "../cluster/events.ts";
+import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import type { State } from "../state/state.ts";
@@ -35,8 +35,9 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
     if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
       if (latestNumber === 1 || latestNumber === number) return ONGOING;
-      if (isLeftToLeader(entry.state, topicId, partition)) unknownIndexes.push(index);
-      else doubtfulProducerIds.push(producerId);
+      const isUpToLeader = isLeftToLeader(entry.state, topicId, partition);
+      if (isUpToLeader || hasForgottenElection(entry.state)) unknownIndexes.push(index);
+      if (!isUpToLeader) doubtfulProducerIds.push(producerId);
       return ONGOING;
     }
     const committed = record && latest && wasCommitted(record, latest, open);
@@ -48,11 +49,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
 
 /**
  * Whether to report an unproven transaction as such. From metadata.version 16 on, its leader knows whether the log is complete. Below that,
- * every failover could put a live transaction in doubt, so this needs an event that tells of an unclean election.
+ * every failover could put a live transaction in doubt, so this needs an unclean election among the cluster's events.
  */
 function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
   const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
-  return record === undefined || record.completeSinceEpoch !== undefined || mayHaveHadUncleanElection(state, record);
+  return record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record);
 }
 
 /** A marker with the number 0 has raised the epoch. */
