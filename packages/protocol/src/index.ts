@@ -4,7 +4,7 @@ export { type BatchOptions, BatchWriter, type WriterMemory } from "./batch/batch
 export { batchCrcMatches } from "./batch/checksum.ts";
 export { compactedBatch, emptyBatch, isFoundBy, type SurvivingRecords, type TimeLookup } from "./batch/compacted.ts";
 export { decompress, decompressSync, compress, MAX_DECOMPRESSED_BYTES } from "./batch/compression.ts";
-export { encodeEndMarker, type EndMarker, readEndMarker } from "./batch/control.ts";
+export { encodeEndMarker, type EndMarker, isRecoveredMarker, readEndMarker, RECOVERED_MARKER_NUMBER } from "./batch/control.ts";
 export { endingInMarker, isGapMarker } from "./batch/gap-marker.ts";
 export { crc32c } from "./batch/crc32c.ts";
 export { decodeBatch, decodeBatchSync, openBatch, type DecodeLimits } from "./batch/decode.ts";

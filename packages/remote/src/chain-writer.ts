@@ -4,7 +4,7 @@ import type { BlobReader } from "./blobs.ts";
 import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
 import { emptyChain, readPage } from "./extents.ts";
 import { writeExtent } from "./mend.ts";
-import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
+import { continuesLog, fitsUploaded, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
 /** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
@@ -64,6 +64,10 @@ export class ChainWriter {
     return this.#endOffset;
   }
 
+  get open(): readonly pb.TransactionStart[] {
+    return this.#open;
+  }
+
   get stableOffset(): number {
     return stableOffsetOf({ open: this.#open, endOffset: this.#endOffset });
   }
@@ -116,35 +120,30 @@ export class ChainWriter {
   }
 
   /**
-   * Continues a chain that ends among offsets that the log has given up, to their end. Nobody knows the outcome of an open transaction that
-   * began among them, so its records are given up here too. All others stay.
-   * @param markers those that the log has at these offsets, for transactions that began before them
-   * @returns the first offsets of the transactions that were given up
+   * Continues the chain over offsets that the log has given up, with the markers of its own open transactions.
+   * @param markers the most urgent first; those for which no offset is left are not written
    */
-  async finishGap({ from, until }: pb.OffsetRange, markers: readonly Uint8Array[]): Promise<number[]> {
+  async finishGap(until: number, markers: readonly Uint8Array[]): Promise<void> {
     const { log, clock } = this.#context;
-    const removed = this.#open.filter(({ firstOffset }) => firstOffset >= from);
-    await this.#removeTransactions(removed);
-    const range = { from: this.#endOffset, until, open: this.#open };
+    const from = this.#endOffset;
+    const range = { from, until, open: this.#open };
     const epochAt = (offset: number): number => log.epochAt(offset) ?? 0;
-    // Their own markers were in the rest of the gap, so it has an offset for each.
     const parts = markers
       .filter((marker) => range.open.some(({ producerId }) => producerId === readBatchHeader(marker).producerId))
-      .slice(0, until - range.from)
+      .slice(0, until - from)
       .map((marker, at): Uint8Array => {
         const moved = Uint8Array.from(marker);
-        setBaseOffset(moved, range.from + at);
-        setLeaderEpoch(moved, epochAt(range.from + at));
+        setBaseOffset(moved, from + at);
+        setLeaderEpoch(moved, epochAt(from + at));
         return moved;
       });
-    if (range.from + parts.length < until)
+    if (from + parts.length < until)
       parts.push(emptyBatch({ baseOffset: until - 1, lastOffset: until - 1, leaderEpoch: epochAt(until - 1) }));
     await this.#add(describeExtent(Buffer.concat(parts), range, epochAt(until - 1), clock.wallMs()));
-    return removed.map(({ firstOffset }) => firstOffset);
   }
 
-  /** Writes the last extents again, with empty batches in place of those of some open transactions. */
-  async #removeTransactions(removed: readonly pb.TransactionStart[]): Promise<void> {
+  /** Writes the last extents again, with empty batches in place of those of some open transactions. They must be stored. */
+  async removeTransactions(removed: readonly pb.TransactionStart[]): Promise<void> {
     const { read } = this.#context;
     const from = Math.min(...removed.map(({ firstOffset }) => firstOffset));
     const rewritten: pb.Extent[] = [];
@@ -187,6 +186,7 @@ export class ChainWriter {
     // The records may be deleted or compacted during the read. Then the extents stay as they are.
     const merged = await readExtent(log, range, objectBytes, clock.wallMs()).catch(() => null);
     if (merged?.extent.endOffset !== this.#endOffset || merged.bytes.length !== totalBytes(run) || !isMergeable(first)) return;
+    if (!fitsUploaded(merged, log)) return;
     this.#extents.length -= run.length;
     await this.#add(merged);
   }

@@ -59,6 +59,13 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
   return { bytes, extent, aborted, openAtEnd: [...open.values()] };
 }
 
+/** The transactions that are open before an offset of an extent. */
+export function openAt({ extent, bytes }: Pick<NewExtent, "extent" | "bytes">, offset: number): pb.TransactionStart[] {
+  const next = [...batches(bytes)].find(({ header }) => header.lastOffset >= offset);
+  const before = next === undefined ? bytes : bytes.subarray(0, next.bytes.byteOffset - bytes.byteOffset);
+  return describeExtent(before, { from: extent.baseOffset, until: offset, open: extent.open }, -1, 0).openAtEnd;
+}
+
 /** The extent that stands for a page of others. */
 export function describePage(extents: readonly pb.Extent[], level: number, blob: pb.BlobRef | undefined): pb.Extent {
   const [first, last] = [extents[0], extents.at(-1)];

@@ -11,8 +11,8 @@ export interface LocalCopy {
   readonly startOffset: number;
   /** The leader epoch at `startOffset`. */
   readonly firstEpoch: number;
-  /** One extent from the start of the range. */
-  read(range: ExtentRange): Promise<NewExtent>;
+  /** One extent from the start of the range; null if it would not fit the extents around it. */
+  read(range: ExtentRange): Promise<NewExtent | null>;
 }
 
 export interface MendOptions {
@@ -117,8 +117,8 @@ class Mender {
   }
 
   /** @returns extents of level 0, or null if records would be lost that were not given up */
-  async #replace(lost: pb.Extent, needed: pb.OffsetRange): Promise<pb.Extent[] | null> {
-    const { copy, givenUp, write } = this.#options;
+  async #replace(lost: pb.Extent, needed: pb.OffsetRange, copy = this.#options.copy): Promise<pb.Extent[] | null> {
+    const { givenUp, write } = this.#options;
     const copyFrom = Math.min(copy?.startOffset ?? Infinity, needed.until);
     const lacksRecords = needed.from < copyFrom;
     if (lacksRecords && !covers(givenUp, needed)) {
@@ -138,8 +138,11 @@ class Mender {
       this.#abortedFrom.push(...gap.aborted.map(({ firstOffset }) => firstOffset));
       await add(gap);
     }
-    while (copy !== null && end.endOffset < needed.until)
-      await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));
+    while (copy !== null && end.endOffset < needed.until) {
+      const next = await copy.read({ from: end.endOffset, until: needed.until, open: end.open });
+      if (next === null) return await this.#replace(lost, needed, null);
+      await add(next);
+    }
     assert(end.endOffset === lost.endOffset, `an extent that ends at ${lost.endOffset} was replaced up to ${end.endOffset} (B15)`);
     this.#replacedTo = end;
     return extents;

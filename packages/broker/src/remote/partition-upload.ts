@@ -11,8 +11,8 @@ import {
 } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import { givenUpAround } from "../partition/producers/given-up.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
+import { nextGivenUp } from "./given-up.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
 
@@ -119,7 +119,7 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
-  if (!(await leaveGap(chain, leader, goal.endOffset))) return { change, manifest };
+  if (!(await passGaps(chain, leader, goal.endOffset))) return { change, manifest };
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -138,7 +138,7 @@ export async function uploadPartition(
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
-    if (!(await leaveGap(replacement, leader, chain.endOffset))) replacement.clear();
+    if (!(await passGaps(replacement, leader, chain.endOffset))) replacement.clear();
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
@@ -154,19 +154,24 @@ export async function uploadPartition(
   return { change: { ...change, upload }, manifest: next };
 }
 
-/** A chain that ends among given-up offsets would miss the markers of its open transactions.
+/** Takes a chain over the given-up offsets at which its open transactions may have ended.
  * @returns false if it has to wait, because those offsets reach beyond `limit` */
-async function leaveGap(chain: ChainWriter, { replica }: Leader, limit: number): Promise<boolean> {
-  const { log, name, environment } = replica;
-  const gap = chain.stableOffset < chain.endOffset ? await givenUpAround(log, chain.endOffset) : null;
-  if (gap === null) return true;
-  if (gap.until > limit) return false;
-  const removed = await chain.finishGap(gap, gap.markers);
-  if (removed.length > 0)
-    environment.logger.error(
-      { partition: name, from: gap.from, until: gap.until },
-      `The remote log of ${name} drops the transactions that began at offsets ${removed.join(", ")}, because those offsets were given up and their outcome is unknown`,
-    );
+async function passGaps(chain: ChainWriter, leader: Leader, limit: number): Promise<boolean> {
+  const { log, name, environment } = leader.replica;
+  // Offsets are given up while a node is stopped, so none of the leader's own epoch is.
+  while (chain.open.length > 0 && chain.endOffset >= log.startOffset && chain.endOffset < leader.startOffset) {
+    const gap = chain.hasMissedTombstones ? null : await nextGivenUp(log, chain);
+    if (gap === null || gap.from >= limit) break;
+    if (gap.until > limit) return false;
+    await chain.removeTransactions(gap.unknown);
+    if (gap.unknown.length > 0)
+      environment.logger.error(
+        { partition: name, from: gap.from, until: gap.until },
+        `The remote log of ${name} drops the transactions that began at offsets ${gap.unknown.map(({ firstOffset }) => firstOffset).join(", ")}, because their records were given up and their outcome is unknown`,
+      );
+    while (chain.endOffset < gap.from) if (!(await chain.append(gap.from))) return true;
+    await chain.finishGap(gap.until, gap.markers);
+  }
   return true;
 }
 

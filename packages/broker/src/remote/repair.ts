@@ -6,6 +6,7 @@ import {
   type ChainContext,
   type EarlierManifests,
   emptyChain,
+  fitsUploaded,
   formatRange,
   type LocalCopy,
   type Manifest,
@@ -132,7 +133,7 @@ function localCopy({ log, rewrittenTo, startOffset, objectBytes, clock }: ChainC
       const extent = await readExtent(log, range, objectBytes, clock.wallMs());
       if (extent === null || Math.max(range.from, startOffset) < localStart())
         throw new Error(`its records from offset ${range.from} on were deleted or compacted before they were uploaded again`);
-      return extent;
+      return fitsUploaded(extent, log) ? extent : null;
     },
   };
 }

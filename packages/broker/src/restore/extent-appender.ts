@@ -1,7 +1,8 @@
 import type { Clock } from "@ottla/host";
-import type { Log } from "@ottla/log";
-import { assert, batches } from "@ottla/protocol";
-import type { DownloadedExtent } from "@ottla/remote";
+import type { Gap, Log } from "@ottla/log";
+import { assert, batches, isRecoveredMarker } from "@ottla/protocol";
+import { type DownloadedExtent, openAt } from "@ottla/remote";
+import { gapInPlaceOf } from "../partition/follower/realign.ts";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 
 export interface AppenderOptions {
@@ -18,6 +19,11 @@ export interface AppenderOptions {
 /** Continues a log with the batches of extents, at their offsets and in their epochs. */
 export class ExtentAppender {
   readonly #options: AppenderOptions;
+  /**
+   * The first offsets of the transactions that were open in the log, but not in the extents, where the log was continued. The extents'
+   * markers for given-up offsets do not fit these, so such offsets count as lost while one is open.
+   */
+  #unmatched: readonly number[] | undefined;
 
   constructor(options: AppenderOptions) {
     this.#options = options;
@@ -27,9 +33,14 @@ export class ExtentAppender {
   async append({ extent, bytes }: DownloadedExtent): Promise<void> {
     const { log, producers, clock, from, until } = this.#options;
     const nowMs = clock.wallMs();
+    this.#unmatched ??= this.#unmatchedIn({ extent, bytes });
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
+      if (this.#hasUnmatched && isRecoveredMarker(header, batch)) {
+        await this.#skip(gapInPlaceOf(header));
+        continue;
+      }
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -63,11 +74,30 @@ export class ExtentAppender {
   /** Offsets without batches are deleted, or were given up by an operator.
    * @param lastEpoch that of the last of them, by which a leader recognizes its remote log; -1 if it does not matter */
   async #skipTo(until: number, lastEpoch: number): Promise<void> {
-    const { log, producers } = this.#options;
+    const { log } = this.#options;
     if (log.sizeBytes === 0) return await this.reset(until);
     const epochs = lastEpoch > log.lastBatchEpoch ? [{ epoch: lastEpoch, startOffset: until - 1 }] : [];
-    const gap = { from: log.endOffset, until, epochs, accepted: true };
-    await log.skipTo(gap);
-    producers.onGap(gap);
+    await this.#skip({ from: log.endOffset, until, epochs, accepted: !this.#hasUnmatched });
+  }
+
+  async #skip(gap: Gap): Promise<void> {
+    await this.#options.log.skipTo(gap);
+    this.#options.producers.onGap(gap);
+  }
+
+  #unmatchedIn(first: DownloadedExtent): number[] {
+    const { log, producers } = this.#options;
+    const theirs = new Map(openAt(first, log.endOffset).map(({ producerId, firstOffset }) => [producerId, firstOffset]));
+    return producers.transactionsOpenBefore(Infinity).flatMap(({ producerId, firstOffset }) => {
+      const theirFirst = theirs.get(producerId) ?? Infinity;
+      // A log does not know where a transaction began before its start.
+      return theirFirst === firstOffset || theirFirst < log.startOffset ? [] : firstOffset;
+    });
+  }
+
+  get #hasUnmatched(): boolean {
+    const isOpen = (offset: number): boolean =>
+      this.#options.producers.transactionsOpenBefore(offset + 1).some(({ firstOffset }) => firstOffset === offset);
+    return this.#unmatched?.some(isOpen) === true;
   }
 }

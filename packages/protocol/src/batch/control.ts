@@ -7,6 +7,9 @@ import { dataView } from "./int64.ts";
 const ABORT = 0;
 const COMMIT = 1;
 
+/** The transaction number of a recovered marker: one that `ottla recover` has written into offsets that were given up. */
+export const RECOVERED_MARKER_NUMBER = -1;
+
 /** The content of a control batch: how a producer's transaction ended. */
 export interface EndMarker {
   readonly committed: boolean;
@@ -38,4 +41,8 @@ export function readEndMarker(header: BatchHeader, batch: Uint8Array): EndMarker
   const type = dataView(key).getInt16(2);
   if (type !== ABORT && type !== COMMIT) return null;
   return { committed: type === COMMIT, number: value && value.length >= 6 ? dataView(value).getInt32(2) : 0 };
+}
+
+export function isRecoveredMarker(header: BatchHeader, batch: Uint8Array): boolean {
+  return header.isControl && readEndMarker(header, batch)?.number === RECOVERED_MARKER_NUMBER;
 }

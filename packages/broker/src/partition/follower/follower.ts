@@ -1,9 +1,10 @@
-import { batches, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { batches, isRecoveredMarker, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { messageOf } from "@ottla/host";
+import type { Gap } from "@ottla/log";
 import { BatchReassembler } from "./chunks.ts";
 import { LogStart } from "./log-start.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
-import { resetLog, truncateLog, type ProducerSnapshotAt, skipLostOffsets } from "./realign.ts";
+import { gapInPlaceOf, resetLog, truncateLog, type ProducerSnapshotAt, skipLostOffsets } from "./realign.ts";
 import type { Replica } from "../replica.ts";
 import { AttachRetry } from "./retry.ts";
 
@@ -41,6 +42,8 @@ export class Follower {
   #reportedRefusal = false;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducerSnapshotAt | null = null;
+  /** From this offset on, the log is a copy of this leader's. */
+  #copiedFrom = Infinity;
   /** Reassembles a batch that arrives in several frames. */
   readonly #chunks = new BatchReassembler();
   readonly #logStart: LogStart;
@@ -206,11 +209,13 @@ export class Follower {
     if (answer.startAnew) {
       const snapshot = this.#snapshot;
       this.#snapshot = null;
+      this.#copiedFrom = 0;
       return this.#changeLog(() => resetLog(this.replica, answer, snapshot, this));
     }
     // The leader will send the records from `answer.offset` on, so this log must end exactly there.
     if (answer.offset !== this.replica.log.endOffset) return this.#attachAgain();
     this.#stage = "attached";
+    this.#copiedFrom = Math.min(this.#copiedFrom, answer.offset);
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
     this.replica.environment.peers.reportProgress(this);
@@ -258,6 +263,7 @@ export class Follower {
           "CORRUPT_MESSAGE",
           `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`,
         );
+      if (isRecoveredMarker(header, batch) && this.#hasEarlierTransaction) return this.#skip(gapInPlaceOf(header));
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -270,7 +276,19 @@ export class Follower {
   skipGap({ fromOffset: from, untilOffset: until, epochs, accepted }: pb.ReplicationGap): void {
     if (this.#stage !== "attached") return;
     if (from !== this.replica.log.endOffset || until <= from) return this.#attachAgain();
-    this.#changeLog(() => skipLostOffsets(this.replica, { from, until, epochs, accepted }, this));
+    this.#skip({ from, until, epochs, accepted: accepted && !this.#hasEarlierTransaction });
+  }
+
+  /**
+   * Whether a transaction is open that this log did not get from this leader. It may have batches that the leader has given up since, so
+   * the leader's recovered markers may not fit it. Given-up offsets then count as lost here, until `ottla recover` has run on this replica too.
+   */
+  get #hasEarlierTransaction(): boolean {
+    return this.replica.producers.transactionsOpenBefore(this.#copiedFrom).length > 0;
+  }
+
+  #skip(gap: Gap): void {
+    this.#changeLog(() => skipLostOffsets(this.replica, gap, this));
   }
 
   /** Applies the leader's high watermark and log start offset. */

@@ -2,8 +2,7 @@
 // reader of the log would end a transaction with the marker of its producer's next one.
 import { type Disk, silentLogger } from "@ottla/host";
 import type { Log } from "@ottla/log";
-import { assert, type BatchHeader, encodeEndMarker, readEndMarker } from "@ottla/protocol";
-import { GAP_MARKER_NUMBER } from "./given-up.ts";
+import { assert, type BatchHeader, encodeEndMarker, RECOVERED_MARKER_NUMBER, readEndMarker } from "@ottla/protocol";
 import { PRODUCERS_MAX, ProducerSnapshotFiles, type Snapshot } from "./producer-snapshot-files.ts";
 import { type GapOffsets, walkLog } from "./walk-log.ts";
 
@@ -170,5 +169,5 @@ function placeMarkers(log: Log, markers: readonly Marker[]): Map<GapOffsets, Mar
 
 function encode({ part, outcome }: Marker): Uint8Array {
   const { producerId, producerEpoch, maxTimestamp: timestamp } = part.lastBatch;
-  return encodeEndMarker({ committed: outcome === "committed", number: GAP_MARKER_NUMBER }, { producerId, producerEpoch, timestamp });
+  return encodeEndMarker({ committed: outcome === "committed", number: RECOVERED_MARKER_NUMBER }, { producerId, producerEpoch, timestamp });
 }

@@ -6,6 +6,8 @@ export type GapOffsets = Pick<Gap, "from" | "until" | "accepted">;
 export interface LogVisitor {
   onBatch(header: BatchHeader, bytes: Uint8Array): void;
   onGap(gap: GapOffsets): void;
+  /** Ends the walk after a batch. */
+  isDone?(): boolean;
 }
 
 /** Visits the batches of a log from an offset to its end, and the gaps between them. */
@@ -23,6 +25,7 @@ export async function walkLog(log: Log, start: number, visitor: LogVisitor): Pro
         skipTo(header.baseOffset);
         from = header.lastOffset + 1;
         visitor.onBatch(header, bytes);
+        if (visitor.isDone?.() === true) return;
       }
       skipTo(log.endOffset);
     } catch (error) {

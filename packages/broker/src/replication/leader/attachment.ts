@@ -2,7 +2,6 @@ import type { ReadResult } from "@ottla/log";
 import { assert, BATCH_HEADER_BYTES, emptyBatch, type pb, ProtocolError, readBatchHeader } from "@ottla/protocol";
 import type { FollowerStream, Leader } from "../../partition/leader/leader.ts";
 import type { RemoteReplica } from "../../partition/leader/remote-replica.ts";
-import { beginsWithGapMarker, givenUpAround } from "../../partition/producers/given-up.ts";
 
 /**
  * Limit on the bytes of one partition that were sent and that the follower has not written, so that one slow log does not delay the others.
@@ -45,8 +44,6 @@ export class Attachment implements FollowerStream {
   isReadingDisk = false;
   /** Where the next batch to send begins. */
   nextOffset: number;
-  /** Where the follower's log ended when it attached; -1 if it had just skipped a gap, and so has no batches that were given up. */
-  attachOffset: number;
   /** The pieces that were sent and that the follower has not written yet. */
   #unwritten: { readonly endOffset: number; readonly bytes: number }[] = [];
   #unwrittenBytes = 0;
@@ -66,7 +63,7 @@ export class Attachment implements FollowerStream {
     this.#topicId = topicId;
     this.leader = leader;
     this.remote = remote;
-    this.nextOffset = this.attachOffset = nextOffset;
+    this.nextOffset = nextOffset;
     this.#owner = owner;
   }
 
@@ -123,7 +120,6 @@ export class Attachment implements FollowerStream {
     // The cache has no batch that begins exactly at `nextOffset`. `readFromDisk` handles that: it trims an empty batch that compaction has
     // left so that it begins there, or reports the error.
     if (first === undefined || this.#beginsElsewhere(first)) return "read";
-    if (this.#staged === null && this.#beginsWithGapMarker(first)) return this.isReadingDisk ? "nothing" : "read";
     // Wait if these batches would exceed UNWRITTEN_MAX_BYTES. But do not wait once the follower has written everything, or a batch that is
     // larger than UNWRITTEN_MAX_BYTES could never be sent.
     if (batches.bytes > UNWRITTEN_MAX_BYTES - this.#unwrittenBytes && this.#unwrittenBytes > 0) return "nothing";
@@ -146,8 +142,6 @@ export class Attachment implements FollowerStream {
     const from = this.nextOffset;
     const read = await log.read({ from: Math.max(from, log.startOffset), until: log.writtenOffset, maxBytes });
     const batches = beginningAt(from, read);
-    if (batches.parts[0] !== undefined && this.#beginsWithGapMarker(batches.parts[0]) && (await givenUpAround(log, from)) !== null)
-      throw new ProtocolError("OFFSET_OUT_OF_RANGE", `Offset ${from} of ${this.leader.replica.name} is among offsets that were given up`);
     // If `takePiece` has sent batches from the cache during the read, `nextOffset` has moved, and the result is discarded.
     if (this.nextOffset === from) {
       const [first] = batches.parts;
@@ -187,11 +181,6 @@ export class Attachment implements FollowerStream {
   /** Whether the first batch in these bytes begins at another offset than `nextOffset`. */
   #beginsElsewhere(first: Uint8Array): boolean {
     return readBatchHeader(first).baseOffset !== this.nextOffset;
-  }
-
-  /** Whether the first batch for the follower is a marker in a gap. It gets one only if it has no batches of that gap. */
-  #beginsWithGapMarker(first: Uint8Array): boolean {
-    return this.nextOffset === this.attachOffset && beginsWithGapMarker(first);
   }
 
   /** Builds a piece from whole batches. */

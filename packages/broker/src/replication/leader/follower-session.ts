@@ -39,8 +39,6 @@ export class FollowerSession {
   readonly #repair = new LogRepair((request) => this.#send(encodeFrame("repairRequest", request)));
   /** The latest unanswered attach request for each partition. */
   readonly #unanswered = new Map<string, pb.AttachPartition>();
-  /** For each partition, the end of the last gap that the follower was told to skip. */
-  readonly #skippedTo = new Map<string, number>();
   #ended = false;
 
   constructor(options: FollowerSessionOptions) {
@@ -193,7 +191,6 @@ export class FollowerSession {
     });
     remoteReplica.servesConsumers = request.servesConsumers;
     const attachment = new Attachment(key, topicId, leader, remoteReplica, offset, this.#sender);
-    if (this.#skippedTo.get(key) === offset) attachment.attachOffset = -1;
     attachment.markWatermarksSent();
     this.#attachments.set(key, attachment);
     leader.addStream(attachment);
@@ -247,7 +244,6 @@ export class FollowerSession {
       if (gap === null) return this.#detachAndRefuse(attachment, error);
       this.#detachIfAttached(attachment);
       // The follower attaches again once its log has skipped the gap.
-      this.#skippedTo.set(attachment.key, gap.untilOffset);
       this.#send(encodeFrame("gap", gap));
     } catch (failure) {
       if (this.#isAttached(attachment)) this.#detachAndRefuse(attachment, failure);

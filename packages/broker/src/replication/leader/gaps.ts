@@ -1,6 +1,5 @@
 import { LogDamagedError } from "@ottla/log";
 import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
-import { givenUpAround } from "../../partition/producers/given-up.ts";
 import type { Attachment } from "./attachment.ts";
 
 /**
@@ -12,7 +11,7 @@ import type { Attachment } from "./attachment.ts";
  * @returns null if the offsets are not lost, and only this read has failed
  * @throws ProtocolError that names the offsets, while another replica may have them
  */
-export async function buildGapMessage({ leader, nextOffset, attachOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
+export async function buildGapMessage({ leader, nextOffset }: Attachment, error: unknown): Promise<pb.ReplicationGap | null> {
   const { replica, epoch: leaderEpoch, inSync } = leader;
   const { log, topicId, index: partition, environment, name } = replica;
   if (error instanceof LogDamagedError) {
@@ -29,10 +28,7 @@ export async function buildGapMessage({ leader, nextOffset, attachOffset }: Atta
       );
     }
   }
-  // A follower that has some of the given-up batches needs other markers, so its operator has to give up the rest.
-  const around = nextOffset === attachOffset ? await givenUpAround(log, nextOffset) : null;
-  const rest = around && { from: nextOffset, until: around.until, epochs: log.epochsWithin(nextOffset, around.until), accepted: false };
-  const gap = rest ?? log.gapAt(nextOffset);
+  const gap = log.gapAt(nextOffset);
   if (gap === null) return null;
   const { from: fromOffset, until: untilOffset, epochs, accepted } = gap;
   return { topicId: uuidToBytes(topicId), partition, leaderEpoch, fromOffset, untilOffset, epochs: [...epochs], accepted };

@@ -1,5 +1,5 @@
 import { type Log, LogFailedError } from "@ottla/log";
-import { ProtocolError, type pb, uuidToBytes } from "@ottla/protocol";
+import { batches, isRecoveredMarker, ProtocolError, type pb, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../../partition/leader/leader.ts";
 
 const READ_BYTES = 1 << 20;
@@ -80,13 +80,17 @@ async function repairLog(
   bytes: Uint8Array,
 ): Promise<boolean> {
   try {
+    // A recovered marker fits only a log with the same gaps, so its offset stays damaged here.
+    const marker = [...batches(bytes)].find(({ header, bytes: batch }) => isRecoveredMarker(header, batch));
+    const usable = marker === undefined ? bytes : bytes.subarray(0, marker.bytes.byteOffset - bytes.byteOffset);
+    if (usable.length === 0) return false;
     // `repair` needs the byte position of the batches within the leader's damaged range. It is 0 unless the follower lacks the start of
     // that range too. The follower then skips its own gap, which begins at `lackingFromOffset` and has `lackingBytes` bytes. That gap may
     // begin before the leader's range, so subtract the part of the gap that lies before the range.
     const gapBytesBeforeRange = await bytesBetween(log, lackingFromOffset, fromOffset);
     // Null means that the two logs have different batches here, after a compaction. The position is then unknown (-1), and offsets alone
     // place the batches.
-    return await log.repair(bytes, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes - gapBytesBeforeRange);
+    return await log.repair(usable, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes - gapBytesBeforeRange);
   } catch (error) {
     // A ProtocolError means that the follower's bytes cannot be used. The exception is LogFailedError: the leader's own log refuses writes.
     if (error instanceof ProtocolError && !(error instanceof LogFailedError)) return false;

@@ -1,0 +1,250 @@
+// A copy of a log, on a follower or in the object store, may have batches that its leader has given up since.
+import { silentLogger } from "@ottla/host";
+import { type Log, Pace } from "@ottla/log";
+import { type BatchHeader, batches, encodeBatchSync, readEndMarker } from "@ottla/protocol";
+import { abortedWithin, type BlobReader, Downloads, extentsFrom } from "@ottla/remote";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { refillLog } from "../../remote/refill-log.ts";
+import { uploading } from "../../remote/uploader.test.kit.ts";
+import { LogRepair } from "../../replication/leader/log-repair.ts";
+import { ReplicationCluster } from "../../replication/replication.test.kit.ts";
+import { openRig, recordOf, type Rig } from "../partition.test.kit.ts";
+import { GapMarkers } from "./gap-markers.ts";
+import { walkLog } from "./walk-log.ts";
+
+type Leading = Pick<Rig, "host" | "partition" | "run">;
+
+interface Case {
+  /** One word for each offset: "s1" is a record of producer 1, "c1" and "a1" its commit and abort, "-" a record without a transaction. */
+  readonly history: string;
+  readonly damaged: readonly number[];
+  /** Where the copy ends when they are given up. */
+  readonly endOffset: number;
+}
+
+const TWO_PRODUCERS = "s1 s2 - a2 a1 s2 s1 c2 c1";
+
+async function writeTo({ host, partition, run }: Leading, history: string, until = Infinity): Promise<void> {
+  const words = history.split(" ");
+  for (let offset = partition.log.endOffset; offset < Math.min(until, words.length); offset++) {
+    const [kind, producer] = words[offset]!;
+    const count = (kinds: string) => words.slice(0, offset).filter((word) => word[1] === producer && kinds.includes(word[0]!)).length;
+    const [fields, number, nowMs] = [{ producerId: Number(producer), producerEpoch: 0 }, count("ca") + 1, host.clock.wallMs()];
+    if (kind === "c" || kind === "a") {
+      await run(partition.requireLeader().endTransaction({ ...fields, number, committed: kind === "c" }, 1_000, nowMs));
+      continue;
+    }
+    const transactional = kind === "s" ? { ...fields, baseSequence: count("s"), isTransactional: true } : {};
+    const batch = encodeBatchSync([{ key: "k", value: "v", timestamp: nowMs }], transactional);
+    await run(partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs, transaction: kind === "s" ? number : null }).acknowledged);
+  }
+}
+
+function trueOutcome(history: string, offset: number): "committed" | "aborted" {
+  const words = history.split(" ");
+  return words.slice(offset).find((word) => word[1] === words[offset]![1] && word[0] !== "s")?.[0] === "a" ? "aborted" : "committed";
+}
+
+/** What `ottla recover --accept-loss` does, with an operator who knows the truth. */
+async function acceptLoss({ host, partition: { log }, run }: Leading, history: string): Promise<void> {
+  const markers = await run(GapMarkers.find(log, host.disk));
+  const given = new Map([...markers.states().keys()].map((part) => [part, trueOutcome(history, part.firstOffset)]));
+  await run(markers.plan(given, host.clock.wallMs())());
+}
+
+async function damage({ host, partition: { log }, run }: Leading, offsets: readonly number[]): Promise<void> {
+  await run(log.flush());
+  const ends = [];
+  for (const offset of offsets) ends.push((await run(log.read({ from: 0, until: offset + 1, maxBytes: 1 << 20 }))).bytes);
+  for (const end of ends) host.disk.flipBit(`${log.directory}/00000000000000000000.log`, end - 1);
+}
+
+async function finishAndGiveUp(leader: Leading, { history, damaged }: Case): Promise<void> {
+  const { log } = leader.partition;
+  await writeTo(leader, history);
+  await damage(leader, damaged);
+  // Empties the cache.
+  await leader.run(log.skipTo({ from: log.endOffset, until: log.endOffset + 1, epochs: [], accepted: true }));
+  await acceptLoss(leader, history);
+}
+
+async function follower(given: Case, meanwhile = async (_leader: Leading) => {}): Promise<Leading> {
+  const cluster = await ReplicationCluster.start(2);
+  await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
+  const node = (id: number): Leading => ({ host: cluster.node(id).host, partition: cluster.partition(id), run: (job) => cluster.run(job) });
+  await writeTo(node(1), given.history, given.endOffset);
+  const host = cluster.crash(2, "all");
+  cluster.change({ isr: [1] });
+  await finishAndGiveUp(node(1), given);
+  await meanwhile(node(1));
+  await cluster.boot(2, host.restart());
+  await cluster.until(() => cluster.record().isr.length === 2);
+  return node(2);
+}
+
+/** @param firstUploadTo where an earlier upload ends */
+async function remoteLog(given: Case, firstUploadTo = 0) {
+  const rig = await uploading(1 << 20, { "segment.bytes": "1000000" });
+  const errors: string[] = [];
+  Object.assign(rig.environment, { logger: { ...silentLogger, error: (_: unknown, message: string) => errors.push(message) } });
+  for (const until of [firstUploadTo, given.endOffset]) {
+    await writeTo(rig, given.history, until);
+    await rig.upload();
+  }
+  await finishAndGiveUp(rig, given);
+  rig.partition.lead(recordOf({ leaderEpoch: 4 }));
+  await rig.host.clock.advance(10);
+  return { ...rig, errors };
+}
+
+/** The outcome that each record gets from the markers after it. */
+function outcomesIn(all: Iterable<{ header: BatchHeader; bytes: Uint8Array }>): Map<number, string> {
+  const [outcomes, next] = [new Map<number, string>(), new Map<number, string>()];
+  for (const { header, bytes } of [...all].toReversed())
+    if (header.isControl) next.set(header.producerId, readEndMarker(header, bytes)?.committed ? "committed" : "aborted");
+    else if (header.recordCount > 0)
+      outcomes.set(header.baseOffset, header.isTransactional ? (next.get(header.producerId) ?? "open") : "committed");
+  return outcomes;
+}
+
+function expectTruth(outcomes: Map<number, string>, { history, damaged }: Case): void {
+  const intact = history.split(" ").flatMap((word, offset) => ("s-".includes(word[0]!) && !damaged.includes(offset) ? offset : []));
+  expect(outcomes).toEqual(new Map([...intact, ...outcomes.keys()].map((offset) => [offset, trueOutcome(history, offset)])));
+}
+
+/** A replica has the true outcomes by itself, or lists offsets as lost until its operator has given them up too. */
+async function expectTrueReplica(replica: Leading, given: Case): Promise<void> {
+  const log: Log = replica.partition.log;
+  if (log.unreadableRanges.length > 0) await acceptLoss(replica, given.history);
+  const all: { header: BatchHeader; bytes: Uint8Array }[] = [];
+  await replica.run(walkLog(log, 0, { onGap() {}, onBatch: (header, bytes) => all.push({ header, bytes }) }));
+  expectTruth(outcomesIn(all), given);
+}
+
+async function expectTrueRemoteLog({ manifest, read, run }: Awaited<ReturnType<typeof remoteLog>>, given: Case): Promise<void> {
+  const { extents } = (await manifest()).log;
+  const download = async () => {
+    const all = [];
+    for await (const { blob } of extentsFrom(read, extents, 0)) all.push(...batches(await read(blob)));
+    return all;
+  };
+  expectTruth(outcomesIn(await run(download())), given);
+}
+
+const copies = {
+  follower: async (given: Case) => expectTrueReplica(await follower(given), given),
+  async "remote log"(given: Case) {
+    const rig = await remoteLog(given);
+    await rig.upload();
+    await expectTrueRemoteLog(rig, given);
+  },
+  async "remote log whose last extent is damaged"(given: Case) {
+    const rig = await remoteLog({ ...given, endOffset: given.history.split(" ").length }, given.endOffset);
+    const { blob, baseOffset: from, endOffset: until } = (await rig.manifest()).log.extents.at(-1)!;
+    rig.bucket.get(blob!.key)![blob!.position]! ^= 1;
+    rig.state.remote = { ...rig.state.remote!, damage: { suspect: [{ from, until }], lost: [], givenUp: [] } };
+    await rig.upload();
+    await expectTrueRemoteLog(rig, given);
+  },
+  async "replica that is refilled from the store"(given: Case) {
+    const source = await remoteLog({ ...given, endOffset: 0 });
+    await source.upload();
+    const stale = await openRig();
+    await writeTo(stale, given.history, given.endOffset);
+    const read: BlobReader = async (blob) =>
+      source.bucket.get(blob?.key ?? "")?.subarray(blob!.position, blob!.position + blob!.length) ?? new Uint8Array(0);
+    const [remote, { signal }] = [source.state.remote!, new AbortController()];
+    await stale.run(refillLog(stale.partition.requireLeader().replica, remote, { ...remote, read, downloads: new Downloads(), signal }));
+    await expectTrueReplica(stale, given);
+  },
+};
+
+const drawnCase = fc
+  .record({
+    words: fc.array(fc.constantFrom("s1", "s1", "s2", "s2", "c1", "a1", "c2", "a2", "-"), { minLength: 6, maxLength: 16, size: "max" }),
+    damaged: fc.array(fc.nat(), { minLength: 1, maxLength: 5 }),
+    end: fc.nat(),
+  })
+  .map(({ words, damaged, end }): Case => {
+    const open = new Set<string | undefined>();
+    const kept = ["-", ...words, "c1", "a2", "-"].filter(([kind, id]) => kind === "-" || (kind === "s" ? open.add(id) : open.delete(id)));
+    const offsets = new Set(damaged.map((each) => 1 + (each % (kept.length - 1))));
+    return { history: kept.join(" "), damaged: [...offsets], endOffset: end % kept.length };
+  });
+
+describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a %s", (_, check) => {
+  test.each<[string, Case]>([
+    ["that ends before a gap", { history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 2 }],
+    ["that ends within a gap", { history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 3 }],
+    ["that has passed the gap with its marker", { history: "s1 - - - a1 s1 c1 -", damaged: [1, 4], endOffset: 3 }],
+    ["whose transaction began in an earlier gap", { history: "- s1 - a1 s1 c1 -", damaged: [1, 3], endOffset: 3 }],
+    ["whose earlier gap has two transactions", { history: "s1 a1 s1 - c1 s1 c1 -", damaged: [1, 2, 4], endOffset: 4 }],
+    ["whose next gap is too small for its markers", { history: "s1 s1 s2 a1 s1 c1 a2 -", damaged: [1, 3, 6], endOffset: 2 }],
+  ])("%s", (_name, given) => check(given));
+
+  test("wherever it ends", { tags: "slow" }, () => fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }));
+});
+
+test("a follower without an open transaction takes the leader's gaps and markers", async () => {
+  const { log, producers } = (await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 0 })).partition;
+  const aborted = producers.abortedWithin(0, 9).map(({ firstOffset }) => firstOffset);
+  expect([log.unreadableRanges, aborted.toSorted()]).toEqual([[], [0, 1]]);
+});
+
+test.each([2, 3, 4])("a follower that ends at offset %i serves no transaction that is open at the gap", async (endOffset) => {
+  const { partition } = await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset });
+  expect([partition.log.unreadableRanges[0]?.from, partition.log.unreadableRanges.at(-1)?.until]).toEqual([endOffset, 5]);
+  expect(() => partition.knownOutcomesEnd(0, 9)).toThrow("Cannot tell which records");
+});
+
+test("a follower that ends within a gap starts anew once compaction has removed the gap", async () => {
+  const given = { history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 4 };
+  const replica = await follower(given, async ({ host: { clock, codecs }, partition, run }) => {
+    const pace = new Pace(clock, () => Infinity);
+    await run(partition.compact(clock.wallMs(), { mapBytes: 1 << 20, secret: new Uint8Array(8), codecs, pace }));
+  });
+  const { log } = replica.partition;
+  expect([log.tombstonesRemovedTo >= 5, log.unreadableRanges]).toEqual([true, []]);
+});
+
+test("a new replica takes gaps that adjoin as given up", async () => {
+  const replica = await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 0 }, async (leader) => {
+    await damage(leader, [1]);
+    await acceptLoss(leader, TWO_PRODUCERS);
+  });
+  const { log } = replica.partition;
+  expect([log.isLost(1), log.unreadableRanges]).toEqual([true, []]);
+});
+
+test.each([
+  { endOffset: 3, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6], dropped: [] },
+  { endOffset: 4, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6], dropped: [] },
+  // The transaction at offset 1 is open at the end of the remote log, and the local log knows nothing of it.
+  { endOffset: 3, damaged: [1, 2, 3], aborted: [0], stored: [0, 2, 5, 6], dropped: ["1"] },
+  // The transaction at offset 5 too, and those before it have their markers in the remote log.
+  { endOffset: 6, damaged: [3, 4, 5, 6, 7], aborted: [0, 1], stored: [0, 1, 2], dropped: ["5"] },
+])("a remote log that ends within a gap keeps what it has, and ends its transactions (%o)", async ({ endOffset, damaged, ...expected }) => {
+  const rig = await remoteLog({ history: TWO_PRODUCERS, damaged, endOffset });
+  await rig.upload();
+  const { log } = await rig.manifest();
+  const aborted = (await rig.run(abortedWithin(rig.read, log.extents, 0, 9))).map(({ firstOffset }) => firstOffset).toSorted();
+  const dropped = rig.errors.map((message) => /drops the transactions that began at offsets (\d+),/.exec(message)?.[1]);
+  expect({ aborted, stored: (await rig.stored()).map(({ offset }) => offset), dropped, open: log.open }).toEqual({ ...expected, open: [] });
+});
+
+test("a leader does not repair a damaged marker with one that a follower has recovered", async () => {
+  const given = { history: "s1 a1 s1 c1", damaged: [1], endOffset: 0 };
+  const [other, rig] = [await openRig(), await openRig()];
+  await finishAndGiveUp(other, given);
+  const [marker] = (await other.run(other.partition.log.read({ from: 1, until: 2, maxBytes: 1 }))).parts;
+  const { log } = rig.partition;
+  await writeTo(rig, given.history);
+  await damage(rig, given.damaged);
+  await rig.run(log.skipTo({ from: 4, until: 5, epochs: [], accepted: true }));
+  await rig.run(walkLog(log, 0, { onGap() {}, onBatch() {} }));
+  const [repair, leader] = [new LogRepair(() => {}), rig.partition.requireLeader()];
+  expect(repair.askForNext("orders", leader, 4)).toBe(true);
+  await rig.run(repair.applyRecords("orders", leader, { fromOffset: 1, lackingFromOffset: 1, lackingBytes: 0 } as never, marker!));
+  expect(log.unreadableRanges).toMatchObject([{ from: 1, until: 2 }]);
+});
