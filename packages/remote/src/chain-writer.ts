@@ -4,7 +4,7 @@ import type { BlobReader } from "./blobs.ts";
 import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
 import { emptyChain, readPage } from "./extents.ts";
 import { writeExtent } from "./mend.ts";
-import { continuesLog, fitsUploaded, readExtent, type SourceLog } from "./source-log.ts";
+import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
 /** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
@@ -186,7 +186,6 @@ export class ChainWriter {
     // The records may be deleted or compacted during the read. Then the extents stay as they are.
     const merged = await readExtent(log, range, objectBytes, clock.wallMs()).catch(() => null);
     if (merged?.extent.endOffset !== this.#endOffset || merged.bytes.length !== totalBytes(run) || !isMergeable(first)) return;
-    if (!fitsUploaded(merged, log)) return;
     this.#extents.length -= run.length;
     await this.#add(merged);
   }

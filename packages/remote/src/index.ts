@@ -23,5 +23,5 @@ export { openObjectStore } from "./open-store.ts";
 export { coarsened, covers, formatRange, overlaps, type Ranges, unionOf, without } from "./ranges.ts";
 export { retryingStore } from "./retrying-store.ts";
 export { type MissingOffsets, Salvage } from "./salvage.ts";
-export { continuesLog, fitsUploaded, readExtent } from "./source-log.ts";
+export { continuesLog, readExtent } from "./source-log.ts";
 export { type Verification, type VerificationProblem, verify } from "./verify.ts";

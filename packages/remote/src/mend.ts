@@ -11,8 +11,9 @@ export interface LocalCopy {
   readonly startOffset: number;
   /** The leader epoch at `startOffset`. */
   readonly firstEpoch: number;
-  /** One extent from the start of the range; null if it would not fit the extents around it. */
-  read(range: ExtentRange): Promise<NewExtent | null>;
+  hasGapWithin(from: number, until: number): boolean;
+  /** One extent from the start of the range. */
+  read(range: ExtentRange): Promise<NewExtent>;
 }
 
 export interface MendOptions {
@@ -138,12 +139,14 @@ class Mender {
       this.#abortedFrom.push(...gap.aborted.map(({ firstOffset }) => firstOffset));
       await add(gap);
     }
-    while (copy !== null && end.endOffset < needed.until) {
-      const next = await copy.read({ from: end.endOffset, until: needed.until, open: end.open });
-      if (next === null) return await this.#replace(lost, needed, null);
-      await add(next);
-    }
+    while (copy !== null && end.endOffset < needed.until)
+      await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));
     assert(end.endOffset === lost.endOffset, `an extent that ends at ${lost.endOffset} was replaced up to ${end.endOffset} (B15)`);
+    // The copy may have given up a marker since the upload, and have it at an offset of another extent.
+    const isAltered = !lacksRecords && extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) !== lost.sizeBytes;
+    const spansTransaction = end.open.length > 0 || (extents[0]?.open.length ?? 0) > 0;
+    if (isAltered && spansTransaction && copy?.hasGapWithin(needed.from, needed.until) === true)
+      return await this.#replace(lost, needed, null);
     this.#replacedTo = end;
     return extents;
   }

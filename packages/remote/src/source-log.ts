@@ -1,4 +1,4 @@
-import { batches, isRecoveredMarker, type pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import { describeExtent, type ExtentRange, type NewExtent } from "./describe-extent.ts";
 
 /** What an upload needs of a leader's `Log`, which describes the members. */
@@ -44,16 +44,4 @@ export async function readExtent(log: SourceLog, range: ExtentRange, maxBytes: n
   const [only] = parts;
   const bytes = only !== undefined && parts.length === 1 ? only : Buffer.concat(parts);
   return describeExtent(bytes, { ...range, until: at }, log.epochAt(at - 1) ?? -1, nowMs);
-}
-
-/**
- * Whether an extent that was read again may replace the uploaded one. If its offsets were given up in between, the two may end transactions
- * at different offsets, so that those around it would lose a marker.
- */
-export function fitsUploaded({ extent, bytes, openAtEnd }: NewExtent, log: SourceLog): boolean {
-  if (extent.open.length + openAtEnd.length === 0) return true;
-  return (
-    !log.hasGapWithin(extent.baseOffset, extent.endOffset) &&
-    ![...batches(bytes)].some((each) => isRecoveredMarker(each.header, each.bytes))
-  );
 }

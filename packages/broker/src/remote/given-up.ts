@@ -17,9 +17,14 @@ interface GivenUp extends pb.OffsetRange {
 
 /**
  * Finds the next given-up offsets that a chain reaches before its open transactions have all ended.
+ * @param onMissed called for a transaction whose marker the log has before the chain's end
  * @throws Error if damaged offsets before them hide what became of a transaction
  */
-export async function nextGivenUp(log: Log, { open, stableOffset, endOffset }: ChainWriter): Promise<GivenUp | null> {
+export async function nextGivenUp(
+  log: Log,
+  { open, stableOffset, endOffset }: ChainWriter,
+  onMissed: (firstOffset: number) => void,
+): Promise<GivenUp | null> {
   const waiting = new Map(open.map((transaction) => [transaction.producerId, transaction]));
   const lastRecords = new Map<number, number>();
   const markers = new Map<number, Uint8Array>();
@@ -40,7 +45,9 @@ export async function nextGivenUp(log: Log, { open, stableOffset, endOffset }: C
         onGivenUp(baseOffset, lastOffset + 1);
       } else if (found.range !== undefined) found.isWhole = true;
       else if (header.isControl) {
-        if (baseOffset >= endOffset) waiting.delete(producerId);
+        const firstOffset = waiting.get(producerId)?.firstOffset ?? Infinity;
+        if (firstOffset < baseOffset && baseOffset < endOffset) onMissed(firstOffset);
+        if (firstOffset < baseOffset) waiting.delete(producerId);
       } else if (header.isTransactional) {
         lastRecords.set(producerId, lastOffset);
         markers.delete(producerId);

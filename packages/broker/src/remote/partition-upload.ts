@@ -11,6 +11,7 @@ import {
 } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
+import { mayHaveGivenUp } from "../partition/producers/walk-log.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { nextGivenUp } from "./given-up.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
@@ -119,7 +120,7 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
-  if (!(await passGaps(chain, leader, goal.endOffset))) return { change, manifest };
+  if (!(await passGaps(chain, goal, goal.endOffset))) return { change, manifest };
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -138,7 +139,7 @@ export async function uploadPartition(
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
-    if (!(await passGaps(replacement, leader, chain.endOffset))) replacement.clear();
+    if (!(await passGaps(replacement, goal, chain.endOffset))) replacement.clear();
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
@@ -156,11 +157,18 @@ export async function uploadPartition(
 
 /** Takes a chain over the given-up offsets at which its open transactions may have ended.
  * @returns false if it has to wait, because those offsets reach beyond `limit` */
-async function passGaps(chain: ChainWriter, leader: Leader, limit: number): Promise<boolean> {
+async function passGaps(chain: ChainWriter, { leader, remote }: UploadGoal, limit: number): Promise<boolean> {
   const { log, name, environment } = leader.replica;
+  const onMissed = (firstOffset: number): void =>
+    environment.logger.error(
+      { partition: name, firstOffset },
+      `The remote log of ${name} lacks the end marker of the transaction at offset ${firstOffset}, because an earlier leader had given up offsets that this one has. Its outcome in the object store may be wrong: give the cluster an empty prefix, or in a tiered topic compare its records with the application's results`,
+    );
+  const isFirstUpload = remote?.uploadEpoch !== leader.epoch;
   // Offsets are given up while a node is stopped, so none of the leader's own epoch is.
-  while (chain.open.length > 0 && chain.endOffset >= log.startOffset && chain.endOffset < leader.startOffset) {
-    const gap = chain.hasMissedTombstones ? null : await nextGivenUp(log, chain);
+  while (chain.open.length > 0 && chain.endOffset >= log.startOffset && chain.endOffset <= leader.startOffset) {
+    if (chain.hasMissedTombstones || !(isFirstUpload || mayHaveGivenUp(log, chain.endOffset))) break;
+    const gap = await nextGivenUp(log, chain, onMissed);
     if (gap === null || gap.from >= limit) break;
     if (gap.until > limit) return false;
     await chain.removeTransactions(gap.unknown);

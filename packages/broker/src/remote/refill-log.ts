@@ -1,6 +1,7 @@
 import type { Log } from "@ottla/log";
 import { batches, type pb } from "@ottla/protocol";
 import { type BlobReader, continuesLog, type DownloadedExtent, type Downloads, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
+import { mayHaveGivenUp } from "../partition/producers/walk-log.ts";
 import type { Replica } from "../partition/replica.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
 
@@ -31,9 +32,12 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
   const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;
   const differing = log.endOffset > neededFrom ? await firstDiffering(read, chain, Math.max(startOffset, log.startOffset), log) : undefined;
-  // Compaction makes batches of its own in each copy, and the log may have records whose tombstones the remote log no longer has.
+  // Compaction makes batches of its own in each copy, and the log may have records whose tombstones the remote log no longer has. The
+  // marker of a transaction that spans given-up offsets may lie among them in the remote log.
+  const spansGap = producers.transactionsOpenBefore(Infinity).some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset));
   const keepsLog =
-    differing !== undefined && (differing.blob === undefined || differing.baseOffset >= Math.max(log.sparseTo, chain.tombstonesRemovedTo));
+    differing !== undefined &&
+    (differing.blob === undefined || (differing.baseOffset >= Math.max(log.sparseTo, chain.tombstonesRemovedTo) && !spansGap));
   const from = keepsLog ? Math.max(differing.baseOffset, startOffset, log.startOffset) : neededFrom;
   if (!keepsLog && log.endOffset > neededFrom) for await (const _ of downloads.inOrder(read, extentsFrom(read, chain.extents, from)));
 

@@ -6,7 +6,6 @@ import {
   type ChainContext,
   type EarlierManifests,
   emptyChain,
-  fitsUploaded,
   formatRange,
   type LocalCopy,
   type Manifest,
@@ -129,11 +128,12 @@ function localCopy({ log, rewrittenTo, startOffset, objectBytes, clock }: ChainC
   return {
     startOffset: localStart(),
     firstEpoch: log.epochAt(localStart()) ?? 0,
+    hasGapWithin: (from, until) => log.hasGapWithin(from, until),
     async read(range) {
       const extent = await readExtent(log, range, objectBytes, clock.wallMs());
       if (extent === null || Math.max(range.from, startOffset) < localStart())
         throw new Error(`its records from offset ${range.from} on were deleted or compacted before they were uploaded again`);
-      return fitsUploaded(extent, log) ? extent : null;
+      return extent;
     },
   };
 }

@@ -23,7 +23,13 @@ export async function uploading(objectBytes: number, overrides: Record<string, s
   Object.assign(environment, { tiering: { ...environment.tiering, remoteLog: () => state.remote } });
   const commit = async ({ changes }: pb.ChangeRemoteLogsCommand) => {
     for (const change of changes)
-      state.remote = { ...change, upload: change.upload ?? state.remote?.upload, tiered: state.tiered, uploadEpoch: 0, damage: undefined };
+      state.remote = {
+        ...change,
+        upload: change.upload ?? state.remote?.upload,
+        tiered: state.tiered,
+        uploadEpoch: change.leaderEpoch,
+        damage: undefined,
+      };
     return { outcomes: changes.map(() => ({ errorCode: 0, errorMessage: "" })) };
   };
   const uploader = new Uploader({ store, place: 0, clock, random, codecs, objectBytes, signal, commit });

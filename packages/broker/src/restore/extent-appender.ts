@@ -38,7 +38,7 @@ export class ExtentAppender {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
       if (this.#hasUnmatched && isRecoveredMarker(header, batch)) {
-        await this.#skip(gapInPlaceOf(header));
+        await this.#skip({ ...gapInPlaceOf(header), accepted: false });
         continue;
       }
       log.replicate(batch, header);

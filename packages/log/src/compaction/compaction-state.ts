@@ -13,7 +13,7 @@ export interface CompactionState {
   readonly tombstonesRemovedTo: number;
   /** An estimate of the space that the last compaction left to tombstones and transaction markers, which their expiry will free. */
   readonly tombstoneBytes: number;
-  /** Below this offset a batch may have fewer records than offsets, because compaction has removed some. */
+  /** Below this offset a batch may differ from the one that was written: compaction has removed records, or it is a recovered marker. */
   readonly sparseTo: number;
   /**
    * The segment swap in progress: the compacted segment from `base` to `endOffset` may still have its temporary file name, and the files of

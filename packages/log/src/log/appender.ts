@@ -2,6 +2,7 @@ import {
   invariantBroken,
   batchCrcMatches,
   type BatchHeader,
+  isRecoveredMarker,
   ProtocolError,
   readBatchHeader,
   setBaseOffset,
@@ -79,7 +80,8 @@ export class Appender {
     const core = this.#core;
     const lastOffset = baseOffset + header.lastOffsetDelta;
     // A batch with fewer records than offsets has been compacted, or covers a gap in a mirror.
-    if (header.recordCount <= header.lastOffsetDelta) core.compaction = { ...core.compaction, sparseTo: lastOffset + 1 };
+    if (header.recordCount <= header.lastOffsetDelta || isRecoveredMarker(header, batch))
+      core.compaction = { ...core.compaction, sparseTo: lastOffset + 1 };
     segment.modifiedMs = core.resources.clock.wallMs();
     if (segment.sizeBytes === 0) segment.createdMs = segment.modifiedMs;
     segment.add(batch.length, lastOffset + 1, header.maxTimestamp);

@@ -169,7 +169,7 @@ export class LogStatus {
     return compactedTo(this.#core.compaction);
   }
 
-  /** Below this offset batches may be empty or lack some of their records, because of compaction. */
+  /** Below this offset batches may be empty or lack some of their records, because of compaction, or be recovered markers. */
   get sparseTo(): number {
     return this.#core.compaction.sparseTo;
   }

@@ -1,3 +1,4 @@
+import { isRecoveredMarker } from "@ottla/protocol";
 import { inspectSegment, type SegmentInspection, type InspectOptions } from "../segment/inspect.ts";
 import { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
@@ -51,9 +52,10 @@ export async function scanSegment(options: ScanOptions): Promise<ScannedSegment>
   let sparseTo = 0;
   const inspection = await inspectSegment({
     ...options,
-    onBatch: ({ baseOffset, lastOffset, maxTimestamp, leaderEpoch, recordCount }, batch, position) => {
+    onBatch: (header, batch, position) => {
+      const { baseOffset, lastOffset, maxTimestamp, leaderEpoch, recordCount } = header;
       // A batch with fewer records than offsets has been compacted.
-      if (recordCount <= lastOffset - baseOffset) sparseTo = lastOffset + 1;
+      if (recordCount <= lastOffset - baseOffset || isRecoveredMarker(header, batch)) sparseTo = lastOffset + 1;
       index.add(baseOffset - base, position, segment.maxTimestamp);
       segment.maxTimestamp = Math.max(segment.maxTimestamp, maxTimestamp);
       headerCrc = headerCrcOf(batch);

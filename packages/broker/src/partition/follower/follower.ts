@@ -2,9 +2,10 @@ import { batches, isRecoveredMarker, type pb, ProtocolError, uuidToBytes } from 
 import { messageOf } from "@ottla/host";
 import type { Gap } from "@ottla/log";
 import { BatchReassembler } from "./chunks.ts";
+import { EarlierTransactions } from "./earlier-transactions.ts";
 import { LogStart } from "./log-start.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
-import { gapInPlaceOf, resetLog, truncateLog, type ProducerSnapshotAt, skipLostOffsets } from "./realign.ts";
+import { gapInPlaceOf, resetLog, truncateLog, type ProducerSnapshotAt } from "./realign.ts";
 import type { Replica } from "../replica.ts";
 import { AttachRetry } from "./retry.ts";
 
@@ -42,10 +43,9 @@ export class Follower {
   #reportedRefusal = false;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducerSnapshotAt | null = null;
-  /** From this offset on, the log is a copy of this leader's. */
-  #copiedFrom = Infinity;
   /** Reassembles a batch that arrives in several frames. */
   readonly #chunks = new BatchReassembler();
+  readonly #earlier: EarlierTransactions;
   readonly #logStart: LogStart;
   readonly #committed: CommittedByLeader;
   /** The partition's metadata from the controllers: its leader, leader epoch and ISR. */
@@ -65,6 +65,7 @@ export class Follower {
     this.epoch = record.leaderEpoch;
     this.topicId = uuidToBytes(replica.topicId);
     this.#retry = new AttachRetry(replica, this.leader, () => this.#attachAgain());
+    this.#earlier = new EarlierTransactions(replica);
     this.#committed = new CommittedByLeader(replica);
     this.#logStart = new LogStart(replica, () => !this.#ended && this.#stage !== "changing log");
   }
@@ -100,6 +101,7 @@ export class Follower {
   /** Begins to follow the leader.
    * @param mayRefetch as in {@link update} */
   start(mayRefetch: boolean): void {
+    this.#mayRefetch = mayRefetch;
     this.replica.environment.peers.follow(this);
     this.update(this.#record, mayRefetch);
   }
@@ -139,6 +141,11 @@ export class Follower {
     if (this.#ended || this.#stage === "changing log" || (!producers.matchesLog && log.failure === null)) return null;
     // The request must not report batches that are not written yet. This method is called again once they are.
     if (log.writtenOffset < log.endOffset) return null;
+    const job = producers.matchesLog ? this.#earlier.beforeAttach(this.#mayRefetch) : null;
+    if (job !== null) {
+      this.#changeLog(job);
+      return null;
+    }
     // A follower whose log has failed cannot use the response. It still sends the request, so that a new leader learns not to wait for this
     // replica.
     if (producers.matchesLog) this.#stage = "attaching";
@@ -209,13 +216,12 @@ export class Follower {
     if (answer.startAnew) {
       const snapshot = this.#snapshot;
       this.#snapshot = null;
-      this.#copiedFrom = 0;
+      this.#earlier.onReset();
       return this.#changeLog(() => resetLog(this.replica, answer, snapshot, this));
     }
     // The leader will send the records from `answer.offset` on, so this log must end exactly there.
     if (answer.offset !== this.replica.log.endOffset) return this.#attachAgain();
     this.#stage = "attached";
-    this.#copiedFrom = Math.min(this.#copiedFrom, answer.offset);
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
     this.replica.environment.peers.reportProgress(this);
@@ -263,7 +269,7 @@ export class Follower {
           "CORRUPT_MESSAGE",
           `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`,
         );
-      if (isRecoveredMarker(header, batch) && this.#hasEarlierTransaction) return this.#skip(gapInPlaceOf(header));
+      if (isRecoveredMarker(header, batch) && this.#earlier.firstOffset < Infinity) return this.#passGap(gapInPlaceOf(header));
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -276,19 +282,11 @@ export class Follower {
   skipGap({ fromOffset: from, untilOffset: until, epochs, accepted }: pb.ReplicationGap): void {
     if (this.#stage !== "attached") return;
     if (from !== this.replica.log.endOffset || until <= from) return this.#attachAgain();
-    this.#skip({ from, until, epochs, accepted: accepted && !this.#hasEarlierTransaction });
+    this.#passGap({ from, until, epochs, accepted });
   }
 
-  /**
-   * Whether a transaction is open that this log did not get from this leader. It may have batches that the leader has given up since, so
-   * the leader's recovered markers may not fit it. Given-up offsets then count as lost here, until `ottla recover` has run on this replica too.
-   */
-  get #hasEarlierTransaction(): boolean {
-    return this.replica.producers.transactionsOpenBefore(this.#copiedFrom).length > 0;
-  }
-
-  #skip(gap: Gap): void {
-    this.#changeLog(() => skipLostOffsets(this.replica, gap, this));
+  #passGap(gap: Gap): void {
+    this.#changeLog(() => this.#earlier.passGap(gap, this.#mayRefetch, this));
   }
 
   /** Applies the leader's high watermark and log start offset. */

@@ -72,7 +72,7 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   );
 }
 
-/** A lost offset, for a log that another log's recovered marker may not fit. */
+/** The given-up offset at which another log has a recovered marker. */
 export function gapInPlaceOf({ baseOffset, leaderEpoch }: BatchHeader): Gap {
-  return { from: baseOffset, until: baseOffset + 1, epochs: [{ epoch: leaderEpoch, startOffset: baseOffset }], accepted: false };
+  return { from: baseOffset, until: baseOffset + 1, epochs: [{ epoch: leaderEpoch, startOffset: baseOffset }], accepted: true };
 }

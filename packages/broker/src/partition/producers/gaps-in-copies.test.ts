@@ -11,6 +11,7 @@ import { LogRepair } from "../../replication/leader/log-repair.ts";
 import { ReplicationCluster } from "../../replication/replication.test.kit.ts";
 import { openRig, recordOf, type Rig } from "../partition.test.kit.ts";
 import { GapMarkers } from "./gap-markers.ts";
+import type { ProducerStateManager } from "./producer-state-manager.ts";
 import { walkLog } from "./walk-log.ts";
 
 type Leading = Pick<Rig, "host" | "partition" | "run">;
@@ -69,11 +70,23 @@ async function finishAndGiveUp(leader: Leading, { history, damaged }: Case): Pro
   await acceptLoss(leader, history);
 }
 
-async function follower(given: Case, meanwhile = async (_leader: Leading) => {}): Promise<Leading> {
+function nodeOf(cluster: ReplicationCluster, nodeId: number): Leading {
+  return { host: cluster.node(nodeId).host, partition: cluster.partition(nodeId), run: (job) => cluster.run(job) };
+}
+
+function managerOf({ partition }: Leading): ProducerStateManager {
+  return partition.producers as ProducerStateManager;
+}
+
+async function follower(given: Case, meanwhile = async (_leader: Leading) => {}, startOffset = 0): Promise<Leading> {
   const cluster = await ReplicationCluster.start(2);
   await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
-  const node = (id: number): Leading => ({ host: cluster.node(id).host, partition: cluster.partition(id), run: (job) => cluster.run(job) });
+  const node = (id: number) => nodeOf(cluster, id);
   await writeTo(node(1), given.history, given.endOffset);
+  if (startOffset > 0) {
+    await cluster.run(managerOf(node(2)).save());
+    await cluster.run(node(2).partition.log.deleteRecordsTo(startOffset));
+  }
   const host = cluster.crash(2, "all");
   cluster.change({ isr: [1] });
   await finishAndGiveUp(node(1), given);
@@ -96,6 +109,21 @@ async function remoteLog(given: Case, firstUploadTo = 0) {
   rig.partition.lead(recordOf({ leaderEpoch: 4 }));
   await rig.host.clock.advance(10);
   return { ...rig, errors };
+}
+
+async function refill({ partition, run }: Leading, given: Case): Promise<void> {
+  const source = await remoteLog({ ...given, endOffset: 0 });
+  await source.upload();
+  const read: BlobReader = async (blob) =>
+    (blob && source.bucket.get(blob.key)?.subarray(blob.position, blob.position + blob.length)) ?? new Uint8Array(0);
+  const [remote, { signal }] = [source.state.remote!, new AbortController()];
+  await run(refillLog(partition.requireLeader().replica, remote, { ...remote, read, downloads: new Downloads(), signal }));
+}
+
+async function damageLastExtent(rig: Awaited<ReturnType<typeof remoteLog>>): Promise<void> {
+  const { blob, baseOffset: from, endOffset: until } = (await rig.manifest()).log.extents.at(-1)!;
+  rig.bucket.get(blob!.key)![blob!.position]! ^= 1;
+  rig.state.remote = { ...rig.state.remote!, damage: { suspect: [{ from, until }], lost: [], givenUp: [] } };
 }
 
 /** The outcome that each record gets from the markers after it. */
@@ -134,6 +162,24 @@ async function expectTrueRemoteLog({ manifest, read, run }: Awaited<ReturnType<t
 
 const copies = {
   follower: async (given: Case) => expectTrueReplica(await follower(given), given),
+  async "follower whose next leader has given up nothing"(given: Case) {
+    const cluster = await ReplicationCluster.start(2);
+    await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
+    await writeTo(nodeOf(cluster, 1), given.history);
+    await cluster.clock.advance(100);
+    const leaderHost = cluster.crash(1, "all");
+    const { log } = cluster.partition(2);
+    await damage(nodeOf(cluster, 2), given.damaged);
+    await acceptLoss(nodeOf(cluster, 2), given.history);
+    // As if it had copied only this much of a log that has given up those offsets.
+    await cluster.run(managerOf(nodeOf(cluster, 2)).reloadAfter(0, () => log.truncateTo(given.endOffset)));
+    const host = cluster.crash(2, "all");
+    await cluster.boot(1, leaderHost.restart());
+    cluster.elect(1, [1]);
+    await cluster.boot(2, host.restart());
+    await cluster.until(() => cluster.record().isr.length === 2);
+    await expectTrueReplica(nodeOf(cluster, 2), given);
+  },
   async "remote log"(given: Case) {
     const rig = await remoteLog(given);
     await rig.upload();
@@ -141,21 +187,21 @@ const copies = {
   },
   async "remote log whose last extent is damaged"(given: Case) {
     const rig = await remoteLog({ ...given, endOffset: given.history.split(" ").length }, given.endOffset);
-    const { blob, baseOffset: from, endOffset: until } = (await rig.manifest()).log.extents.at(-1)!;
-    rig.bucket.get(blob!.key)![blob!.position]! ^= 1;
-    rig.state.remote = { ...rig.state.remote!, damage: { suspect: [{ from, until }], lost: [], givenUp: [] } };
+    await damageLastExtent(rig);
     await rig.upload();
     await expectTrueRemoteLog(rig, given);
   },
   async "replica that is refilled from the store"(given: Case) {
-    const source = await remoteLog({ ...given, endOffset: 0 });
-    await source.upload();
     const stale = await openRig();
     await writeTo(stale, given.history, given.endOffset);
-    const read: BlobReader = async (blob) =>
-      source.bucket.get(blob?.key ?? "")?.subarray(blob!.position, blob!.position + blob!.length) ?? new Uint8Array(0);
-    const [remote, { signal }] = [source.state.remote!, new AbortController()];
-    await stale.run(refillLog(stale.partition.requireLeader().replica, remote, { ...remote, read, downloads: new Downloads(), signal }));
+    await refill(stale, given);
+    await expectTrueReplica(stale, given);
+  },
+  async "replica that is refilled from a store with the given-up batches"(given: Case) {
+    const stale = await openRig();
+    await finishAndGiveUp(stale, given);
+    await stale.run(managerOf(stale).reloadAfter(0, () => stale.partition.log.truncateTo(given.endOffset)));
+    await refill(stale, { ...given, damaged: [] });
     await expectTrueReplica(stale, given);
   },
 };
@@ -181,21 +227,24 @@ describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a 
     ["whose transaction began in an earlier gap", { history: "- s1 - a1 s1 c1 -", damaged: [1, 3], endOffset: 3 }],
     ["whose earlier gap has two transactions", { history: "s1 a1 s1 - c1 s1 c1 -", damaged: [1, 2, 4], endOffset: 4 }],
     ["whose next gap is too small for its markers", { history: "s1 s1 s2 a1 s1 c1 a2 -", damaged: [1, 3, 6], endOffset: 2 }],
+    ["whose gap has the markers in another order", { history: "s1 s2 a2 a1 s1 s2 c1 c2", damaged: [2, 3], endOffset: 3 }],
+    ["whose first gap needs no marker", { history: "s1 c1 - s1 a1 s1 c1", damaged: [1, 3, 4], endOffset: 3 }],
   ])("%s", (_name, given) => check(given));
 
   test("wherever it ends", { tags: "slow" }, () => fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }));
 });
 
-test("a follower without an open transaction takes the leader's gaps and markers", async () => {
-  const { log, producers } = (await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 0 })).partition;
+test.each([0, 2, 3, 4])("a follower that ends at offset %i takes the leader's gaps and markers by itself", async (endOffset) => {
+  const { log, producers } = (await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset })).partition;
   const aborted = producers.abortedWithin(0, 9).map(({ firstOffset }) => firstOffset);
   expect([log.unreadableRanges, aborted.toSorted()]).toEqual([[], [0, 1]]);
 });
 
-test.each([2, 3, 4])("a follower that ends at offset %i serves no transaction that is open at the gap", async (endOffset) => {
-  const { partition } = await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset });
-  expect([partition.log.unreadableRanges[0]?.from, partition.log.unreadableRanges.at(-1)?.until]).toEqual([endOffset, 5]);
-  expect(() => partition.knownOutcomesEnd(0, 9)).toThrow("Cannot tell which records");
+test("a follower that cannot fetch its transaction again serves none of it", async () => {
+  const given = { history: "s1 s1 a1 s1 c1", damaged: [2], endOffset: 2 };
+  const { partition } = await follower(given, undefined, 1);
+  expect(partition.log.unreadableRanges).toMatchObject([{ from: 2, until: 3 }]);
+  expect(() => partition.knownOutcomesEnd(1, 5)).toThrow("Cannot tell which records");
 });
 
 test("a follower that ends within a gap starts anew once compaction has removed the gap", async () => {
@@ -233,18 +282,42 @@ test.each([
   expect({ aborted, stored: (await rig.stored()).map(({ offset }) => offset), dropped, open: log.open }).toEqual({ ...expected, open: [] });
 });
 
-test("a leader does not repair a damaged marker with one that a follower has recovered", async () => {
-  const given = { history: "s1 a1 s1 c1", damaged: [1], endOffset: 0 };
+test("a remote log that a leader with the given-up batches continues is reported", async () => {
+  const given = { history: "s1 c1 - s1 a1 s1 c1", damaged: [1, 3, 4], endOffset: 0 };
+  const [first, second] = [await remoteLog(given), await remoteLog({ ...given, damaged: [] })];
+  await first.round(true, { ...first.goal(true), endOffset: 3 });
+  for (const key of first.bucket.keys()) second.bucket.put(key, first.bucket.get(key)!);
+  second.state.remote = { ...first.state.remote!, uploadEpoch: 3 };
+  // Both machines draw the same names for their objects.
+  second.host.random.below(2);
+  await second.upload();
+  expect(second.errors).toEqual([expect.stringContaining("lacks the end marker of the transaction at offset 0")]);
+});
+
+test("a tiered extent that was uploaded with its gap is repaired from the log", async () => {
+  const given = { history: "s1 - - c1 s1 - c1", damaged: [1], endOffset: 0 };
+  const rig = await remoteLog(given);
+  rig.state.tiered = true;
+  await rig.round(true, { ...rig.goal(true), endOffset: 6 });
+  await damageLastExtent(rig);
+  await rig.upload();
+  await expectTrueRemoteLog(rig, given);
+});
+
+test("a leader repairs its log with a follower's records, but not with a marker that the follower has recovered", async () => {
+  const history = "s1 a1 - s1 c1";
   const [other, rig] = [await openRig(), await openRig()];
-  await finishAndGiveUp(other, given);
-  const [marker] = (await other.run(other.partition.log.read({ from: 1, until: 2, maxBytes: 1 }))).parts;
+  await finishAndGiveUp(other, { history, damaged: [1], endOffset: 0 });
+  const { parts } = await other.run(other.partition.log.read({ from: 1, until: 3, maxBytes: 1 << 20 }));
   const { log } = rig.partition;
-  await writeTo(rig, given.history);
-  await damage(rig, given.damaged);
-  await rig.run(log.skipTo({ from: 4, until: 5, epochs: [], accepted: true }));
+  await writeTo(rig, history);
+  await damage(rig, [1, 2]);
+  await rig.run(log.skipTo({ from: 5, until: 6, epochs: [], accepted: true }));
   await rig.run(walkLog(log, 0, { onGap() {}, onBatch() {} }));
   const [repair, leader] = [new LogRepair(() => {}), rig.partition.requireLeader()];
-  expect(repair.askForNext("orders", leader, 4)).toBe(true);
-  await rig.run(repair.applyRecords("orders", leader, { fromOffset: 1, lackingFromOffset: 1, lackingBytes: 0 } as never, marker!));
+  expect(repair.askForNext("orders", leader, 5)).toBe(true);
+  await rig.run(
+    repair.applyRecords("orders", leader, { fromOffset: 1, lackingFromOffset: 1, lackingBytes: 0 } as never, Buffer.concat(parts)),
+  );
   expect(log.unreadableRanges).toMatchObject([{ from: 1, until: 2 }]);
 });

@@ -1,5 +1,5 @@
 import { type Gap, type Log, LogDamagedError } from "@ottla/log";
-import type { BatchHeader } from "@ottla/protocol";
+import { type BatchHeader, isRecoveredMarker } from "@ottla/protocol";
 
 export type GapOffsets = Pick<Gap, "from" | "until" | "accepted">;
 
@@ -21,17 +21,34 @@ export async function walkLog(log: Log, start: number, visitor: LogVisitor): Pro
   };
   while (from < log.endOffset) {
     try {
+      const { endOffset } = log;
       for await (const { header, bytes } of log.batches(from)) {
         skipTo(header.baseOffset);
         from = header.lastOffset + 1;
         visitor.onBatch(header, bytes);
         if (visitor.isDone?.() === true) return;
       }
-      skipTo(log.endOffset);
+      skipTo(endOffset);
     } catch (error) {
       if (!(error instanceof LogDamagedError)) throw error;
       skipTo(error.from);
       skipTo(error.until, false);
     }
   }
+}
+
+/** A quick test. If it is false, no offset from `from` on was given up. */
+export function mayHaveGivenUp(log: Log, from: number): boolean {
+  return from < log.sparseTo || log.hasGapWithin(from, log.endOffset);
+}
+
+/** Whether an offset from `from` on was given up. */
+export async function hasGivenUp(log: Log, from: number): Promise<boolean> {
+  let isFound = false;
+  await walkLog(log, from, {
+    isDone: () => isFound,
+    onGap: ({ accepted }) => (isFound ||= accepted),
+    onBatch: (header, bytes) => (isFound ||= isRecoveredMarker(header, bytes)),
+  });
+  return isFound;
 }

@@ -80,9 +80,8 @@ async function repairLog(
   bytes: Uint8Array,
 ): Promise<boolean> {
   try {
-    // A recovered marker fits only a log with the same gaps, so its offset stays damaged here.
-    const marker = [...batches(bytes)].find(({ header, bytes: batch }) => isRecoveredMarker(header, batch));
-    const usable = marker === undefined ? bytes : bytes.subarray(0, marker.bytes.byteOffset - bytes.byteOffset);
+    // A recovered marker fits only a log that has given up the same offsets. In another its offset stays damaged.
+    const { skippedBytes, usable } = fromOffset < log.sparseTo ? { skippedBytes: 0, usable: bytes } : firstOriginals(bytes);
     if (usable.length === 0) return false;
     // `repair` needs the byte position of the batches within the leader's damaged range. It is 0 unless the follower lacks the start of
     // that range too. The follower then skips its own gap, which begins at `lackingFromOffset` and has `lackingBytes` bytes. That gap may
@@ -90,12 +89,24 @@ async function repairLog(
     const gapBytesBeforeRange = await bytesBetween(log, lackingFromOffset, fromOffset);
     // Null means that the two logs have different batches here, after a compaction. The position is then unknown (-1), and offsets alone
     // place the batches.
-    return await log.repair(usable, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes - gapBytesBeforeRange);
+    return await log.repair(usable, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes + skippedBytes - gapBytesBeforeRange);
   } catch (error) {
     // A ProtocolError means that the follower's bytes cannot be used. The exception is LogFailedError: the leader's own log refuses writes.
     if (error instanceof ProtocolError && !(error instanceof LogFailedError)) return false;
     throw error;
   }
+}
+
+/** The first batches that follow one another without a recovered marker. */
+function firstOriginals(bytes: Uint8Array): { skippedBytes: number; usable: Uint8Array } {
+  let [start, end] = [0, 0];
+  for (const { header, bytes: batch } of batches(bytes)) {
+    const isMarker = isRecoveredMarker(header, batch);
+    if (isMarker && end > start) break;
+    end += batch.length;
+    if (isMarker) start = end;
+  }
+  return { skippedBytes: start, usable: bytes.subarray(start, end) };
 }
 
 /**
