@@ -18,7 +18,8 @@ export class EarlierTransactions {
 
   /** The first offset of the oldest one; Infinity if none is open. */
   get firstOffset(): number {
-    return Math.min(...this.#replica.producers.transactionsOpenBefore(this.#copiedFrom).map(({ firstOffset }) => firstOffset));
+    const open = this.#replica.producers.transactionsOpenBefore(this.#copiedFrom);
+    return open.reduce((least, { firstOffset }) => Math.min(least, firstOffset), Infinity);
   }
 
   /** The leader's snapshot now tells which transactions are open. */
