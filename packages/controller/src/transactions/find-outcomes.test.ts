@@ -351,3 +351,13 @@ describe("below metadata.version 16, when the event history has overflowed", () 
     expect(reminders()).toBe(0);
   });
 });
+
+test("an unknown outcome stays doubtful while only a forgotten election can explain it", () => {
+  const rig = new Rig({}, 15);
+  const producer = transact(rig, transact(rig, transact(rig, rig.begin(), true, false), true, false), true, false);
+  const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
+  const ask = () => rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions });
+  expect(ask()).toMatchObject({ unknownIndexes: [0], doubtfulProducerIds: [] });
+  rig.decisions.entry((entry) => writeEvent(entry, "forgotten", {}, "it has left"));
+  expect(ask()).toMatchObject({ unknownIndexes: [0], doubtfulProducerIds: [producer.producerId] });
+});

@@ -41,7 +41,11 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
       return ONGOING;
     }
     const committed = record && latest && wasCommitted(record, latest, open);
-    if (committed === undefined) unknownIndexes.push(index);
+    if (committed === undefined) {
+      unknownIndexes.push(index);
+      // An earlier leader may have put it in doubt for that election alone, and then left out its marker.
+      if (hasForgottenElection(entry.state) && !isLeftToLeader(entry.state, topicId, partition)) doubtfulProducerIds.push(producerId);
+    }
     return committed === true ? COMMITTED : ABORTED;
   });
   return { outcomes, doubtfulProducerIds, unknownIndexes };

@@ -2608,7 +2608,7 @@ export interface FindOutcomesReply {
   /** The outcome of each transaction in the command, in the same order: COMMITTED, ABORTED, or ONGOING while the partition has yet to learn it. */
   outcomes: TransactionState[];
   /** Below metadata.version 16: the producers whose ONGOING transaction is not proven to be their latest, with no unclean election in the events.
-   * They are in `unknown_indexes` too if an unclean election, of whichever partition, has left the events. */
+   * Once an unclean election, of whichever partition, has left the events, they are in `unknown_indexes` too, and need not be ONGOING. */
   doubtfulProducerIds: number[];
   /** The positions in `outcomes` that are not proven: ABORTED for a forgotten outcome, ONGOING for a transaction that may be an earlier one. */
   unknownIndexes: number[];
