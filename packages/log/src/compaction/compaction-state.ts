@@ -1,3 +1,5 @@
+import { type BatchHeader, isRecoveredMarker } from "@ottla/protocol";
+
 /** One finished compaction: by `timeMs`, all records below `offset` had been compacted at least once. */
 export interface Cleaning {
   readonly offset: number;
@@ -70,4 +72,12 @@ export function truncateCompactionState(state: CompactionState, endOffset: numbe
     tombstonesRemovedTo: Math.min(state.tombstonesRemovedTo, endOffset),
     sparseTo: Math.min(state.sparseTo, endOffset),
   };
+}
+
+/**
+ * Whether a batch raises {@link CompactionState.sparseTo}. One with fewer records than offsets has been compacted, or covers a gap in a
+ * mirror.
+ */
+export function isRewritten(header: BatchHeader, batch: Uint8Array): boolean {
+  return header.recordCount <= header.lastOffsetDelta || isRecoveredMarker(header, batch);
 }

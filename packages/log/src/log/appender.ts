@@ -2,12 +2,12 @@ import {
   invariantBroken,
   batchCrcMatches,
   type BatchHeader,
-  isRecoveredMarker,
   ProtocolError,
   readBatchHeader,
   setBaseOffset,
   setLeaderEpoch,
 } from "@ottla/protocol";
+import { isRewritten } from "../compaction/compaction-state.ts";
 import { MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
 import { storeIndexInBackground } from "./indexing.ts";
@@ -79,9 +79,7 @@ export class Appender {
   #addToSegment(segment: Segment, batch: Uint8Array, header: BatchHeader, baseOffset: number): { baseOffset: number; lastOffset: number } {
     const core = this.#core;
     const lastOffset = baseOffset + header.lastOffsetDelta;
-    // A batch with fewer records than offsets has been compacted, or covers a gap in a mirror.
-    if (header.recordCount <= header.lastOffsetDelta || isRecoveredMarker(header, batch))
-      core.compaction = { ...core.compaction, sparseTo: lastOffset + 1 };
+    if (isRewritten(header, batch)) core.compaction = { ...core.compaction, sparseTo: lastOffset + 1 };
     segment.modifiedMs = core.resources.clock.wallMs();
     if (segment.sizeBytes === 0) segment.createdMs = segment.modifiedMs;
     segment.add(batch.length, lastOffset + 1, header.maxTimestamp);

@@ -1,4 +1,4 @@
-import { isRecoveredMarker } from "@ottla/protocol";
+import { isRewritten } from "../compaction/compaction-state.ts";
 import { inspectSegment, type SegmentInspection, type InspectOptions } from "../segment/inspect.ts";
 import { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
@@ -53,9 +53,8 @@ export async function scanSegment(options: ScanOptions): Promise<ScannedSegment>
   const inspection = await inspectSegment({
     ...options,
     onBatch: (header, batch, position) => {
-      const { baseOffset, lastOffset, maxTimestamp, leaderEpoch, recordCount } = header;
-      // A batch with fewer records than offsets has been compacted.
-      if (recordCount <= lastOffset - baseOffset || isRecoveredMarker(header, batch)) sparseTo = lastOffset + 1;
+      const { baseOffset, lastOffset, maxTimestamp, leaderEpoch } = header;
+      if (isRewritten(header, batch)) sparseTo = lastOffset + 1;
       index.add(baseOffset - base, position, segment.maxTimestamp);
       segment.maxTimestamp = Math.max(segment.maxTimestamp, maxTimestamp);
       headerCrc = headerCrcOf(batch);
