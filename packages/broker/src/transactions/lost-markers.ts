@@ -89,11 +89,12 @@ export class LostMarkers {
     const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
     assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
+    const [unknown, doubtful] = [new Set(reply.unknownIndexes), new Set(reply.doubtfulProducerIds)];
     const outcomes = new Map<string, Outcome>();
     for (const [at, each] of transactions.entries()) {
       const { producerId, firstOffset } = each;
-      const isDoubtful = reply.doubtfulProducerIds.includes(producerId);
-      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: reply.unknownIndexes.includes(at), isDoubtful });
+      const isDoubtful = doubtful.has(producerId);
+      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: unknown.has(at), isDoubtful });
       outcomes.set(keyOf(each), outcome);
       if (isDoubtful && outcome === "ongoing")
         logger.error(

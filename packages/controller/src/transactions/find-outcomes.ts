@@ -16,6 +16,8 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
   const includesPartition = (partitions: readonly pb.TopicPartitions[]): boolean =>
     PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
   const { transactions: known, markers } = entry.state;
+  const isUpToLeader = isLeftToLeader(entry.state, topicId, partition);
+  const mayBeForgotten = !isUpToLeader && hasForgottenElection(entry.state);
   const doubtfulProducerIds: number[] = [];
   const unknownIndexes: number[] = [];
   const outcomes = transactions.map((open, index) => {
@@ -35,16 +37,15 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
     if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
       if (latestNumber === 1 || latestNumber === number) return ONGOING;
-      const isUpToLeader = isLeftToLeader(entry.state, topicId, partition);
-      if (isUpToLeader || hasForgottenElection(entry.state)) unknownIndexes.push(index);
+      if (isUpToLeader || mayBeForgotten) unknownIndexes.push(index);
       if (!isUpToLeader) doubtfulProducerIds.push(producerId);
       return ONGOING;
     }
     const committed = record && latest && wasCommitted(record, latest, open);
     if (committed === undefined) {
       unknownIndexes.push(index);
-      // An earlier leader may have put it in doubt for that election alone, and then left out its marker.
-      if (hasForgottenElection(entry.state) && !isLeftToLeader(entry.state, topicId, partition)) doubtfulProducerIds.push(producerId);
+      // An earlier leader may have put it in doubt for a forgotten election alone, and then left out its marker.
+      if (mayBeForgotten) doubtfulProducerIds.push(producerId);
     }
     return committed === true ? COMMITTED : ABORTED;
   });
