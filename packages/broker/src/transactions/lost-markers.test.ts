@@ -64,8 +64,8 @@ async function replicate(leader: Rig, follower: Rig, until: number): Promise<voi
   }
 }
 
-function skip({ partition, run }: Rig, from: number, until: number): Promise<void> {
-  return run(skipLostOffsets(partition.requireLeader().replica, { from, until, epochs: [], accepted: true }, following));
+function skip({ partition, run }: Rig, from: number, until: number, accepted = true): Promise<void> {
+  return run(skipLostOffsets(partition.requireLeader().replica, { from, until, epochs: [], accepted }, following));
 }
 
 /** Elects the replica in epoch 4, after batches of epoch 3.
@@ -187,6 +187,27 @@ test("a gap after a transaction without a number may have its marker, even if th
   const rig = await withoutNumber["had forgotten the idle producer"]!();
   await skip(rig, 3, 4);
   expect(await elect(rig, 3)).toMatchObject({ state: "in doubt" });
+});
+
+test.each([
+  ["are given up", true, "committed"],
+  ["may come back", false, "in doubt"],
+])("a transaction whose marker lies in offsets that %s", async (_, accepted, state) => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  await skip(rig, 1, 3, accepted);
+  expect(await elect(rig, 2)).toMatchObject({ state });
+});
+
+test("no marker of its producer is written or confirmed while damaged offsets follow a transaction in doubt", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  await skip(rig, 1, 3, false);
+  await elect(rig, 2);
+  const leader = rig.partition.requireLeader();
+  expect(() => leader.resolveTransaction(0, true, 1_000, 0)).toThrow("ottla recover --accept-loss");
+  expect(() => leader.endTransaction({ ...transactional, number: 2, committed: false }, 1_000, 0)).toThrow("offsets 1 to 2 are damaged");
+  expect(rig.partition.log.endOffset).toBe(3);
 });
 
 test("a follower that had forgotten a producer without records learns its number again", async () => {

@@ -146,10 +146,12 @@ interface Answer {
 }
 
 function outcomeOf(leader: Leader, open: OpenTransaction, { state, isUnknown, isDoubtful }: Answer): Outcome {
-  const { log, settings } = leader.replica;
+  const { log, settings, producers } = leader.replica;
   const showsNoLoss = isDoubtful && !log.hasGapWithin(open.firstOffset, log.endOffset);
   const isKnown = !isUnknown && (!isDoubtful || showsNoLoss);
   if (state === ONGOING && (isKnown || isLogCompleteFor(leader, open) || isDeleted(leader, open))) return "ongoing";
+  // The damaged offsets may come back with the producer's next transaction, which a marker at the log's end would then decide.
+  if (producers.unseenGapAfter(open.lastOffset) !== undefined) return "in doubt";
   if (isKnown) return state === COMMITTED ? "committed" : "aborted";
   // A topic with unclean elections gives up committed records to stay available, but not for what may be another partition's election.
   return isDeleted(leader, open) || (settings.uncleanLeaderElectionEnable && !showsNoLoss) ? "given up" : "in doubt";

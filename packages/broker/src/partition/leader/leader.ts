@@ -28,6 +28,7 @@ import {
   logNotWritable,
   tooFewAfterAppend,
   tooFewInSync,
+  unseenMarkerError,
 } from "../errors.ts";
 import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
@@ -278,8 +279,12 @@ export class Leader {
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
     const endedAt = producers.endedAtOffset(marker);
     if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
-    // The marker would end the transaction in doubt. Its own transaction needs none here, since its batches were rejected.
-    if (this.inheritedTransactions.inDoubtOf(marker.producerId) !== undefined) return Promise.resolve(null);
+    const inDoubt = this.inheritedTransactions.inDoubtOf(marker.producerId);
+    if (inDoubt !== undefined) {
+      // The marker would end the transaction in doubt. Its own transaction needs none here, unless it has batches in damaged offsets.
+      this.#requireNoDamageAfter(inDoubt);
+      return Promise.resolve(null);
+    }
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
     return this.#acknowledgements.waitForAppended(offset + 1, sizeBytes, -1, timeoutMs);
   }
@@ -294,6 +299,7 @@ export class Leader {
     const producerId = inDoubt.find((each) => each.firstOffset === firstOffset)?.producerId;
     const open = producers.transactionsOpenBefore(firstOffset + 1).find((each) => each.producerId === producerId);
     if (open === undefined) throw notInDoubtError(name, firstOffset, inDoubt);
+    this.#requireNoDamageAfter(open);
     const { offset, sizeBytes } = this.#writeEndMarker({ ...open, number: open.lastEnded + 1, committed }, nowMs);
     environment.logger.warn(
       { partition: name, producerId, firstOffset },
@@ -397,6 +403,12 @@ export class Leader {
     const { baseOffset } = log.append(batch, this.epoch);
     producers.replay({ ...readBatchHeader(batch), baseOffset }, batch, nowMs);
     return { offset: baseOffset, sizeBytes: batch.length };
+  }
+
+  /** @throws ProtocolError KAFKA_STORAGE_ERROR if damaged offsets may hold the transaction's marker, and later ones of its producer */
+  #requireNoDamageAfter({ lastOffset }: pb.InDoubtTransaction): void {
+    const gap = this.replica.producers.unseenGapAfter(lastOffset);
+    if (gap !== undefined) throw unseenMarkerError(this.replica.name, gap);
   }
 
   #announceWatermarks(): void {
