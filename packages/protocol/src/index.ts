@@ -20,6 +20,7 @@ export {
   setBaseOffset,
   setLeaderEpoch,
   stampAppendTime,
+  withoutTransaction,
 } from "./batch/header.ts";
 export { detachBatch, type ImportedBatch, validateImport } from "./batch/imported.ts";
 export { BATCH_HEADER_BYTES } from "./batch/layout.ts";

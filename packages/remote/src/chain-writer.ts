@@ -1,9 +1,10 @@
 import type { Clock } from "@ottla/host";
-import { assert, batches, emptyBatch, pb, readBatchHeader, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
+import { assert, batches, type BatchHeader, emptyBatch, isRecoveredMarker, pb, withoutTransaction } from "@ottla/protocol";
 import type { BlobReader } from "./blobs.ts";
 import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
-import { emptyChain, readPage } from "./extents.ts";
+import { emptyChain, extentsFrom, readPage } from "./extents.ts";
 import { writeExtent } from "./mend.ts";
+import { unionOf } from "./ranges.ts";
 import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
@@ -74,7 +75,7 @@ export class ChainWriter {
 
   /** Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. */
   get hasMissedTombstones(): boolean {
-    return this.#context.log.tombstonesRemovedTo > Math.max(this.#endOffset, this.#tombstonesRemovedTo);
+    return this.#context.log.tombstonesRemovedTo > Math.max(this.stableOffset, this.#tombstonesRemovedTo);
   }
 
   /** Begins again at the start offset. */
@@ -119,46 +120,50 @@ export class ChainWriter {
     return true;
   }
 
-  /**
-   * Continues the chain over offsets that the log has given up, with the markers of its own open transactions.
-   * @param markers the most urgent first; those for which no offset is left are not written
-   */
-  async finishGap(until: number, markers: readonly Uint8Array[]): Promise<void> {
-    const { log, clock } = this.#context;
-    const from = this.#endOffset;
-    const range = { from, until, open: this.#open };
-    const epochAt = (offset: number): number => log.epochAt(offset) ?? 0;
-    const parts = markers
-      .filter((marker) => range.open.some(({ producerId }) => producerId === readBatchHeader(marker).producerId))
-      .slice(0, until - from)
-      .map((marker, at): Uint8Array => {
-        const moved = Uint8Array.from(marker);
-        setBaseOffset(moved, from + at);
-        setLeaderEpoch(moved, epochAt(from + at));
-        return moved;
-      });
-    if (from + parts.length < until)
-      parts.push(emptyBatch({ baseOffset: until - 1, lastOffset: until - 1, leaderEpoch: epochAt(until - 1) }));
-    await this.#add(describeExtent(Buffer.concat(parts), range, epochAt(until - 1), clock.wallMs()));
+  /** Whether offsets from this one on were given up before their upload. */
+  async hasGivenUpFrom(offset: number): Promise<boolean> {
+    const { read } = this.#context;
+    let next = offset;
+    for await (const { blob } of extentsFrom(read, this.#extents, offset))
+      for (const { header, bytes } of batches(await read(blob))) {
+        if (header.lastOffset < offset) continue;
+        if (header.baseOffset > next || isRecoveredMarker(header, bytes)) return true;
+        next = header.lastOffset + 1;
+      }
+    return next < this.#endOffset;
   }
 
-  /** Writes the last extents again, with empty batches in place of those of some open transactions. They must be stored. */
-  async removeTransactions(removed: readonly pb.TransactionStart[]): Promise<void> {
-    const { read } = this.#context;
-    const from = Math.min(...removed.map(({ firstOffset }) => firstOffset));
+  /**
+   * Writes the last extents again, so that the batches of some open transactions need no marker. As in a compaction, a committed batch is
+   * no longer transactional, and an empty batch replaces an aborted one.
+   * @returns the offsets that were emptied because their outcome is unknown
+   */
+  async settleTransactions(
+    settled: readonly pb.TransactionStart[],
+    outcomeOf: (batch: BatchHeader) => "committed" | "aborted" | "open" | "unknown",
+  ): Promise<pb.OffsetRange[]> {
+    const firstOffsets = new Map(settled.map(({ producerId, firstOffset }) => [producerId, firstOffset]));
+    const from = Math.min(...firstOffsets.values());
     const rewritten: pb.Extent[] = [];
     for (let last = this.#extents.at(-1); last !== undefined && last.endOffset > from; last = this.#extents.at(-1)) {
       this.#extents.pop();
       if (last.level > 0) await this.#appendContentOf(last);
       else rewritten.unshift(last);
     }
-    this.#open = rewritten[0]?.open ?? this.#open;
+    // One may have begun in an extent that is deleted.
+    this.#open = (rewritten[0]?.open ?? this.#open).filter(({ producerId, firstOffset }) => firstOffsets.get(producerId) !== firstOffset);
+    const dropped: pb.OffsetRange[] = [];
     for (const { blob, baseOffset, endOffset, lastEpoch, newestMs } of rewritten) {
-      const parts = [...batches(await read(blob))].map(({ header, bytes }) =>
-        removed.some((each) => each.producerId === header.producerId && each.firstOffset <= header.baseOffset) ? emptyBatch(header) : bytes,
-      );
+      const parts = [...batches(await this.#context.read(blob))].map(({ header, bytes }) => {
+        const isSettled = header.isTransactional && header.baseOffset >= (firstOffsets.get(header.producerId) ?? Infinity);
+        const outcome = isSettled ? outcomeOf(header) : "open";
+        if (outcome === "unknown") dropped.push({ from: header.baseOffset, until: header.lastOffset + 1 });
+        if (outcome === "open") return bytes;
+        return outcome === "committed" ? withoutTransaction(bytes) : emptyBatch(header);
+      });
       await this.#add(describeExtent(Buffer.concat(parts), { from: baseOffset, until: endOffset, open: this.#open }, lastEpoch, newestMs));
     }
+    return unionOf(dropped);
   }
 
   /** Forgets all other open transactions. Their markers were lost, and they would hold back the stable offset for ever. */

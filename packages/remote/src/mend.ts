@@ -11,7 +11,8 @@ export interface LocalCopy {
   readonly startOffset: number;
   /** The leader epoch at `startOffset`. */
   readonly firstEpoch: number;
-  hasGapWithin(from: number, until: number): boolean;
+  /** Whether these transactions, which are open in a chain at `offset`, are open there in this copy too. */
+  continues(open: readonly pb.TransactionStart[], offset: number): Promise<boolean>;
   /** One extent from the start of the range. */
   read(range: ExtentRange): Promise<NewExtent>;
 }
@@ -127,7 +128,8 @@ class Mender {
       return null;
     }
     const extents: pb.Extent[] = [];
-    let end = { endOffset: lost.baseOffset, open: await this.#openBefore(lost) };
+    const openBefore = await this.#openBefore(lost);
+    let end = { endOffset: lost.baseOffset, open: openBefore };
     const add = async (next: NewExtent): Promise<void> => {
       extents.push(next.bytes.length === 0 ? next.extent : await writeExtent(next, write));
       end = { endOffset: next.extent.endOffset, open: next.openAtEnd };
@@ -142,13 +144,22 @@ class Mender {
     while (copy !== null && end.endOffset < needed.until)
       await add(await copy.read({ from: end.endOffset, until: needed.until, open: end.open }));
     assert(end.endOffset === lost.endOffset, `an extent that ends at ${lost.endOffset} was replaced up to ${end.endOffset} (B15)`);
-    // The copy may have given up a marker since the upload, and have it at an offset of another extent.
-    const isAltered = !lacksRecords && extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) !== lost.sizeBytes;
-    const spansTransaction = end.open.length > 0 || (extents[0]?.open.length ?? 0) > 0;
-    if (isAltered && spansTransaction && copy?.hasGapWithin(needed.from, needed.until) === true)
+    if (copy !== null && !lacksRecords && !(await this.#fits(copy, lost, openBefore, end.open)))
       return await this.#replace(lost, needed, null);
     this.#replacedTo = end;
     return extents;
+  }
+
+  /** Whether the copy has the chain's transactions open at both ends of an extent. Either may have given up a marker. */
+  async #fits(copy: LocalCopy, lost: pb.Extent, atStart: pb.TransactionStart[], atEnd: pb.TransactionStart[]): Promise<boolean> {
+    const after = await this.#startAfter(lost);
+    const goesOn = ({ producerId, firstOffset }: pb.TransactionStart): boolean => {
+      const next = after.open.find((each) => each.producerId === producerId)?.firstOffset ?? Infinity;
+      // The copy cannot know of a transaction's records before its own start.
+      return next === firstOffset || (next < copy.startOffset && !atStart.some((each) => each.firstOffset === next));
+    };
+    const isFollowed = after.baseOffset === lost.endOffset && lost.endOffset < this.#chain.endOffset;
+    return (!isFollowed || atEnd.every(goesOn)) && (await copy.continues(atStart, lost.baseOffset));
   }
 
   async #openBefore({ level, baseOffset, open }: pb.Extent): Promise<pb.TransactionStart[]> {

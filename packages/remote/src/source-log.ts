@@ -7,7 +7,6 @@ export interface SourceLog {
   readonly endOffset: number;
   readonly tombstonesRemovedTo: number;
   epochAt(offset: number): number | null;
-  hasGapWithin(from: number, until: number): boolean;
   read(range: {
     from: number;
     until: number;

@@ -3,6 +3,7 @@ import {
   type ChainContext,
   ChainWriter,
   type EarlierManifests,
+  formatRange,
   logPrefix,
   type Manifest,
   sizeFrom,
@@ -11,9 +12,8 @@ import {
 } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import { mayHaveGivenUp } from "../partition/producers/walk-log.ts";
+import { compareTransactions, damagedMarkerError, firstOffsetOf } from "../partition/producers/compare-transactions.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
-import { nextGivenUp } from "./given-up.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
 
@@ -120,11 +120,11 @@ export async function uploadPartition(
       `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
     );
   }
-  if (!(await passGaps(chain, goal, goal.endOffset))) return { change, manifest };
+  const isMatched = await matchTransactions(chain, leader, !isChanged && !isDiverged);
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
-  for (let count = 0; count < EXTENTS_PER_ROUND && wantsMore(); count++) {
+  for (let count = 0; count < EXTENTS_PER_ROUND && isMatched && wantsMore(); count++) {
     const from = chain.endOffset;
     const isAppended = !chain.hasMissedTombstones && (await chain.append(goal.endOffset));
     if (from < Math.min(log.startOffset, leader.replica.startOffset)) throw new Error("its records were deleted before they were uploaded");
@@ -132,14 +132,14 @@ export async function uploadPartition(
     else if (round.endsEarly()) break;
   }
   if (chain.hasMissedTombstones) startAgain(chain, goal);
-  if (goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
+  if (isMatched && goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
 
   // A lost page must not stop the uploads of new records.
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
-    if (!(await passGaps(replacement, goal, chain.endOffset))) replacement.clear();
+    await matchTransactions(replacement, leader, true);
     if (await catchUp(replacement, chain.endOffset)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
@@ -155,31 +155,23 @@ export async function uploadPartition(
   return { change: { ...change, upload }, manifest: next };
 }
 
-/** Takes a chain over the given-up offsets at which its open transactions may have ended.
- * @returns false if it has to wait, because those offsets reach beyond `limit` */
-async function passGaps(chain: ChainWriter, { leader, remote }: UploadGoal, limit: number): Promise<boolean> {
-  const { log, name, environment } = leader.replica;
-  const onMissed = (firstOffset: number): void =>
-    environment.logger.error(
-      { partition: name, firstOffset },
-      `The remote log of ${name} lacks the end marker of the transaction at offset ${firstOffset}, because an earlier leader had given up offsets that this one has. Its outcome in the object store may be wrong: give the cluster an empty prefix, or in a tiered topic compare its records with the application's results`,
+/** Ends the transactions that an earlier leader has left open in a chain, unless they are open at the same offset of this leader's log.
+ * @param isStored false if the chain may have extents of this round, which cannot be read yet
+ * @returns false if the chain must not be continued before the next round */
+async function matchTransactions(chain: ChainWriter, { replica, startOffset }: Leader, isStored: boolean): Promise<boolean> {
+  // Offsets are given up while a node is stopped, so a chain that this leader has continued matches its log.
+  if (chain.open.length === 0 || chain.endOffset > startOffset || chain.hasMissedTombstones) return true;
+  const { unmatched, hidden, outcomeOf } = await compareTransactions(replica, chain);
+  if (!isStored) return unmatched.length === 0 && hidden.length === 0;
+  const hiddenFrom = firstOffsetOf(hidden);
+  if (hidden.length > 0 && (await chain.hasGivenUpFrom(hiddenFrom))) throw damagedMarkerError(hiddenFrom);
+  if (unmatched.length === 0) return true;
+  const dropped = await chain.settleTransactions(unmatched, outcomeOf);
+  if (dropped.length > 0)
+    replica.environment.logger.error(
+      { partition: replica.name, dropped },
+      `The remote log of ${replica.name} drops ${dropped.map(formatRange).join(", ")}, because they were given up and the outcome of their transaction is unknown`,
     );
-  const isFirstUpload = remote?.uploadEpoch !== leader.epoch;
-  // Offsets are given up while a node is stopped, so none of the leader's own epoch is.
-  while (chain.open.length > 0 && chain.endOffset >= log.startOffset && chain.endOffset <= leader.startOffset) {
-    if (chain.hasMissedTombstones || !(isFirstUpload || mayHaveGivenUp(log, chain.endOffset))) break;
-    const gap = await nextGivenUp(log, chain, onMissed);
-    if (gap === null || gap.from >= limit) break;
-    if (gap.until > limit) return false;
-    await chain.removeTransactions(gap.unknown);
-    if (gap.unknown.length > 0)
-      environment.logger.error(
-        { partition: name, from: gap.from, until: gap.until },
-        `The remote log of ${name} drops the transactions that began at offsets ${gap.unknown.map(({ firstOffset }) => firstOffset).join(", ")}, because their records were given up and their outcome is unknown`,
-      );
-    while (chain.endOffset < gap.from) if (!(await chain.append(gap.from))) return true;
-    await chain.finishGap(gap.until, gap.markers);
-  }
   return true;
 }
 

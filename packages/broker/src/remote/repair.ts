@@ -16,6 +16,8 @@ import {
   without,
   writeBlobs,
 } from "@ottla/remote";
+import { compareTransactions } from "../partition/producers/compare-transactions.ts";
+import type { Replica } from "../partition/replica.ts";
 import type { UploadGoal } from "./partition-upload.ts";
 
 /** As many as a round uploads of one partition. */
@@ -112,7 +114,15 @@ async function mend(
   const { read, startOffset } = context;
   const givenUp = remote?.tiered === true ? (remote.damage?.givenUp ?? []) : [];
   const write = (blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> => writeBlobs(context, blobs);
-  const mended = await mendChain(chain, { read, startOffset, suspect, givenUp, maxExtents, copy: localCopy(context), write });
+  const mended = await mendChain(chain, {
+    read,
+    startOffset,
+    suspect,
+    givenUp,
+    maxExtents,
+    copy: localCopy(leader.replica, context),
+    write,
+  });
   const { name, environment } = leader.replica;
   const { dropped, abortedFrom } = mended;
   if (dropped.length > 0)
@@ -123,12 +133,15 @@ async function mend(
   return mended;
 }
 
-function localCopy({ log, rewrittenTo, startOffset, objectBytes, clock }: ChainContext): LocalCopy {
+function localCopy(replica: Replica, { log, rewrittenTo, startOffset, objectBytes, clock }: ChainContext): LocalCopy {
   const localStart = (): number => Math.max(log.startOffset, rewrittenTo());
   return {
     startOffset: localStart(),
     firstEpoch: log.epochAt(localStart()) ?? 0,
-    hasGapWithin: (from, until) => log.hasGapWithin(from, until),
+    async continues(open, endOffset) {
+      const { unmatched, hidden } = await compareTransactions(replica, { open, endOffset });
+      return unmatched.length === 0 && hidden.length === 0;
+    },
     async read(range) {
       const extent = await readExtent(log, range, objectBytes, clock.wallMs());
       if (extent === null || Math.max(range.from, startOffset) < localStart())

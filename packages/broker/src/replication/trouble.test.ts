@@ -69,6 +69,8 @@ describe("errors of one partition", () => {
       brokerEpoch,
       tombstonesRemovedTo: 0,
       servesConsumers: true,
+      open: [],
+      hasGivenUp: false,
     }));
     void session.send(encodeFrame("attach", { partitions: wishes }));
     await cluster.until(() => heard.filter(({ kind }) => kind === "attached").length === 2);

@@ -2,7 +2,6 @@ import type { Clock } from "@ottla/host";
 import type { Gap, Log } from "@ottla/log";
 import { assert, batches, isRecoveredMarker } from "@ottla/protocol";
 import { type DownloadedExtent, openAt } from "@ottla/remote";
-import { gapInPlaceOf } from "../partition/follower/realign.ts";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 
 export interface AppenderOptions {
@@ -20,10 +19,10 @@ export interface AppenderOptions {
 export class ExtentAppender {
   readonly #options: AppenderOptions;
   /**
-   * The first offsets of the transactions that were open in the log, but not in the extents, where the log was continued. The extents'
-   * markers for given-up offsets do not fit these, so such offsets count as lost while one is open.
+   * The producers whose transactions were open in the log, but not in the extents, where the log was continued. The extents' next marker of
+   * such a producer may be another transaction's. So it counts as lost, as do the given-up offsets before it, and an operator decides.
    */
-  #unmatched: readonly number[] | undefined;
+  #unmatched: Set<number> | undefined;
 
   constructor(options: AppenderOptions) {
     this.#options = options;
@@ -33,12 +32,13 @@ export class ExtentAppender {
   async append({ extent, bytes }: DownloadedExtent): Promise<void> {
     const { log, producers, clock, from, until } = this.#options;
     const nowMs = clock.wallMs();
-    this.#unmatched ??= this.#unmatchedIn({ extent, bytes });
+    this.#unmatched ??= new Set(this.#unmatchedIn({ extent, bytes }));
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
-      if (this.#hasUnmatched && isRecoveredMarker(header, batch)) {
-        await this.#skip({ ...gapInPlaceOf(header), accepted: false });
+      if (header.isControl && (this.#unmatched.delete(header.producerId) || (this.#hasUnmatched && isRecoveredMarker(header, batch)))) {
+        const { baseOffset, leaderEpoch: epoch } = header;
+        await this.#skip({ from: baseOffset, until: baseOffset + 1, epochs: [{ epoch, startOffset: baseOffset }], accepted: false });
         continue;
       }
       log.replicate(batch, header);
@@ -91,13 +91,11 @@ export class ExtentAppender {
     return producers.transactionsOpenBefore(Infinity).flatMap(({ producerId, firstOffset }) => {
       const theirFirst = theirs.get(producerId) ?? Infinity;
       // A log does not know where a transaction began before its start.
-      return theirFirst === firstOffset || theirFirst < log.startOffset ? [] : firstOffset;
+      return theirFirst === firstOffset || theirFirst < log.startOffset ? [] : producerId;
     });
   }
 
   get #hasUnmatched(): boolean {
-    const isOpen = (offset: number): boolean =>
-      this.#options.producers.transactionsOpenBefore(offset + 1).some(({ firstOffset }) => firstOffset === offset);
-    return this.#unmatched?.some(isOpen) === true;
+    return (this.#unmatched?.size ?? 0) > 0;
   }
 }

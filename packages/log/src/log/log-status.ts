@@ -150,6 +150,11 @@ export class LogStatus {
     return this.#core.damage.some((range) => range.from < until && from < range.until);
   }
 
+  /** Whether an operator has given up some of the offsets from this one on. */
+  hasAcceptedGapFrom(offset: number): boolean {
+    return this.#core.damage.some(({ until, status }) => status === "accepted" && offset < until);
+  }
+
   /** Whether the record at an offset is lost: no replica has it. */
   isLost(offset: number): boolean {
     return this.#core.damage.some(({ from, until, status }) => status !== "damaged" && from <= offset && offset < until);

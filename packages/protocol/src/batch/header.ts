@@ -161,6 +161,15 @@ export function stampAppendTime(batch: Uint8Array, nowMs: number): void {
   writeBatchCrc(batch);
 }
 
+/** A copy of a committed batch that needs no end marker. */
+export function withoutTransaction(batch: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(batch);
+  const header = dataView(copy);
+  header.setUint16(field.attributes, header.getUint16(field.attributes) & ~attribute.transactional);
+  writeBatchCrc(copy);
+  return copy;
+}
+
 /**
  * Corrects the header's max timestamp, and updates the CRC. Some producers write a wrong value, but retention and lookups by time rely on
  * this field.

@@ -1,11 +1,10 @@
-import { batches, isRecoveredMarker, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { batches, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { messageOf } from "@ottla/host";
-import type { Gap } from "@ottla/log";
 import { BatchReassembler } from "./chunks.ts";
-import { EarlierTransactions } from "./earlier-transactions.ts";
 import { LogStart } from "./log-start.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
-import { gapInPlaceOf, resetLog, truncateLog, type ProducerSnapshotAt } from "./realign.ts";
+import { resetLog, skipLostOffsets, truncateLog, type ProducerSnapshotAt } from "./realign.ts";
+import { mayHaveGivenUp } from "../producers/walk-log.ts";
 import type { Replica } from "../replica.ts";
 import { AttachRetry } from "./retry.ts";
 
@@ -41,11 +40,12 @@ export class Follower {
   #reportedDamaged = false;
   /** Whether the last report to the leader said that this replica refuses writes. */
   #reportedRefusal = false;
+  /** The lowest log end at which the leader has accepted this log. The rest is a copy of the leader's, and needs no comparison. */
+  #copiedFrom = Infinity;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducerSnapshotAt | null = null;
   /** Reassembles a batch that arrives in several frames. */
   readonly #chunks = new BatchReassembler();
-  readonly #earlier: EarlierTransactions;
   readonly #logStart: LogStart;
   readonly #committed: CommittedByLeader;
   /** The partition's metadata from the controllers: its leader, leader epoch and ISR. */
@@ -65,7 +65,6 @@ export class Follower {
     this.epoch = record.leaderEpoch;
     this.topicId = uuidToBytes(replica.topicId);
     this.#retry = new AttachRetry(replica, this.leader, () => this.#attachAgain());
-    this.#earlier = new EarlierTransactions(replica);
     this.#committed = new CommittedByLeader(replica);
     this.#logStart = new LogStart(replica, () => !this.#ended && this.#stage !== "changing log");
   }
@@ -141,23 +140,21 @@ export class Follower {
     if (this.#ended || this.#stage === "changing log" || (!producers.matchesLog && log.failure === null)) return null;
     // The request must not report batches that are not written yet. This method is called again once they are.
     if (log.writtenOffset < log.endOffset) return null;
-    const job = producers.matchesLog ? this.#earlier.beforeAttach(this.#mayRefetch) : null;
-    if (job !== null) {
-      this.#changeLog(job);
-      return null;
-    }
     // A follower whose log has failed cannot use the response. It still sends the request, so that a new leader learns not to wait for this
     // replica.
     if (producers.matchesLog) this.#stage = "attaching";
     this.#retry.cancel();
     this.#chunks.drop();
     this.#reportedDamaged = log.isDamaged;
+    const open = producers.matchesLog && log.endOffset < this.#copiedFrom ? producers.transactionsOpenBefore(Infinity) : [];
     return {
       ...this.#report(),
       lastEpoch: log.lastBatchEpoch,
       brokerEpoch,
       tombstonesRemovedTo: log.tombstonesRemovedTo,
       servesConsumers: true,
+      open,
+      hasGivenUp: open.some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset)),
     };
   }
 
@@ -216,12 +213,12 @@ export class Follower {
     if (answer.startAnew) {
       const snapshot = this.#snapshot;
       this.#snapshot = null;
-      this.#earlier.onReset();
       return this.#changeLog(() => resetLog(this.replica, answer, snapshot, this));
     }
     // The leader will send the records from `answer.offset` on, so this log must end exactly there.
     if (answer.offset !== this.replica.log.endOffset) return this.#attachAgain();
     this.#stage = "attached";
+    this.#copiedFrom = Math.min(this.#copiedFrom, answer.offset);
     if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
     this.replica.environment.peers.reportProgress(this);
@@ -269,7 +266,6 @@ export class Follower {
           "CORRUPT_MESSAGE",
           `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`,
         );
-      if (isRecoveredMarker(header, batch) && this.#earlier.firstOffset < Infinity) return this.#passGap(gapInPlaceOf(header));
       log.replicate(batch, header);
       producers.replay(header, batch, nowMs);
     }
@@ -282,11 +278,7 @@ export class Follower {
   skipGap({ fromOffset: from, untilOffset: until, epochs, accepted }: pb.ReplicationGap): void {
     if (this.#stage !== "attached") return;
     if (from !== this.replica.log.endOffset || until <= from) return this.#attachAgain();
-    this.#passGap({ from, until, epochs, accepted });
-  }
-
-  #passGap(gap: Gap): void {
-    this.#changeLog(() => this.#earlier.passGap(gap, this.#mayRefetch, this));
+    this.#changeLog(() => skipLostOffsets(this.replica, { from, until, epochs, accepted }, this));
   }
 
   /** Applies the leader's high watermark and log start offset. */

@@ -1,5 +1,5 @@
 import type { Gap } from "@ottla/log";
-import type { BatchHeader, pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import type { Replica } from "../replica.ts";
 
 /** The leader and the leader epoch under which a follower truncates or resets its log. */
@@ -70,9 +70,4 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
     { partition: name, leader, from: gap.from, until: gap.until },
     `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which no replica has any more; reading them fails`,
   );
-}
-
-/** The given-up offset at which another log has a recovered marker. */
-export function gapInPlaceOf({ baseOffset, leaderEpoch }: BatchHeader): Gap {
-  return { from: baseOffset, until: baseOffset + 1, epochs: [{ epoch: leaderEpoch, startOffset: baseOffset }], accepted: true };
 }

@@ -1,4 +1,4 @@
-// A copy of a log, on a follower or in the object store, may have batches that its leader has given up since.
+// A copy of a log, on a follower or in the object store, may have batches that its leader has given up, and lack others for the same reason.
 import { silentLogger } from "@ottla/host";
 import { type Log, Pace } from "@ottla/log";
 import { type BatchHeader, batches, encodeBatchSync, readEndMarker } from "@ottla/protocol";
@@ -22,9 +22,25 @@ interface Case {
   readonly damaged: readonly number[];
   /** Where the copy ends when they are given up. */
   readonly endOffset: number;
+  /** The offsets that were given up in the log from which the copy was made. */
+  readonly copyDamaged?: readonly number[];
 }
 
 const TWO_PRODUCERS = "s1 s2 - a2 a1 s2 s1 c2 c1";
+
+/**
+ * The history as it really was, at worst. Where the leader has given up all records of a transaction, its marker after the copy's end may
+ * be one that it wrote late, for an earlier transaction.
+ */
+function withLateMarkers(given: Case): Case {
+  const hasRecords = new Set<string | undefined>();
+  const words = given.history.split(" ").map(([kind, id], offset) => {
+    if (kind === "s" && !given.damaged.includes(offset)) hasRecords.add(id);
+    const isLate = "ca".includes(kind!) && !hasRecords.delete(id) && offset >= given.endOffset;
+    return `${isLate ? (kind === "c" ? "a" : "c") : kind}${id ?? ""}`;
+  });
+  return { ...given, history: words.join(" ") };
+}
 
 async function writeTo({ host, partition, run }: Leading, history: string, until = Infinity): Promise<void> {
   const words = history.split(" ");
@@ -56,9 +72,13 @@ async function acceptLoss({ host, partition: { log }, run }: Leading, history: s
 
 async function damage({ host, partition: { log }, run }: Leading, offsets: readonly number[]): Promise<void> {
   await run(log.flush());
+  const files = (await run(host.disk.list(log.directory))).filter((name) => name.endsWith(".log")).toSorted();
   const ends = [];
-  for (const offset of offsets) ends.push((await run(log.read({ from: 0, until: offset + 1, maxBytes: 1 << 20 }))).bytes);
-  for (const end of ends) host.disk.flipBit(`${log.directory}/00000000000000000000.log`, end - 1);
+  for (const offset of offsets) {
+    const file = files.findLast((name) => parseInt(name) <= offset)!;
+    ends.push({ file, end: (await run(log.read({ from: parseInt(file), until: offset + 1, maxBytes: 1 << 20 }))).bytes });
+  }
+  for (const { file, end } of ends) host.disk.flipBit(`${log.directory}/${file}`, end - 1);
 }
 
 async function finishAndGiveUp(leader: Leading, { history, damaged }: Case): Promise<void> {
@@ -96,9 +116,28 @@ async function follower(given: Case, meanwhile = async (_leader: Leading) => {},
   return node(2);
 }
 
+/** Two replicas that have each gone on alone from `endOffset`. The second is then as if it had copied only that much of its own log. */
+async function twoHistories(given: Case, isr = [1]) {
+  const cluster = await ReplicationCluster.start(2);
+  await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
+  await writeTo(nodeOf(cluster, 1), given.history, given.endOffset);
+  await cluster.clock.advance(100);
+  const leaderHost = cluster.crash(1, "all");
+  cluster.elect(2, [2]);
+  await cluster.until(() => cluster.partition(2).leader !== null);
+  const second = nodeOf(cluster, 2);
+  await finishAndGiveUp(second, { ...withLateMarkers(given), damaged: given.copyDamaged ?? [] });
+  await cluster.run(managerOf(second).reloadAfter(0, () => second.partition.log.truncateTo(given.endOffset)));
+  const host = cluster.crash(2, "all");
+  await cluster.boot(1, leaderHost.restart());
+  cluster.elect(1, isr);
+  await cluster.until(() => cluster.partition(1).leader !== null);
+  return { cluster, bootFollower: () => cluster.boot(2, host.restart()) };
+}
+
 /** @param firstUploadTo where an earlier upload ends */
-async function remoteLog(given: Case, firstUploadTo = 0) {
-  const rig = await uploading(1 << 20, { "segment.bytes": "1000000" });
+async function remoteLog(given: Case, firstUploadTo = 0, objectBytes = 1 << 20) {
+  const rig = await uploading(objectBytes, { "segment.bytes": "1000000" });
   const errors: string[] = [];
   Object.assign(rig.environment, { logger: { ...silentLogger, error: (_: unknown, message: string) => errors.push(message) } });
   for (const until of [firstUploadTo, given.endOffset]) {
@@ -111,6 +150,20 @@ async function remoteLog(given: Case, firstUploadTo = 0) {
   return { ...rig, errors };
 }
 
+/** A leader whose remote log was uploaded from another log. Small objects give it many extents, and pages. */
+async function inheritedRemoteLog(given: Case) {
+  const first = await remoteLog({ ...withLateMarkers(given), damaged: given.copyDamaged ?? [], endOffset: 0 }, 0, 256);
+  const second = await remoteLog({ ...given, endOffset: 0 }, 0, 256);
+  while ((first.state.remote?.upload?.endOffset ?? 0) < given.endOffset)
+    expect(await first.round(true, { ...first.goal(true), endOffset: given.endOffset })).toEqual([]);
+  for (const key of first.bucket.keys()) second.bucket.put(key, first.bucket.get(key)!);
+  second.state.remote = first.state.remote;
+  // Both machines draw the same names for their objects.
+  for (let count = 0; count < 1_000; count++) second.host.random.below(2);
+  // An upload that would end within a gap passes it.
+  return { ...second, truth: { ...withLateMarkers(given), endOffset: first.state.remote?.upload?.endOffset ?? 0 } };
+}
+
 async function refill({ partition, run }: Leading, given: Case): Promise<void> {
   const source = await remoteLog({ ...given, endOffset: 0 });
   await source.upload();
@@ -120,10 +173,14 @@ async function refill({ partition, run }: Leading, given: Case): Promise<void> {
   await run(refillLog(partition.requireLeader().replica, remote, { ...remote, read, downloads: new Downloads(), signal }));
 }
 
-async function damageLastExtent(rig: Awaited<ReturnType<typeof remoteLog>>): Promise<void> {
-  const { blob, baseOffset: from, endOffset: until } = (await rig.manifest()).log.extents.at(-1)!;
-  rig.bucket.get(blob!.key)![blob!.position]! ^= 1;
+/** @returns a function that undoes the damage */
+async function damageExtent(rig: Awaited<ReturnType<typeof remoteLog>>, offset = rig.state.remote!.upload!.endOffset - 1) {
+  const found = await rig.run(extentsFrom(rig.read, (await rig.manifest()).log.extents, offset).next());
+  const { blob, baseOffset: from, endOffset: until } = found.value!;
+  const flip = () => void (blob!.length > 0 && (rig.bucket.get(blob!.key)![blob!.position]! ^= 1));
+  flip();
   rig.state.remote = { ...rig.state.remote!, damage: { suspect: [{ from, until }], lost: [], givenUp: [] } };
+  return flip;
 }
 
 /** The outcome that each record gets from the markers after it. */
@@ -136,9 +193,12 @@ function outcomesIn(all: Iterable<{ header: BatchHeader; bytes: Uint8Array }>): 
   return outcomes;
 }
 
-function expectTruth(outcomes: Map<number, string>, { history, damaged }: Case): void {
-  const intact = history.split(" ").flatMap((word, offset) => ("s-".includes(word[0]!) && !damaged.includes(offset) ? offset : []));
-  expect(outcomes).toEqual(new Map([...intact, ...outcomes.keys()].map((offset) => [offset, trueOutcome(history, offset)])));
+/** Every record has its true outcome, and a committed one is missing only if it was given up. */
+function expectTruth(outcomes: Map<number, string>, { history, damaged, endOffset, copyDamaged = [] }: Case): void {
+  const isGivenUp = (offset: number) => damaged.includes(offset) || (offset < endOffset && copyDamaged.includes(offset));
+  const records = history.split(" ").flatMap((word, offset) => ("s-".includes(word[0]!) && !isGivenUp(offset) ? offset : []));
+  const needed = records.filter((offset) => trueOutcome(history, offset) === "committed");
+  expect(outcomes).toEqual(new Map([...needed, ...outcomes.keys()].map((offset) => [offset, trueOutcome(history, offset)])));
 }
 
 /** A replica has the true outcomes by itself, or lists offsets as lost until its operator has given them up too. */
@@ -162,23 +222,13 @@ async function expectTrueRemoteLog({ manifest, read, run }: Awaited<ReturnType<t
 
 const copies = {
   follower: async (given: Case) => expectTrueReplica(await follower(given), given),
-  async "follower whose next leader has given up nothing"(given: Case) {
-    const cluster = await ReplicationCluster.start(2);
-    await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
-    await writeTo(nodeOf(cluster, 1), given.history);
-    await cluster.clock.advance(100);
-    const leaderHost = cluster.crash(1, "all");
-    const { log } = cluster.partition(2);
-    await damage(nodeOf(cluster, 2), given.damaged);
-    await acceptLoss(nodeOf(cluster, 2), given.history);
-    // As if it had copied only this much of a log that has given up those offsets.
-    await cluster.run(managerOf(nodeOf(cluster, 2)).reloadAfter(0, () => log.truncateTo(given.endOffset)));
-    const host = cluster.crash(2, "all");
-    await cluster.boot(1, leaderHost.restart());
-    cluster.elect(1, [1]);
-    await cluster.boot(2, host.restart());
+  async "follower that has copied another leader"(given: Case) {
+    const { cluster, bootFollower } = await twoHistories(given);
+    await finishAndGiveUp(nodeOf(cluster, 1), given);
+    await bootFollower();
     await cluster.until(() => cluster.record().isr.length === 2);
-    await expectTrueReplica(nodeOf(cluster, 2), given);
+    expect(cluster.partition(2).log.unreadableRanges).toEqual([]);
+    await expectTrueReplica(nodeOf(cluster, 2), withLateMarkers(given));
   },
   async "remote log"(given: Case) {
     const rig = await remoteLog(given);
@@ -187,36 +237,50 @@ const copies = {
   },
   async "remote log whose last extent is damaged"(given: Case) {
     const rig = await remoteLog({ ...given, endOffset: given.history.split(" ").length }, given.endOffset);
-    await damageLastExtent(rig);
+    await damageExtent(rig);
     await rig.upload();
     await expectTrueRemoteLog(rig, given);
   },
+  async "remote log that another leader began"(given: Case) {
+    const rig = await inheritedRemoteLog(given);
+    await rig.upload();
+    await expectTrueRemoteLog(rig, rig.truth);
+  },
+  async "tiered remote log that another leader began, and of which an extent is damaged"(given: Case) {
+    for (const isDamagedFirst of given.endOffset > 0 ? [true, false] : []) {
+      const rig = await inheritedRemoteLog(given);
+      rig.state.tiered = true;
+      if (!isDamagedFirst) await rig.upload();
+      rig.state.remote = { ...rig.state.remote!, tiered: true };
+      const putBack = await damageExtent(rig, (given.damaged[0] ?? 0) % given.endOffset);
+      await rig.round(true);
+      // The leader may have reported it as lost.
+      putBack();
+      await rig.upload();
+      await expectTrueRemoteLog(rig, rig.truth);
+    }
+  },
   async "replica that is refilled from the store"(given: Case) {
     const stale = await openRig();
-    await writeTo(stale, given.history, given.endOffset);
-    await refill(stale, given);
-    await expectTrueReplica(stale, given);
-  },
-  async "replica that is refilled from a store with the given-up batches"(given: Case) {
-    const stale = await openRig();
-    await finishAndGiveUp(stale, given);
+    await finishAndGiveUp(stale, { ...withLateMarkers(given), damaged: given.copyDamaged ?? [] });
     await stale.run(managerOf(stale).reloadAfter(0, () => stale.partition.log.truncateTo(given.endOffset)));
-    await refill(stale, { ...given, damaged: [] });
-    await expectTrueReplica(stale, given);
+    await refill(stale, given);
+    await expectTrueReplica(stale, withLateMarkers(given));
   },
 };
 
 const drawnCase = fc
   .record({
     words: fc.array(fc.constantFrom("s1", "s1", "s2", "s2", "c1", "a1", "c2", "a2", "-"), { minLength: 6, maxLength: 16, size: "max" }),
-    damaged: fc.array(fc.nat(), { minLength: 1, maxLength: 5 }),
+    damaged: fc.array(fc.nat(), { maxLength: 5 }),
+    copyDamaged: fc.array(fc.nat(), { maxLength: 4 }),
     end: fc.nat(),
   })
-  .map(({ words, damaged, end }): Case => {
+  .map(({ words, damaged, copyDamaged, end }): Case => {
     const open = new Set<string | undefined>();
     const kept = ["-", ...words, "c1", "a2", "-"].filter(([kind, id]) => kind === "-" || (kind === "s" ? open.add(id) : open.delete(id)));
-    const offsets = new Set(damaged.map((each) => 1 + (each % (kept.length - 1))));
-    return { history: kept.join(" "), damaged: [...offsets], endOffset: end % kept.length };
+    const offsetsOf = (drawn: number[]) => [...new Set(drawn.map((each) => 1 + (each % (kept.length - 1))))];
+    return { history: kept.join(" "), damaged: offsetsOf(damaged), copyDamaged: offsetsOf(copyDamaged), endOffset: end % kept.length };
   });
 
 describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a %s", (_, check) => {
@@ -229,6 +293,8 @@ describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a 
     ["whose next gap is too small for its markers", { history: "s1 s1 s2 a1 s1 c1 a2 -", damaged: [1, 3, 6], endOffset: 2 }],
     ["whose gap has the markers in another order", { history: "s1 s2 a2 a1 s1 s2 c1 c2", damaged: [2, 3], endOffset: 3 }],
     ["whose first gap needs no marker", { history: "s1 c1 - s1 a1 s1 c1", damaged: [1, 3, 4], endOffset: 3 }],
+    ["that lacks a marker which the leader has", { history: "- s1 c1 - s1 a1 s1 c1", damaged: [], copyDamaged: [2, 4, 5], endOffset: 4 }],
+    ["whose leader writes a lost marker late", { history: "s1 c1 s1 - c1 -", damaged: [1, 2], endOffset: 4 }],
   ])("%s", (_name, given) => check(given));
 
   test("wherever it ends", { tags: "slow" }, () => fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }));
@@ -240,11 +306,57 @@ test.each([0, 2, 3, 4])("a follower that ends at offset %i takes the leader's ga
   expect([log.unreadableRanges, aborted.toSorted()]).toEqual([[], [0, 1]]);
 });
 
-test("a follower that cannot fetch its transaction again serves none of it", async () => {
-  const given = { history: "s1 s1 a1 s1 c1", damaged: [2], endOffset: 2 };
-  const { partition } = await follower(given, undefined, 1);
-  expect(partition.log.unreadableRanges).toMatchObject([{ from: 2, until: 3 }]);
-  expect(() => partition.knownOutcomesEnd(1, 5)).toThrow("Cannot tell which records");
+test("a follower that has deleted the start of such a transaction starts anew", async () => {
+  const given = { history: "s1 s1 - - a1 s1 c1", damaged: [2, 3, 4], endOffset: 3 };
+  const replica = await follower(given, undefined, 1);
+  expect(replica.partition.producers.abortedWithin(0, 7)).toMatchObject([{ firstOffset: 0 }]);
+  await expectTrueReplica(replica, given);
+});
+
+describe("a follower in the ISR has a transaction open across its own gap", () => {
+  async function attached(history: string) {
+    const { cluster, bootFollower } = await twoHistories({ history, damaged: [], copyDamaged: [1], endOffset: 3 }, [1, 2]);
+    const sizes = new Set<number>();
+    await bootFollower();
+    await cluster.until(() => {
+      sizes.add(cluster.record().isr.length);
+      // It must not drop committed records while it could be elected.
+      if (cluster.record().isr.includes(2)) expect(cluster.partition(2).log.endOffset).toBe(3);
+      return cluster.partition(2).highWatermark === 3 && cluster.partition(1).leader!.inSync.followersServing(3).length > 0;
+    });
+    return { hasLeft: sizes.has(1), openSince: cluster.partition(2).producers.openSince(1) };
+  }
+
+  test("it leaves the ISR and fetches it again if the leader has its marker", async () => {
+    expect(await attached("s1 c1 - s1 c1")).toEqual({ hasLeft: true, openSince: -1 });
+  });
+
+  test("it stays if the transaction is open in the leader's log too", async () => {
+    expect(await attached("s1 - - s1 c1")).toEqual({ hasLeft: false, openSince: 0 });
+  });
+});
+
+describe("the leader's damage hides a marker that the copy has given up", () => {
+  const given = { history: "s1 c1 - s1 c1", damaged: [], copyDamaged: [1], endOffset: 3 };
+
+  test("a follower does not pass those offsets as given up", async () => {
+    const { cluster, bootFollower } = await twoHistories(given);
+    await damage(nodeOf(cluster, 1), [1]);
+    await cluster.run(cluster.partition(1).log.skipTo({ from: 3, until: 4, epochs: [], accepted: true }));
+    await bootFollower();
+    await cluster.until(() => cluster.partition(2).log.endOffset === 4 && cluster.record().isr.length === 2);
+    expect(() => cluster.partition(2).knownOutcomesEnd(0, 3)).toThrow("Cannot tell which records");
+  });
+
+  test.each([
+    [[1], ["its damaged offsets may hold the end of the transaction at offset 0; run ottla recover on its leader"]],
+    [[], []],
+  ])("a remote log waits for the operator only if it has given up offsets (%j)", async (copyDamaged, failures) => {
+    const rig = await inheritedRemoteLog({ ...given, copyDamaged, history: copyDamaged.length > 0 ? given.history : "s1 - - s1 c1" });
+    await damage(rig, [1]);
+    await rig.run(rig.partition.log.skipTo({ from: 6, until: 7, epochs: [], accepted: true }));
+    expect((await rig.round(true)).map(({ error }) => (error as Error).message)).toEqual(failures);
+  });
 });
 
 test("a follower that ends within a gap starts anew once compaction has removed the gap", async () => {
@@ -267,31 +379,21 @@ test("a new replica takes gaps that adjoin as given up", async () => {
 });
 
 test.each([
-  { endOffset: 3, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6], dropped: [] },
-  { endOffset: 4, damaged: [2, 3, 4], aborted: [0, 1], stored: [0, 1, 2, 5, 6], dropped: [] },
+  { endOffset: 3, damaged: [2, 3, 4], committed: [2, 5, 6], dropped: [] },
+  { endOffset: 4, damaged: [2, 3, 4], committed: [2, 5, 6], dropped: [] },
   // The transaction at offset 1 is open at the end of the remote log, and the local log knows nothing of it.
-  { endOffset: 3, damaged: [1, 2, 3], aborted: [0], stored: [0, 2, 5, 6], dropped: ["1"] },
+  { endOffset: 3, damaged: [1, 2, 3], committed: [2, 5, 6], dropped: ["1"] },
   // The transaction at offset 5 too, and those before it have their markers in the remote log.
-  { endOffset: 6, damaged: [3, 4, 5, 6, 7], aborted: [0, 1], stored: [0, 1, 2], dropped: ["5"] },
+  { endOffset: 6, damaged: [3, 4, 5, 6, 7], committed: [2], dropped: ["5"] },
 ])("a remote log that ends within a gap keeps what it has, and ends its transactions (%o)", async ({ endOffset, damaged, ...expected }) => {
   const rig = await remoteLog({ history: TWO_PRODUCERS, damaged, endOffset });
   await rig.upload();
   const { log } = await rig.manifest();
-  const aborted = (await rig.run(abortedWithin(rig.read, log.extents, 0, 9))).map(({ firstOffset }) => firstOffset).toSorted();
-  const dropped = rig.errors.map((message) => /drops the transactions that began at offsets (\d+),/.exec(message)?.[1]);
-  expect({ aborted, stored: (await rig.stored()).map(({ offset }) => offset), dropped, open: log.open }).toEqual({ ...expected, open: [] });
-});
-
-test("a remote log that a leader with the given-up batches continues is reported", async () => {
-  const given = { history: "s1 c1 - s1 a1 s1 c1", damaged: [1, 3, 4], endOffset: 0 };
-  const [first, second] = [await remoteLog(given), await remoteLog({ ...given, damaged: [] })];
-  await first.round(true, { ...first.goal(true), endOffset: 3 });
-  for (const key of first.bucket.keys()) second.bucket.put(key, first.bucket.get(key)!);
-  second.state.remote = { ...first.state.remote!, uploadEpoch: 3 };
-  // Both machines draw the same names for their objects.
-  second.host.random.below(2);
-  await second.upload();
-  expect(second.errors).toEqual([expect.stringContaining("lacks the end marker of the transaction at offset 0")]);
+  const aborted = await rig.run(abortedWithin(rig.read, log.extents, 0, 9));
+  const isAborted = (offset: number) => aborted.some(({ firstOffset }) => firstOffset === offset);
+  const committed = (await rig.stored()).flatMap(({ offset }) => (isAborted(offset) ? [] : offset));
+  const dropped = rig.errors.map((message) => /drops offset (\d+),/.exec(message)?.[1]);
+  expect({ committed, dropped, open: log.open }).toEqual({ ...expected, open: [] });
 });
 
 test("a tiered extent that was uploaded with its gap is repaired from the log", async () => {
@@ -299,7 +401,7 @@ test("a tiered extent that was uploaded with its gap is repaired from the log", 
   const rig = await remoteLog(given);
   rig.state.tiered = true;
   await rig.round(true, { ...rig.goal(true), endOffset: 6 });
-  await damageLastExtent(rig);
+  await damageExtent(rig);
   await rig.upload();
   await expectTrueRemoteLog(rig, given);
 });

@@ -1,5 +1,5 @@
 import { type Gap, type Log, LogDamagedError } from "@ottla/log";
-import { type BatchHeader, isRecoveredMarker } from "@ottla/protocol";
+import type { BatchHeader } from "@ottla/protocol";
 
 export type GapOffsets = Pick<Gap, "from" | "until" | "accepted">;
 
@@ -39,16 +39,5 @@ export async function walkLog(log: Log, start: number, visitor: LogVisitor): Pro
 
 /** A quick test. If it is false, no offset from `from` on was given up. */
 export function mayHaveGivenUp(log: Log, from: number): boolean {
-  return from < log.sparseTo || log.hasGapWithin(from, log.endOffset);
-}
-
-/** Whether an offset from `from` on was given up. */
-export async function hasGivenUp(log: Log, from: number): Promise<boolean> {
-  let isFound = false;
-  await walkLog(log, from, {
-    isDone: () => isFound,
-    onGap: ({ accepted }) => (isFound ||= accepted),
-    onBatch: (header, bytes) => (isFound ||= isRecoveredMarker(header, bytes)),
-  });
-  return isFound;
+  return from < log.sparseTo || log.hasAcceptedGapFrom(from);
 }

@@ -1,6 +1,9 @@
 import { type pb, ProtocolError, readBatchHeader } from "@ottla/protocol";
 import type { Log } from "@ottla/log";
 import { messageOf } from "@ottla/host";
+import { compareTransactions, firstOffsetOf } from "../../partition/producers/compare-transactions.ts";
+import { mayHaveGivenUp } from "../../partition/producers/walk-log.ts";
+import type { Replica } from "../../partition/replica.ts";
 
 /** The leader's decision on a follower's attach request (the request to start replication): how the follower has to continue. */
 export type AttachAnswer =
@@ -20,12 +23,28 @@ export type FollowerEnd = Pick<pb.AttachPartition, "lastEpoch" | "endOffset">;
  */
 export function resetIfTombstonesMissed(
   answer: AttachAnswer,
-  { endOffset, tombstonesRemovedTo }: Pick<pb.AttachPartition, "endOffset" | "tombstonesRemovedTo">,
+  { endOffset, tombstonesRemovedTo, open }: pb.AttachPartition,
   log: Log,
 ): AttachAnswer {
   // Compaction has removed a log's tombstones below its `tombstonesRemovedTo`. The follower sends its own value; `log` is the leader's log.
-  const missedNoTombstones = Math.max(endOffset, tombstonesRemovedTo) >= log.tombstonesRemovedTo;
+  // Gaps and markers go with the tombstones, so an open transaction that began before them can no longer be compared.
+  const missedNoTombstones = Math.max(Math.min(endOffset, firstOffsetOf(open)), tombstonesRemovedTo) >= log.tombstonesRemovedTo;
   return answer.kind !== "continue" || missedNoTombstones ? answer : { kind: "reset", offset: answer.firstOffset };
+}
+
+/**
+ * For a follower whose epochs agree with the leader's. It must fetch a transaction again that is open at its end, but not there in the
+ * leader's log.
+ * @returns null if it has none
+ */
+export async function answerUnmatched(replica: Replica, request: pb.AttachPartition): Promise<AttachAnswer | null> {
+  const { log } = replica;
+  if (!request.hasGivenUp && !mayHaveGivenUp(log, firstOffsetOf(request.open))) return null;
+  const { unmatched, hidden } = await compareTransactions(replica, request);
+  const from = firstOffsetOf(request.hasGivenUp ? [...unmatched, ...hidden] : unmatched);
+  if (from === Infinity) return null;
+  if (from >= Math.max(log.startOffset, request.startOffset)) return { kind: "diverged", epoch: request.lastEpoch, endOffset: from };
+  return { kind: "reset", offset: await firstBatchOffset(log) };
 }
 
 /** Compares the end of a follower's log with the leader's by the epochs that both have seen. @see KIP-101, KIP-320 */

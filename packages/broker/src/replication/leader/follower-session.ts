@@ -1,9 +1,10 @@
 import { type Clock, type Logger, messageOf, type Session } from "@ottla/host";
 import { type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../../partition/leader/leader.ts";
+import type { ReportedLog } from "../../partition/leader/remote-replica.ts";
 import type { Partition } from "../../partition/partition.ts";
 import { decodeFrame, encodeFrame } from "../frames.ts";
-import { type AttachAnswer, answerAttach, refusedPartition, resetIfTombstonesMissed } from "./attach-answer.ts";
+import { type AttachAnswer, answerAttach, answerUnmatched, refusedPartition, resetIfTombstonesMissed } from "./attach-answer.ts";
 import { Attachment } from "./attachment.ts";
 import { LogRepair } from "./log-repair.ts";
 import { CatchUpLimits } from "./catch-up-limits.ts";
@@ -123,11 +124,13 @@ export class FollowerSession {
     }
     try {
       const answer = await answerAttach(leader.replica.log, request);
+      const refetch = answer.kind === "continue" && request.open.length > 0 ? await answerUnmatched(leader.replica, request) : null;
       // During the await the follower may have detached, or sent a newer request for this partition.
       if (this.#unanswered.get(key) !== request) return;
       this.#unanswered.delete(key);
       if (this.#ended || find(topicId, request.partition)?.leader !== leader) return this.#retryLater(key, request);
-      this.#answer(key, request, leader, answer);
+      if (refetch !== null) this.#release(key, request, leader);
+      this.#answer(key, request, leader, refetch ?? answer);
     } catch (error) {
       this.#refuse(request, error);
     }
@@ -138,6 +141,28 @@ export class FollowerSession {
     if (this.#ended) return;
     const refusal = this.#early.add(key, request);
     if (refusal !== null) this.#refuse(request, refusal);
+  }
+
+  /**
+   * Lets a follower drop committed records in order to fetch them again, on the same terms as one with a damaged log.
+   * @throws ProtocolError KAFKA_STORAGE_ERROR while the leader relies on it. It attaches again later
+   */
+  #release(key: string, request: pb.AttachPartition, leader: Leader): void {
+    const { nodeId, logger } = this.#options;
+    const { name } = leader.replica;
+    const why = `a transaction that is open at the end of its log of ${name} spans offsets that it or its leader has given up`;
+    if (this.#reliesOn(key, leader, request.endOffset)) {
+      leader.inSync.attach(nodeId, request.brokerEpoch, { ...reportedLog(request, request.endOffset), damaged: true }).isAttached = false;
+      throw new ProtocolError("KAFKA_STORAGE_ERROR", `Broker ${nodeId} must fetch records again once it is out of sync, because ${why}`);
+    }
+    logger.warn({ partition: name, broker: nodeId }, `Broker ${nodeId} fetches records again, because ${why}`);
+  }
+
+  /** Whether the follower could be elected, or may have records that the leader has lost. It is then asked for those.
+   * @param endOffset the end of the part of its log that it is about to drop */
+  #reliesOn(key: string, leader: Leader, endOffset: number): boolean {
+    const { nodeId } = this.#options;
+    return this.#repair.askForNext(key, leader, endOffset) || leader.inSync.otherCandidates.includes(nodeId);
   }
 
   /** Tells the follower how to continue, and begins to send the partition if the follower need not change its log first. */
@@ -158,12 +183,9 @@ export class FollowerSession {
       if (!replica.producers.matchesLog) return this.#retryLater(key, request);
       this.#send(encodeFrame("producers", { ...id, offset }, [replica.producers.snapshotAt(offset)]));
     }
-    const { nodeId } = this.#options;
-    const isElectable = leader.inSync.maximal.includes(nodeId) || leader.record.elr.includes(nodeId);
-    const isNeededForRepair = request.damaged && this.#repair.askForNext(key, leader, Math.min(request.endOffset, offset));
     // `outOfSync` tells the follower that the leader does not rely on it, so it may truncate a damaged log. Do not await before
     // `#startSending` has noted the damage: the follower could be proposed for the ISR meanwhile.
-    const outOfSync = !isNeededForRepair && !isElectable;
+    const outOfSync = !this.#reliesOn(key, leader, request.damaged ? Math.min(request.endOffset, offset) : 0);
     const { highWatermark } = replica;
     const { tombstonesRemovedTo } = replica.log;
     const attached = {
@@ -180,15 +202,7 @@ export class FollowerSession {
   }
 
   #startSending(key: string, topicId: Uint8Array, request: pb.AttachPartition, leader: Leader, offset: number): void {
-    const { startOffset, relaxed, damaged, refusesWrites } = request;
-    const remoteReplica = leader.inSync.attach(this.#options.nodeId, request.brokerEpoch, {
-      endOffset: Math.min(request.endOffset, offset),
-      durableOffset: Math.min(request.durableOffset, offset),
-      startOffset,
-      relaxed,
-      damaged,
-      refusesWrites,
-    });
+    const remoteReplica = leader.inSync.attach(this.#options.nodeId, request.brokerEpoch, reportedLog(request, offset));
     remoteReplica.servesConsumers = request.servesConsumers;
     const attachment = new Attachment(key, topicId, leader, remoteReplica, offset, this.#sender);
     attachment.markWatermarksSent();
@@ -294,6 +308,13 @@ export class FollowerSession {
     // A failed send is ignored: the read loop notices that the session has ended.
     this.#options.session.send(frame).catch(() => {});
   }
+}
+
+/** A follower's log, as far as it agrees with the leader's. */
+function reportedLog(request: pb.AttachPartition, agreedTo: number): ReportedLog {
+  const { startOffset, relaxed, damaged, refusesWrites } = request;
+  const [endOffset, durableOffset] = [Math.min(request.endOffset, agreedTo), Math.min(request.durableOffset, agreedTo)];
+  return { endOffset, durableOffset, startOffset, relaxed, damaged, refusesWrites };
 }
 
 function keyOf({ topicId, partition }: { readonly topicId: Uint8Array; readonly partition: number }): string {
