@@ -1,8 +1,8 @@
 import type { Clock } from "@ottla/host";
-import { assert, batches, type BatchHeader, emptyBatch, isRecoveredMarker, pb, withoutTransaction } from "@ottla/protocol";
+import { assert, batches, type BatchHeader, crc32c, emptyBatch, pb, withoutTransaction } from "@ottla/protocol";
 import type { BlobReader } from "./blobs.ts";
 import { describeExtent, describePage, type NewExtent, stableOffsetOf } from "./describe-extent.ts";
-import { emptyChain, extentsFrom, readPage } from "./extents.ts";
+import { emptyChain, hasGivenUp, readPage } from "./extents.ts";
 import { writeExtent } from "./mend.ts";
 import { unionOf } from "./ranges.ts";
 import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
@@ -121,16 +121,9 @@ export class ChainWriter {
   }
 
   /** Whether offsets from this one on were given up before their upload. */
-  async hasGivenUpFrom(offset: number): Promise<boolean> {
-    const { read } = this.#context;
-    let next = offset;
-    for await (const { blob } of extentsFrom(read, this.#extents, offset))
-      for (const { header, bytes } of batches(await read(blob))) {
-        if (header.lastOffset < offset) continue;
-        if (header.baseOffset > next || isRecoveredMarker(header, bytes)) return true;
-        next = header.lastOffset + 1;
-      }
-    return next < this.#endOffset;
+  hasGivenUpFrom(offset: number): Promise<boolean> {
+    const { read, startOffset } = this.#context;
+    return hasGivenUp(read, this.#extents, { from: Math.max(offset, startOffset), until: this.#endOffset });
   }
 
   /**
@@ -190,7 +183,7 @@ export class ChainWriter {
     const range = { from: first.baseOffset, until: this.#endOffset, open: first.open };
     // The records may be deleted or compacted during the read. Then the extents stay as they are.
     const merged = await readExtent(log, range, objectBytes, clock.wallMs()).catch(() => null);
-    if (merged?.extent.endOffset !== this.#endOffset || merged.bytes.length !== totalBytes(run) || !isMergeable(first)) return;
+    if (merged?.extent.endOffset !== this.#endOffset || !hasBytesOf(run, merged.bytes) || !isMergeable(first)) return;
     this.#extents.length -= run.length;
     await this.#add(merged);
   }
@@ -226,6 +219,12 @@ export class ChainWriter {
     this.#endOffset = extent.endOffset;
     this.#open = openAtEnd;
   }
+}
+
+/** The log that the extents came from may have other batches of the same size at given-up offsets. */
+function hasBytesOf(extents: readonly pb.Extent[], bytes: Uint8Array): boolean {
+  let at = 0;
+  return extents.every(({ sizeBytes, blob }) => crc32c(bytes.subarray(at, (at += sizeBytes))) === (blob?.crc ?? 0)) && at === bytes.length;
 }
 
 function totalBytes(extents: readonly pb.Extent[]): number {

@@ -1,8 +1,8 @@
 // Searches in the extents of a manifest. They form a tree: an extent above level 0 is a page of others, and is read only if the search
 // needs it. Extents that end at or below the log's start offset may be deleted, so every search has a lower bound.
 
-import { pb } from "@ottla/protocol";
-import type { BlobReader } from "./blobs.ts";
+import { batches, isRecoveredMarker, pb } from "@ottla/protocol";
+import { type BlobReader, unlessLost } from "./blobs.ts";
 
 export const emptyChain: pb.ExtentChain = { extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0 };
 
@@ -35,6 +35,21 @@ export async function* extentsFrom(
     if (extent.level === 0) yield extent;
     else yield* extentsFrom(read, await readPage(read, extent), from, mayMatch);
   }
+}
+
+/** Whether some of these offsets were given up before their upload, or are lost, so that nobody can tell. */
+export async function hasGivenUp(read: BlobReader, extents: readonly pb.Extent[], { from, until }: pb.OffsetRange): Promise<boolean> {
+  const isWhole = async (): Promise<boolean> => {
+    let next = from;
+    for await (const { blob } of extentsFrom(read, extents, from, ({ baseOffset }) => baseOffset < until))
+      for (const { header, bytes } of batches(await read(blob))) {
+        if (header.lastOffset < from || next >= until) continue;
+        if (header.baseOffset > next || isRecoveredMarker(header, bytes)) return false;
+        next = header.lastOffset + 1;
+      }
+    return next >= until;
+  };
+  return (await unlessLost(isWhole())) !== true;
 }
 
 /** The size of the batches in the extents that end above `from`. Reads at most one page of each level. */

@@ -11,7 +11,17 @@ export { describeExtent, describePage, type ExtentRange, type NewExtent, openAt,
 export { type DownloadedExtent, Downloads } from "./downloads.ts";
 export { EarlierManifests } from "./earlier-manifests.ts";
 export { BackupError, type BackupErrorCode, DamagedObjectError } from "./errors.ts";
-export { abortedWithin, blobsOfUpload, emptyChain, extentsFrom, type Manifest, readManifest, readPage, sizeFrom } from "./extents.ts";
+export {
+  abortedWithin,
+  blobsOfUpload,
+  emptyChain,
+  extentsFrom,
+  hasGivenUp,
+  type Manifest,
+  readManifest,
+  readPage,
+  sizeFrom,
+} from "./extents.ts";
 export { findTopic } from "./find-topic.ts";
 export { logPrefix, LOGS, newDataKey, PACKS, type PointName } from "./keys.ts";
 export { abortedText, type LocalCopy, mendChain, writeExtent } from "./mend.ts";

@@ -128,7 +128,8 @@ class Mender {
       return null;
     }
     const extents: pb.Extent[] = [];
-    const openBefore = await this.#openBefore(lost);
+    // The markers among deleted offsets are in no copy, and the transactions before them have no records left.
+    const openBefore = !lacksRecords && copyFrom > lost.baseOffset ? [] : await this.#openBefore(lost);
     let end = { endOffset: lost.baseOffset, open: openBefore };
     const add = async (next: NewExtent): Promise<void> => {
       extents.push(next.bytes.length === 0 ? next.extent : await writeExtent(next, write));

@@ -12,7 +12,7 @@ import {
 } from "@ottla/remote";
 import { isCompacted } from "../partition/cleanup/compaction.ts";
 import type { Leader } from "../partition/leader/leader.ts";
-import { compareTransactions, damagedMarkerError, firstOffsetOf } from "../partition/producers/compare-transactions.ts";
+import { compareTransactions } from "../partition/producers/compare-transactions.ts";
 import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
@@ -161,11 +161,8 @@ export async function uploadPartition(
 async function matchTransactions(chain: ChainWriter, { replica, startOffset }: Leader, isStored: boolean): Promise<boolean> {
   // Offsets are given up while a node is stopped, so a chain that this leader has continued matches its log.
   if (chain.open.length === 0 || chain.endOffset > startOffset || chain.hasMissedTombstones) return true;
-  const { unmatched, hidden, outcomeOf } = await compareTransactions(replica, chain);
-  if (!isStored) return unmatched.length === 0 && hidden.length === 0;
-  const hiddenFrom = firstOffsetOf(hidden);
-  if (hidden.length > 0 && (await chain.hasGivenUpFrom(hiddenFrom))) throw damagedMarkerError(hiddenFrom);
-  if (unmatched.length === 0) return true;
+  const { unmatched, outcomeOf } = await compareTransactions(replica, chain);
+  if (unmatched.length === 0 || !isStored) return unmatched.length === 0;
   const dropped = await chain.settleTransactions(unmatched, outcomeOf);
   if (dropped.length > 0)
     replica.environment.logger.error(

@@ -1,6 +1,15 @@
 import type { Log } from "@ottla/log";
 import { batches, type pb } from "@ottla/protocol";
-import { type BlobReader, continuesLog, type DownloadedExtent, type Downloads, extentsFrom, readManifest, unlessLost } from "@ottla/remote";
+import {
+  type BlobReader,
+  continuesLog,
+  type DownloadedExtent,
+  type Downloads,
+  extentsFrom,
+  hasGivenUp,
+  readManifest,
+  unlessLost,
+} from "@ottla/remote";
 import { mayHaveGivenUp } from "../partition/producers/walk-log.ts";
 import type { Replica } from "../partition/replica.ts";
 import { ExtentAppender } from "../restore/extent-appender.ts";
@@ -27,7 +36,12 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).startAnew(startOffset);
 
   const { log: chain } = await readManifest(read, upload);
-  const appender = new ExtentAppender({ ...common, until: upload.endOffset, tombstonesRemovedTo: chain.tombstonesRemovedTo });
+  const appender = new ExtentAppender({
+    ...common,
+    until: upload.endOffset,
+    tombstonesRemovedTo: chain.tombstonesRemovedTo,
+    hasGivenUp: (range) => hasGivenUp(read, chain.extents, range),
+  });
   // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
   const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;

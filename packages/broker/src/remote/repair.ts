@@ -7,6 +7,7 @@ import {
   type EarlierManifests,
   emptyChain,
   formatRange,
+  hasGivenUp,
   type LocalCopy,
   type Manifest,
   mendChain,
@@ -120,7 +121,7 @@ async function mend(
     suspect,
     givenUp,
     maxExtents,
-    copy: localCopy(leader.replica, context),
+    copy: localCopy(leader.replica, chain, context),
     write,
   });
   const { name, environment } = leader.replica;
@@ -133,14 +134,16 @@ async function mend(
   return mended;
 }
 
-function localCopy(replica: Replica, { log, rewrittenTo, startOffset, objectBytes, clock }: ChainContext): LocalCopy {
+function localCopy(replica: Replica, { extents }: pb.ExtentChain, context: ChainContext): LocalCopy {
+  const { log, read, rewrittenTo, startOffset, objectBytes, clock } = context;
   const localStart = (): number => Math.max(log.startOffset, rewrittenTo());
   return {
     startOffset: localStart(),
     firstEpoch: log.epochAt(localStart()) ?? 0,
     async continues(open, endOffset) {
-      const { unmatched, hidden } = await compareTransactions(replica, { open, endOffset });
-      return unmatched.length === 0 && hidden.length === 0;
+      const hasGivenUpFrom = (from: number): Promise<boolean> =>
+        hasGivenUp(read, extents, { from: Math.max(from, startOffset), until: endOffset });
+      return (await compareTransactions(replica, { open, endOffset, hasGivenUpFrom })).unmatched.length === 0;
     },
     async read(range) {
       const extent = await readExtent(log, range, objectBytes, clock.wallMs());

@@ -70,7 +70,7 @@ describe("errors of one partition", () => {
       tombstonesRemovedTo: 0,
       servesConsumers: true,
       open: [],
-      hasGivenUp: false,
+      mayHaveGivenUp: false,
     }));
     void session.send(encodeFrame("attach", { partitions: wishes }));
     await cluster.until(() => heard.filter(({ kind }) => kind === "attached").length === 2);

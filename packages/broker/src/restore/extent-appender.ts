@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import type { Gap, Log } from "@ottla/log";
-import { assert, batches, isRecoveredMarker } from "@ottla/protocol";
+import { assert, batches, type BatchHeader, isRecoveredMarker, type pb } from "@ottla/protocol";
 import { type DownloadedExtent, openAt } from "@ottla/remote";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 
@@ -13,16 +13,18 @@ export interface AppenderOptions {
   readonly until: number;
   /** Below this offset the extents lack tombstones and transaction markers. */
   readonly tombstonesRemovedTo: number;
+  /** Whether the extents lack some of these offsets. Only for a log that has batches from elsewhere. */
+  readonly hasGivenUp?: (range: pb.OffsetRange) => Promise<boolean>;
 }
 
 /** Continues a log with the batches of extents, at their offsets and in their epochs. */
 export class ExtentAppender {
   readonly #options: AppenderOptions;
   /**
-   * The producers whose transactions were open in the log, but not in the extents, where the log was continued. The extents' next marker of
-   * such a producer may be another transaction's. So it counts as lost, as do the given-up offsets before it, and an operator decides.
+   * By producer, the first offsets of the transactions that were open in the log, but not in the extents, where the log was continued.
+   * While one is open, given-up offsets and markers that may not fit count as lost, so that an operator decides.
    */
-  #unmatched: Set<number> | undefined;
+  #unmatched: Map<number, number> | undefined;
 
   constructor(options: AppenderOptions) {
     this.#options = options;
@@ -32,11 +34,11 @@ export class ExtentAppender {
   async append({ extent, bytes }: DownloadedExtent): Promise<void> {
     const { log, producers, clock, from, until } = this.#options;
     const nowMs = clock.wallMs();
-    this.#unmatched ??= new Set(this.#unmatchedIn({ extent, bytes }));
+    this.#unmatched ??= this.#unmatchedIn({ extent, bytes });
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
-      if (header.isControl && (this.#unmatched.delete(header.producerId) || (this.#hasUnmatched && isRecoveredMarker(header, batch)))) {
+      if (header.isControl && this.#hasUnmatched && (await this.#mayMisfit(header, batch))) {
         const { baseOffset, leaderEpoch: epoch } = header;
         await this.#skip({ from: baseOffset, until: baseOffset + 1, epochs: [{ epoch, startOffset: baseOffset }], accepted: false });
         continue;
@@ -85,14 +87,24 @@ export class ExtentAppender {
     this.#options.producers.onGap(gap);
   }
 
-  #unmatchedIn(first: DownloadedExtent): number[] {
+  /** After given-up offsets, a producer's next marker may be one that was written late, for an earlier transaction. */
+  async #mayMisfit(marker: BatchHeader, batch: Uint8Array): Promise<boolean> {
+    const { hasGivenUp, from } = this.#options;
+    const firstOffset = this.#unmatched?.get(marker.producerId);
+    this.#unmatched?.delete(marker.producerId);
+    if (isRecoveredMarker(marker, batch)) return true;
+    return firstOffset !== undefined && (await hasGivenUp?.({ from: Math.max(firstOffset, from), until: marker.baseOffset })) === true;
+  }
+
+  #unmatchedIn(first: DownloadedExtent): Map<number, number> {
     const { log, producers } = this.#options;
     const theirs = new Map(openAt(first, log.endOffset).map(({ producerId, firstOffset }) => [producerId, firstOffset]));
-    return producers.transactionsOpenBefore(Infinity).flatMap(({ producerId, firstOffset }) => {
+    const unmatched = producers.transactionsOpenBefore(Infinity).filter(({ producerId, firstOffset }) => {
       const theirFirst = theirs.get(producerId) ?? Infinity;
       // A log does not know where a transaction began before its start.
-      return theirFirst === firstOffset || theirFirst < log.startOffset ? [] : producerId;
+      return theirFirst !== firstOffset && theirFirst >= log.startOffset;
     });
+    return new Map(unmatched.map(({ producerId, firstOffset }) => [producerId, firstOffset]));
   }
 
   get #hasUnmatched(): boolean {

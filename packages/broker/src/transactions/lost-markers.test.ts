@@ -4,6 +4,8 @@ import { batches, pb, ProtocolError } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { resetLog, skipLostOffsets } from "../partition/follower/realign.ts";
 import { batchOf, beginTransaction, endTransaction, openRig, recordOf, type Rig, transactional } from "../partition/partition.test.kit.ts";
+import { damage, nodeOf, writeTo } from "../partition/producers/copies.test.kit.ts";
+import { ReplicationCluster } from "../replication/replication.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
 
 const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
@@ -206,8 +208,30 @@ test("no marker of its producer is written or confirmed while damaged offsets fo
   await elect(rig, 2);
   const leader = rig.partition.requireLeader();
   expect(() => leader.resolveTransaction(0, true, 1_000, 0)).toThrow("ottla recover --accept-loss");
-  expect(() => leader.endTransaction({ ...transactional, number: 2, committed: false }, 1_000, 0)).toThrow("offsets 1 to 2 are damaged");
+  expect(() => leader.endTransaction({ ...transactional, number: 2, committed: false }, 1_000, 0)).toThrow("is in doubt");
   expect(rig.partition.log.endOffset).toBe(3);
+});
+
+test("a doubt ends when the damaged offsets are repaired", async () => {
+  const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
+  await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
+  await writeTo(nodeOf(cluster, 1), "s1 - - - - -");
+  await cluster.clock.advance(100);
+  for (const id of [1, 2]) await damage(nodeOf(cluster, id), [2 * id]);
+  const [second, first] = [2, 1].map((id) => cluster.crash(id, "all").restart());
+  await cluster.boot(1, first!);
+  cluster.elect(1, [1]);
+  await cluster.until(() => cluster.partition(1).leader !== null);
+  const partition = cluster.partition(1);
+  const findOutcomes = async () => ({ outcomes: [COMMITTED], doubtfulProducerIds: [], unknownIndexes: [] });
+  const markers = new LostMarkers({ clock: first!.clock, logger: silentLogger, partitions: { get: () => partition }, findOutcomes });
+  const leader = partition.requireLeader();
+  await cluster.run(markers.writeMissing(leader));
+  expect(leader.inheritedTransactions.hasInDoubt).toBe(true);
+  await cluster.boot(2, second!);
+  await cluster.until(() => cluster.record().isr.length === 2 && leader.replica.producers.matchesLog);
+  await cluster.run(markers.writeMissing(leader));
+  expect([partition.producers.openSince(1), partition.producers.abortedWithin(0, 9)]).toEqual([-1, []]);
 });
 
 test("a follower that had forgotten a producer without records learns its number again", async () => {

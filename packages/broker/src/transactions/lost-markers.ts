@@ -39,7 +39,7 @@ export class LostMarkers {
   /**
    * Writes the missing end markers of a new leader's log. Until the controllers have answered, producers with an open transaction in the
    * log are blocked. Their next batch may belong to a new transaction, so it must not be appended before the missing marker.
-   * Call this again when the log has recovered from a failure, which may have cost it these markers.
+   * Call this again when the log has recovered from a failure, which may have cost it these markers, or was repaired, which may end a doubt.
    */
   async writeMissing(leader: Leader): Promise<void> {
     if (leader.inheritedTransactions.isAwaitingReply || this.#openTransactions(leader).length === 0) return;
@@ -69,6 +69,7 @@ export class LostMarkers {
       let isAnswered = true;
       for (const open of this.#openTransactions(leader)) {
         const outcome = outcomes.get(keyOf(open));
+        if (outcome !== undefined) leader.inheritedTransactions.forgetDoubt(open.producerId);
         if (outcome === undefined) isAnswered = false;
         else if (outcome !== "ongoing") this.#end(leader, open, outcome);
       }
@@ -105,15 +106,13 @@ export class LostMarkers {
     return outcomes;
   }
 
-  /** The transactions that a leader has found open in its log, except those in doubt; none when it no longer leads. */
+  /** The transactions that a leader has found open in its log; none when it no longer leads. */
   #openTransactions(leader: Leader): OpenTransaction[] {
     const { topicId, index, producers } = leader.replica;
     const isLeading = this.#options.partitions.get(topicId, index)?.leader === leader;
     if (!isLeading || this.#stop.signal.aborted) return [];
     // `leader.startOffset` is the log end at the start of the leader epoch, so these transactions began in earlier epochs.
-    return producers
-      .transactionsOpenBefore(leader.startOffset)
-      .filter(({ producerId }) => leader.inheritedTransactions.inDoubtOf(producerId) === undefined);
+    return producers.transactionsOpenBefore(leader.startOffset);
   }
 
   /** @throws ProtocolError as {@link Leader.endTransaction} */

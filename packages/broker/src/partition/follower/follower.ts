@@ -154,7 +154,7 @@ export class Follower {
       tombstonesRemovedTo: log.tombstonesRemovedTo,
       servesConsumers: true,
       open,
-      hasGivenUp: open.some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset)),
+      mayHaveGivenUp: open.some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset)),
     };
   }
 
@@ -228,10 +228,10 @@ export class Follower {
 
   /**
    * Handles the response to the attach request when the logs differ. Invariant P13 (docs/internals/invariants.md): only this response,
-   * which compares epochs, decides where the log is truncated.
+   * which compares epochs and open transactions, decides where the log is truncated.
    * @see KIP-101, KIP-320
    */
-  onDiverged({ epoch, endOffset }: pb.DivergedPartition): void {
+  onDiverged({ epoch, endOffset, isRefetch }: pb.DivergedPartition): void {
     if (this.#stage !== "attaching") return;
     const { log } = this.replica;
     // In the leader's log, `epoch` ends at `endOffset`. If this log has that epoch too, the logs agree up to the lower of the two end
@@ -246,7 +246,7 @@ export class Follower {
         `The leader says that ${this.replica.name} diverges at offset ${endOffset} of epoch ${epoch}, but there is nothing to truncate: this log ends at offset ${log.endOffset} in epoch ${log.lastBatchEpoch}`,
       );
     }
-    this.#changeLog(() => truncateLog(this.replica, offset, this));
+    this.#changeLog(() => truncateLog(this.replica, offset, this, isRefetch));
   }
 
   /** Appends the leader's batches at the log end, byte for byte (invariant P5 in docs/internals/invariants.md).

@@ -15,14 +15,20 @@ export interface ProducerSnapshotAt {
   readonly bytes: Uint8Array;
 }
 
-/** Truncates a follower's log at `offset`, because it differs from the leader's log from there on. */
-export async function truncateLog(replica: Replica, offset: number, { leader, epoch, topicId }: Following): Promise<void> {
+/** Truncates a follower's log at `offset`, because it differs from the leader's log from there on.
+ * @param isRefetch whether the leader has the same history, and sends it again */
+export async function truncateLog(
+  replica: Replica,
+  offset: number,
+  { leader, epoch, topicId }: Following,
+  isRefetch = false,
+): Promise<void> {
   const { log, producers, environment, index, name, highWatermark } = replica;
   const fromEnd = log.endOffset;
   // Runs the truncation, and then rebuilds the producers' state (epochs, sequences, open transactions) for the shorter log.
   await producers.reloadAfter(environment.clock.wallMs(), () => log.truncateTo(offset));
   const toEnd = log.endOffset;
-  if (toEnd < highWatermark)
+  if (toEnd < highWatermark && !isRefetch)
     environment.logger.error(
       { partition: name, leaderEpoch: epoch, highWatermark, toEnd },
       `Truncated the log of ${name} to offset ${toEnd}, below its high watermark ${highWatermark}: committed records are lost here`,

@@ -281,8 +281,9 @@ export class Leader {
     if (endedAt >= 0) return this.#acknowledgements.waitForResent(endedAt + 1, -1, timeoutMs, highWatermark);
     const inDoubt = this.inheritedTransactions.inDoubtOf(marker.producerId);
     if (inDoubt !== undefined) {
-      // The marker would end the transaction in doubt. Its own transaction needs none here, unless it has batches in damaged offsets.
-      this.#requireNoDamageAfter(inDoubt);
+      // The marker would end the transaction in doubt. Its own transaction needs none here, since its batches were rejected. But a doubt
+      // from a gap ends where those offsets come back, and they may hold such batches.
+      if (log.hasGapWithin(inDoubt.firstOffset, log.endOffset)) throw inDoubtError(this.replica, inDoubt);
       return Promise.resolve(null);
     }
     const { offset, sizeBytes } = this.#writeEndMarker(marker, nowMs);
@@ -299,7 +300,8 @@ export class Leader {
     const producerId = inDoubt.find((each) => each.firstOffset === firstOffset)?.producerId;
     const open = producers.transactionsOpenBefore(firstOffset + 1).find((each) => each.producerId === producerId);
     if (open === undefined) throw notInDoubtError(name, firstOffset, inDoubt);
-    this.#requireNoDamageAfter(open);
+    const gap = producers.unseenGapAfter(open.lastOffset);
+    if (gap !== undefined) throw unseenMarkerError(name, gap);
     const { offset, sizeBytes } = this.#writeEndMarker({ ...open, number: open.lastEnded + 1, committed }, nowMs);
     environment.logger.warn(
       { partition: name, producerId, firstOffset },
@@ -403,12 +405,6 @@ export class Leader {
     const { baseOffset } = log.append(batch, this.epoch);
     producers.replay({ ...readBatchHeader(batch), baseOffset }, batch, nowMs);
     return { offset: baseOffset, sizeBytes: batch.length };
-  }
-
-  /** @throws ProtocolError KAFKA_STORAGE_ERROR if damaged offsets may hold the transaction's marker, and later ones of its producer */
-  #requireNoDamageAfter({ lastOffset }: pb.InDoubtTransaction): void {
-    const gap = this.replica.producers.unseenGapAfter(lastOffset);
-    if (gap !== undefined) throw unseenMarkerError(this.replica.name, gap);
   }
 
   #announceWatermarks(): void {

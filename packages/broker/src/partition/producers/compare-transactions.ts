@@ -9,19 +9,21 @@ import { mayHaveGivenUp, walkLog } from "./walk-log.ts";
 export interface CopyEnd {
   readonly endOffset: number;
   readonly open: readonly pb.TransactionStart[];
+  /** Whether it may have given up offsets from this one on. */
+  hasGivenUpFrom(offset: number): Promise<boolean>;
 }
 
 export interface Comparison {
-  /** The copy's open transactions that the leader's log does not have open at the copy's end. */
+  /** The copy's open transactions that the leader's log does not show to be open at the copy's end. */
   readonly unmatched: readonly pb.TransactionStart[];
-  /** The others, if the leader's damaged offsets may hide their markers. That matters only if the copy has given up offsets. */
-  readonly hidden: readonly pb.TransactionStart[];
-  /** What the leader's log says, up to the copy's end, about a batch of an unmatched transaction. */
+  /** What the leader's log says, up to the copy's end, about a batch of an unmatched transaction.
+   * @throws Error if damaged offsets hide that */
   outcomeOf(batch: BatchHeader): "committed" | "aborted" | "open" | "unknown";
 }
 
 /** May read the leader's log from the copy's oldest open transaction up to the copy's end. */
-export async function compareTransactions({ log, producers }: Replica, { endOffset, open }: CopyEnd): Promise<Comparison> {
+export async function compareTransactions({ log, producers }: Replica, copy: CopyEnd): Promise<Comparison> {
+  const { endOffset, open } = copy;
   const { startOffset } = log;
   const isStillOpen = ({ producerId, firstOffset }: pb.TransactionStart): boolean =>
     producers.matchesLog && producers.openSince(producerId) === firstOffset;
@@ -45,15 +47,16 @@ export async function compareTransactions({ log, producers }: Replica, { endOffs
   // The first batch shows that both logs mean the same transaction. If that is deleted, only a log without gaps does.
   const isUnmatched = ({ producerId, firstOffset: from }: pb.TransactionStart): boolean =>
     markerAfter(producerId, from) !== undefined || overlaps(givenUp, { from, until: from < startOffset ? endOffset : from + 1 });
+  // Damage may hide a marker, which the copy has unless it has given it up.
+  const hidden = compared.filter((each) => !isStillOpen(each) && overlaps(damaged, { from: each.firstOffset, until: endOffset }));
+  const mayBeMissed = hidden.length > 0 && (await copy.hasGivenUpFrom(firstOffsetOf(hidden)));
   return {
-    unmatched: compared.filter(isUnmatched),
-    hidden: compared.filter(
-      (each) => !isUnmatched(each) && !isStillOpen(each) && overlaps(damaged, { from: each.firstOffset, until: endOffset }),
-    ),
+    unmatched: compared.filter((each) => isUnmatched(each) || (mayBeMissed && hidden.includes(each))),
     outcomeOf({ producerId, baseOffset: from }) {
       if (from < startOffset || overlaps(givenUp, { from, until: from + 1 })) return "unknown";
       const marker = markerAfter(producerId, from);
-      if (overlaps(damaged, { from, until: marker?.offset ?? endOffset })) throw damagedMarkerError(from);
+      if (overlaps(damaged, { from, until: marker?.offset ?? endOffset }))
+        throw new Error(`its damaged offsets may hold the end of the transaction at offset ${from}; run ottla recover on its leader`);
       if (marker === undefined) return "open";
       return marker.committed ? "committed" : "aborted";
     },
@@ -63,8 +66,4 @@ export async function compareTransactions({ log, producers }: Replica, { endOffs
 /** Infinity for none. */
 export function firstOffsetOf(transactions: readonly pb.TransactionStart[]): number {
   return transactions.reduce((least, { firstOffset }) => Math.min(least, firstOffset), Infinity);
-}
-
-export function damagedMarkerError(offset: number): Error {
-  return new Error(`its damaged offsets may hold the end of the transaction at offset ${offset}; run ottla recover on its leader`);
 }

@@ -57,6 +57,10 @@ export class InheritedTransactions {
     this.#doubted.set(producerId, transaction);
   }
 
+  forgetDoubt(producerId: number): void {
+    this.#doubted.delete(producerId);
+  }
+
   /** Call this when the controllers are asked. */
   blockProducers(): void {
     this.#isAwaitingReply = true;

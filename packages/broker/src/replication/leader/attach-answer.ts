@@ -12,7 +12,7 @@ export type AttachAnswer =
   /** The follower must empty its log and begin it at `offset`. */
   | { readonly kind: "reset"; readonly offset: number }
   /** The follower must truncate its log to the end of `epoch` and attach again. */
-  | { readonly kind: "diverged"; readonly epoch: number; readonly endOffset: number };
+  | { readonly kind: "diverged"; readonly epoch: number; readonly endOffset: number; readonly isRefetch: boolean };
 
 export type FollowerEnd = Pick<pb.AttachPartition, "lastEpoch" | "endOffset">;
 
@@ -23,12 +23,11 @@ export type FollowerEnd = Pick<pb.AttachPartition, "lastEpoch" | "endOffset">;
  */
 export function resetIfTombstonesMissed(
   answer: AttachAnswer,
-  { endOffset, tombstonesRemovedTo, open }: pb.AttachPartition,
+  { endOffset, tombstonesRemovedTo }: Pick<pb.AttachPartition, "endOffset" | "tombstonesRemovedTo">,
   log: Log,
 ): AttachAnswer {
   // Compaction has removed a log's tombstones below its `tombstonesRemovedTo`. The follower sends its own value; `log` is the leader's log.
-  // Gaps and markers go with the tombstones, so an open transaction that began before them can no longer be compared.
-  const missedNoTombstones = Math.max(Math.min(endOffset, firstOffsetOf(open)), tombstonesRemovedTo) >= log.tombstonesRemovedTo;
+  const missedNoTombstones = Math.max(endOffset, tombstonesRemovedTo) >= log.tombstonesRemovedTo;
   return answer.kind !== "continue" || missedNoTombstones ? answer : { kind: "reset", offset: answer.firstOffset };
 }
 
@@ -39,11 +38,17 @@ export function resetIfTombstonesMissed(
  */
 export async function answerUnmatched(replica: Replica, request: pb.AttachPartition): Promise<AttachAnswer | null> {
   const { log } = replica;
-  if (!request.hasGivenUp && !mayHaveGivenUp(log, firstOffsetOf(request.open))) return null;
-  const { unmatched, hidden } = await compareTransactions(replica, request);
-  const from = firstOffsetOf(request.hasGivenUp ? [...unmatched, ...hidden] : unmatched);
-  if (from === Infinity) return null;
-  if (from >= Math.max(log.startOffset, request.startOffset)) return { kind: "diverged", epoch: request.lastEpoch, endOffset: from };
+  const { open, endOffset, lastEpoch, mayHaveGivenUp: isIncomplete } = request;
+  const oldest = firstOffsetOf(open);
+  if (endOffset < log.tombstonesRemovedTo || !(isIncomplete || mayHaveGivenUp(log, oldest))) return null;
+  // Gaps and markers are removed with the tombstones, so an earlier transaction can no longer be compared.
+  if (Math.max(oldest, request.tombstonesRemovedTo) >= log.tombstonesRemovedTo) {
+    const { unmatched } = await compareTransactions(replica, { open, endOffset, hasGivenUpFrom: () => Promise.resolve(isIncomplete) });
+    const from = firstOffsetOf(unmatched);
+    if (from === Infinity) return null;
+    if (from >= Math.max(log.startOffset, request.startOffset))
+      return { kind: "diverged", epoch: lastEpoch, endOffset: from, isRefetch: true };
+  }
   return { kind: "reset", offset: await firstBatchOffset(log) };
 }
 
@@ -66,7 +71,7 @@ export async function answerAttach(log: Log, { lastEpoch, endOffset }: FollowerE
   // An epoch of -1 means that the follower's last epoch is newer than all of the leader's. The leader then names its own last epoch and log
   // end.
   const { epoch, endOffset: agreed } = leaderEpochEnd.epoch < 0 ? { epoch: log.lastBatchEpoch, endOffset: log.endOffset } : leaderEpochEnd;
-  return { kind: "diverged", epoch, endOffset: agreed };
+  return { kind: "diverged", epoch, endOffset: agreed, isRefetch: false };
 }
 
 /**

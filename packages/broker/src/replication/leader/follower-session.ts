@@ -150,7 +150,7 @@ export class FollowerSession {
   #release(key: string, request: pb.AttachPartition, leader: Leader): void {
     const { nodeId, logger } = this.#options;
     const { name } = leader.replica;
-    const why = `a transaction that is open at the end of its log of ${name} spans offsets that it or its leader has given up`;
+    const why = `a transaction that is open at the end of its log of ${name} spans offsets that were given up or compacted`;
     if (this.#reliesOn(key, leader, request.endOffset)) {
       leader.inSync.attach(nodeId, request.brokerEpoch, { ...reportedLog(request, request.endOffset), damaged: true }).isAttached = false;
       throw new ProtocolError("KAFKA_STORAGE_ERROR", `Broker ${nodeId} must fetch records again once it is out of sync, because ${why}`);
@@ -159,7 +159,7 @@ export class FollowerSession {
   }
 
   /** Whether the follower could be elected, or may have records that the leader has lost. It is then asked for those.
-   * @param endOffset the end of the part of its log that it is about to drop */
+   * @param endOffset the end of its log if it is to drop records; with 0 it is asked for none */
   #reliesOn(key: string, leader: Leader, endOffset: number): boolean {
     const { nodeId } = this.#options;
     return this.#repair.askForNext(key, leader, endOffset) || leader.inSync.otherCandidates.includes(nodeId);
@@ -172,8 +172,7 @@ export class FollowerSession {
     // deleted.
     const answer = resetIfTombstonesMissed(byEpochs, request, replica.log);
     const id = { topicId: request.topicId.slice(), partition: request.partition, leaderEpoch };
-    if (answer.kind === "diverged")
-      return this.#send(encodeFrame("diverged", { partitions: [{ ...id, epoch: answer.epoch, endOffset: answer.endOffset }] }));
+    if (answer.kind === "diverged") return this.#send(encodeFrame("diverged", { partitions: [{ ...id, ...answer }] }));
     const { offset } = answer;
     // After a reset the follower deletes its log, begins an empty one at `offset`, and attaches again.
     const startAnew = answer.kind === "reset";

@@ -71,10 +71,10 @@ export interface AttachPartition {
   /** The transactions that are open at `end_offset`, until this leader has accepted the log. They must be open there in its own log too. */
   open: TransactionStart[];
   /** Offsets may have been given up since the first of them began. */
-  hasGivenUp: boolean;
+  mayHaveGivenUp: boolean;
 }
 export const AttachPartition: MessageType<AttachPartition> = messageType<AttachPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, lastEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, brokerEpoch: 0, relaxed: false, damaged: false, tombstonesRemovedTo: 0, refusesWrites: false, servesConsumers: false, open: [], hasGivenUp: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, lastEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, brokerEpoch: 0, relaxed: false, damaged: false, tombstonesRemovedTo: 0, refusesWrites: false, servesConsumers: false, open: [], mayHaveGivenUp: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AttachPartition");
@@ -122,7 +122,7 @@ export const AttachPartition: MessageType<AttachPartition> = messageType<AttachP
           r.push(m.open, r.message(TransactionStart, "AttachPartition.open"), "AttachPartition.open");
           break;
         case 120:
-          m.hasGivenUp = r.bool("AttachPartition.hasGivenUp");
+          m.mayHaveGivenUp = r.bool("AttachPartition.mayHaveGivenUp");
           break;
         default:
           r.skip(tag, "AttachPartition");
@@ -130,7 +130,7 @@ export const AttachPartition: MessageType<AttachPartition> = messageType<AttachP
     }
   },
   write: (w, m) => {
-    if (m.hasGivenUp) w.bool(m.hasGivenUp).tag(120);
+    if (m.mayHaveGivenUp) w.bool(m.mayHaveGivenUp).tag(120);
     w.messages(m.open, TransactionStart, 114, "AttachPartition.open");
     if (m.servesConsumers) w.bool(m.servesConsumers).tag(104);
     if (m.refusesWrites) w.bool(m.refusesWrites).tag(96);
@@ -412,9 +412,11 @@ export interface DivergedPartition {
   /** The largest epoch not above the follower's that the leader's log holds, and where it ends. */
   epoch: number;
   endOffset: number;
+  /** The epochs agree. `end_offset` is instead where a transaction begins that the follower must fetch again. */
+  isRefetch: boolean;
 }
 export const DivergedPartition: MessageType<DivergedPartition> = messageType<DivergedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, epoch: 0, endOffset: 0 }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, epoch: 0, endOffset: 0, isRefetch: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DivergedPartition");
@@ -434,12 +436,16 @@ export const DivergedPartition: MessageType<DivergedPartition> = messageType<Div
         case 40:
           m.endOffset = r.uint64("DivergedPartition.endOffset");
           break;
+        case 48:
+          m.isRefetch = r.bool("DivergedPartition.isRefetch");
+          break;
         default:
           r.skip(tag, "DivergedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.isRefetch) w.bool(m.isRefetch).tag(48);
     if (m.endOffset !== 0) w.uint64(m.endOffset, "DivergedPartition.endOffset").tag(40);
     if (m.epoch !== 0) w.sint32(m.epoch, "DivergedPartition.epoch").tag(32);
     if (m.leaderEpoch !== 0) w.uint32(m.leaderEpoch, "DivergedPartition.leaderEpoch").tag(24);
