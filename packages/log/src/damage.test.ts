@@ -203,3 +203,22 @@ test("a read that skips an accepted loss finds and records new damage behind it"
   await expect(rig.run(log.read({ from: 0, until: 3, maxBytes: 1 }))).rejects.toThrow(LogDamagedError);
   expect(log.damagedRanges).toMatchObject([{ until: 2, file }]);
 });
+
+test.each([
+  ["known", false],
+  ["not found yet", true],
+])("the records after a damaged header that is deleted and %s can be read and truncated", async (_, clean) => {
+  const rig = new Rig();
+  const content = await writeBatches(rig, 4, clean);
+  rig.disk.flipBit(file, (await rig.bytesOf(file)).length / 4 + 7, 3);
+  const before = await rig.openLog(await rig.open());
+  await rig.run(before.deleteRecordsTo(2));
+  expect([await contentOf(rig, before), before.unreadableRanges]).toEqual([content.slice(2), []]);
+  rig.restart("all");
+  const log = await rig.openLog(await rig.open());
+  expect([await contentOf(rig, log), log.unreadableRanges]).toEqual([content.slice(2), []]);
+  await rig.run(log.truncateTo(2));
+  log.append(batchOf("w"), 2);
+  await rig.run(log.whenDurable(3));
+  expect((await contentOf(rig, log)).map(([offset]) => offset)).toEqual([2]);
+});

@@ -227,7 +227,7 @@ export class LogCore {
 
   /** Replaces the list of damaged ranges, saves it and notifies the owner. Reads of these ranges fail from now on. */
   setDamage(damage: DamageRange[]): void {
-    this.damage = clipDamage(damage, this.startOffset, this.endOffset);
+    this.damage = clipDamage(damage, this.segments, this.startOffset, this.endOffset);
     this.version++;
     void this.saveState().catch(() => undefined);
     this.notifyProgress();

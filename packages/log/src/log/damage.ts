@@ -1,6 +1,6 @@
 import type { Logger } from "@ottla/host";
 import type { DamagedBytes } from "../segment/inspect.ts";
-import { segmentName } from "../segment/segment.ts";
+import { type Segment, segmentName } from "../segment/segment.ts";
 
 /**
  * The status of a damaged range. `damaged`: other replicas may have the records. `lost`: no replica has them; reads fail. `accepted`: an
@@ -51,9 +51,17 @@ export function splitDamage(ranges: readonly DamageRange[], offset: number): Dam
   );
 }
 
-/** Keeps the ranges that overlap the offsets from `start` to `end` (exclusive). */
-export function clipDamage(ranges: readonly DamageRange[], start: number, end: number): DamageRange[] {
-  return ranges.filter((range) => range.until > start && range.from < end);
+/**
+ * Keeps the ranges that overlap the offsets from `start` to `end` (exclusive). A deleted one stays as accepted while it is in the segment
+ * with the start, because a read must know where to go on after its bytes.
+ */
+export function clipDamage(ranges: readonly DamageRange[], segments: readonly Segment[], start: number, end: number): DamageRange[] {
+  const firstBase = segments.findLast(({ base }) => base <= start)?.base;
+  return ranges.flatMap((range) => {
+    if (range.until > start) return range.from < end ? range : [];
+    if (range.segmentBase !== firstBase) return [];
+    return range.status === "accepted" ? range : { ...range, status: "accepted" };
+  });
 }
 
 export function logDamage(logger: Logger, log: { readonly name: string; readonly path: string }, range: DamageRange): void {

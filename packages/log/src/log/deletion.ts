@@ -2,6 +2,7 @@ import { removeIfExists } from "@ottla/host";
 import { removeIndexFiles } from "../segment/index-files.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
+import { clipDamage } from "./damage.ts";
 
 /**
  * Deletes the files of segments. They are renamed durably at once and removed in the background. Reads in progress go on with the open
@@ -36,7 +37,7 @@ export async function raiseStart(core: LogCore, offset: number): Promise<Segment
   core.startOffset = offset;
   core.epochs.raiseStart(offset); // the leader epoch cache
   core.segments = core.segments.filter((segment) => !deleted.includes(segment));
-  core.damage = core.damage.filter((range) => range.until > offset); // the ranges of offsets that cannot be read
+  core.damage = clipDamage(core.damage, core.segments, offset, Infinity); // the ranges of offsets that cannot be read
   core.version++; // makes reads in progress retry
   core.notifyProgress(); // tells the log's owner that its offsets have changed
   await core.saveState();

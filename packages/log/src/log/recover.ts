@@ -258,7 +258,7 @@ class Recovery {
       this.#startSegmentAt(this.#startOffset);
     } else if (this.#segments.length === 0) this.#startSegmentAt(this.#end.offset);
     this.#epochs.forgetBeyond(this.#end.offset);
-    this.#damage = clipDamage(this.#damage, this.#startOffset, this.#end.offset);
+    this.#damage = clipDamage(this.#damage, this.#segments, this.#startOffset, this.#end.offset);
   }
 
   /** An operator may have put a copy in place of a file that an earlier start found damaged. */
