@@ -37,7 +37,8 @@ export async function readExtent(log: SourceLog, range: ExtentRange, maxBytes: n
     if (read.nextOffset === at) break;
     parts.push(...read.parts);
     bytes += read.bytes;
-    at = read.nextOffset;
+    // A read passes given-up offsets even beyond `until`.
+    at = Math.min(read.nextOffset, range.until);
   }
   if (at === range.from) return null;
   const [only] = parts;

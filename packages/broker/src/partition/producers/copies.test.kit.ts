@@ -161,14 +161,13 @@ export function inherit(heir: Uploading, { bucket, state }: Uploading): void {
 }
 
 /** A leader whose remote log was uploaded from another log. Small objects give it many extents, and pages. */
-export async function inheritedRemoteLog(given: Case): Promise<Uploading & { truth: Case }> {
+export async function inheritedRemoteLog(given: Case): Promise<Uploading> {
   const first = await remoteLog({ ...withLateMarkers(given), damaged: given.copyDamaged ?? [], endOffset: 0 }, 0, 256);
   const second = await remoteLog({ ...given, endOffset: 0 }, 0, 256);
   while ((first.state.remote?.upload?.endOffset ?? 0) < given.endOffset)
     expect(await first.round(true, { ...first.goal(true), endOffset: given.endOffset })).toEqual([]);
   inherit(second, first);
-  // An upload that would end within a gap passes it.
-  return { ...second, truth: { ...withLateMarkers(given), endOffset: first.state.remote?.upload?.endOffset ?? 0 } };
+  return second;
 }
 
 export async function refill({ partition, run }: Leading, source: Uploading): Promise<void> {

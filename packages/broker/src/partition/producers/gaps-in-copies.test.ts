@@ -53,7 +53,7 @@ const copies = {
   async "remote log that another leader began"(given: Case) {
     const rig = await inheritedRemoteLog(given);
     await rig.upload();
-    await expectTrueRemoteLog(rig, rig.truth);
+    await expectTrueRemoteLog(rig, withLateMarkers(given));
   },
   async "tiered remote log that another leader began, and of which an extent is damaged"(given: Case) {
     for (const isDamagedFirst of given.endOffset > 0 ? [true, false] : []) {
@@ -66,7 +66,7 @@ const copies = {
       // The leader may have reported it as lost.
       putBack();
       await rig.upload();
-      await expectTrueRemoteLog(rig, rig.truth);
+      await expectTrueRemoteLog(rig, withLateMarkers(given));
     }
   },
   async "replica that is refilled from the store"(given: Case) {
@@ -210,6 +210,14 @@ test("small extents are not merged from a log that has their markers in another 
   inherit(second, first);
   await second.upload();
   await expectTrueRemoteLog(second, given);
+});
+
+test("a damaged extent that ends within the leader's gap is replaced", async () => {
+  const given = { history: "- - - - -", damaged: [1, 2], endOffset: 2 };
+  const rig = await remoteLog(given);
+  await damageExtent(rig);
+  await rig.upload();
+  await expectTrueRemoteLog(rig, given);
 });
 
 test("a tiered extent that was uploaded with its gap is repaired from the log", async () => {
