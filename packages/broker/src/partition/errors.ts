@@ -1,5 +1,6 @@
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { UnseenGap } from "./producers/unseen-gaps.ts";
+import type { Replica } from "./replica.ts";
 
 // The errors of partitions. In every function, `partition` is a name for messages, such as "partition 0 of topic orders".
 
@@ -116,12 +117,23 @@ export function missingKeyError(partition: string, records: readonly number[]): 
 
 /** The error for everything that has to wait for a transaction in doubt. */
 export function inDoubtError(
-  { name, topicName, index }: { readonly name: string; readonly topicName: string; readonly index: number },
-  { producerId, firstOffset }: pb.InDoubtTransaction,
+  { name, topicName, index, producers }: Pick<Replica, "name" | "topicName" | "index" | "producers">,
+  { producerId, firstOffset, lastOffset }: pb.InDoubtTransaction,
 ): ProtocolError {
+  const gap = producers.unseenGapAfter(lastOffset);
+  const [why, fix] =
+    gap === undefined
+      ? [
+          "the log may have lost its end marker, and the controllers cannot tell its outcome",
+          `runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
+        ]
+      : [
+          `the damaged offsets ${gap.from} to ${gap.until - 1} may hold its end marker`,
+          "restores them, or gives them up with ottla recover --accept-loss",
+        ];
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: the log may have lost its end marker, and the controllers cannot tell its outcome. Its producer and read_committed consumers cannot go on until an operator runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
+    `The transaction of producer ${producerId} at offset ${firstOffset} of ${name} is in doubt: ${why}. Its producer and read_committed consumers cannot go on until an operator ${fix}`,
     { notAppended: true },
   );
 }

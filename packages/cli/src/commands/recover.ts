@@ -74,7 +74,9 @@ async function recover(options: Options, context: CommandContext): Promise<void>
     if (found.length === 0) return;
     terminal.error("A transaction with records at these offsets is incomplete without them\n");
     if (!options.acceptLoss)
-      terminal.error("Reading these offsets is an error until they are restored from a copy, or given up with --accept-loss\n");
+      terminal.error(
+        "Reading these offsets is an error until they are restored from a copy, or given up with --accept-loss. If the partition has other replicas, start all nodes first: they repair what they have, but may drop what is given up here\n",
+      );
   } finally {
     await lock.release();
   }

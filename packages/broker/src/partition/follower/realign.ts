@@ -74,6 +74,6 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   replica.producers.onGap(gap);
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
-    `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which no replica has any more; reading them fails`,
+    `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which ${gap.accepted ? "an operator has given up" : "no replica has any more; reading them fails"}`,
   );
 }

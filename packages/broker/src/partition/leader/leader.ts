@@ -6,7 +6,7 @@ import {
   type ImportedBatch,
   invariantBroken,
   type pb,
-  type ProtocolError,
+  ProtocolError,
   readBatchHeader,
   stampAppendTime,
   validateBatch,
@@ -28,7 +28,6 @@ import {
   logNotWritable,
   tooFewAfterAppend,
   tooFewInSync,
-  unseenMarkerError,
 } from "../errors.ts";
 import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
@@ -292,7 +291,7 @@ export class Leader {
 
   /** Gives the transaction in doubt that begins at this offset an outcome.
    * @returns as {@link endTransaction}
-   * @throws at once: ProtocolError INVALID_TXN_STATE if there is none, and as {@link endTransaction} */
+   * @throws at once: ProtocolError INVALID_TXN_STATE if there is none or damaged offsets follow it, and as {@link endTransaction} */
   resolveTransaction(firstOffset: number, committed: boolean, timeoutMs: number, nowMs: number): Promise<ProtocolError | null> {
     const { log, producers, name, environment } = this.replica;
     if (!producers.matchesLog) throw logNotWritable(`end a transaction in ${name}`, log.failure);
@@ -300,8 +299,8 @@ export class Leader {
     const producerId = inDoubt.find((each) => each.firstOffset === firstOffset)?.producerId;
     const open = producers.transactionsOpenBefore(firstOffset + 1).find((each) => each.producerId === producerId);
     if (open === undefined) throw notInDoubtError(name, firstOffset, inDoubt);
-    const gap = producers.unseenGapAfter(open.lastOffset);
-    if (gap !== undefined) throw unseenMarkerError(name, gap);
+    if (producers.unseenGapAfter(open.lastOffset) !== undefined)
+      throw new ProtocolError("INVALID_TXN_STATE", inDoubtError(this.replica, open).message);
     const { offset, sizeBytes } = this.#writeEndMarker({ ...open, number: open.lastEnded + 1, committed }, nowMs);
     environment.logger.warn(
       { partition: name, producerId, firstOffset },
