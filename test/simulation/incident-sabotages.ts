@@ -29,7 +29,9 @@ export const incidentSabotages = {
   /** B16: the check of the store finds no missing records. */
   "overlook-lost-objects": [{ file: "packages/remote/src/audit.ts", intact: "await checkAll(manifest.log.extents);", broken: "" }],
   /** B16: a leader does not upload again what it still has. */
-  "repair-without-the-log": [{ file: "packages/broker/src/remote/repair.ts", intact: "copy: localCopy(context)", broken: "copy: null" }],
+  "repair-without-the-log": [
+    { file: "packages/broker/src/remote/repair.ts", intact: "copy: localCopy(leader.replica, chain, context)", broken: "copy: null" },
+  ],
   /** B16: a new store is accepted although it lacks tiered records. */
   "accept-an-incomplete-store": [
     { file: "packages/controller/src/backup/store-adoption.ts", intact: "this.#requireOnlyCopies(findings);", broken: "" },
