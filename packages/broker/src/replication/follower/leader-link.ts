@@ -1,4 +1,4 @@
-import { isReleasable, messageOf, releaseBuffer, type Session, type Timer } from "@ottla/host";
+import { isReleasable, messageOf, releaseBuffer, type Session, type Timer, splitBySize } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { errorName, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { Follower } from "../../partition/follower/follower.ts";
@@ -7,7 +7,7 @@ import { ReceiveWindow } from "./receive-window.ts";
 import { readForRepair } from "./read-for-repair.ts";
 import { LeaderConnector, type LeaderConnectorOptions } from "./leader-connector.ts";
 
-/** Limit on the partitions in one attach frame. An attach frame asks the leader to start sending these partitions. */
+/** Limit on the partitions and their open transactions in one attach frame, which asks the leader to start sending those partitions. */
 const ATTACH_MAX = 1000;
 
 export interface LeaderLinkOptions extends LeaderConnectorOptions {
@@ -243,8 +243,8 @@ export class LeaderLink {
     // A follower that is not ready to attach returns null, and queues its request again when it is.
     const requests = [...this.#toAttach].flatMap((follower) => follower.attachRequest(brokerEpoch) ?? []);
     this.#toAttach.clear();
-    for (let at = 0; at < requests.length; at += ATTACH_MAX)
-      session.send(encodeFrame("attach", { partitions: requests.slice(at, at + ATTACH_MAX) })).catch(() => {});
+    for (const partitions of splitBySize(requests, ATTACH_MAX, ({ open }) => 1 + open.length))
+      session.send(encodeFrame("attach", { partitions })).catch(() => {});
   }
 
   #sendProgress(session: Session): void {
