@@ -38,7 +38,9 @@ export class ExtentAppender {
     for (const { header, bytes: batch } of batches(bytes)) {
       if (header.lastOffset < Math.max(from, log.endOffset) || header.baseOffset >= until) continue;
       if (header.baseOffset > log.endOffset) await this.#skipTo(header.baseOffset, -1);
-      if (header.isControl && this.#hasUnmatched && (await this.#mayMisfit(header, batch))) {
+      const isLost = header.isControl && this.#hasUnmatched && (isRecoveredMarker(header, batch) || (await this.#mayBeLate(header)));
+      if (header.isControl) this.#unmatched.delete(header.producerId);
+      if (isLost) {
         const { baseOffset, leaderEpoch: epoch } = header;
         await this.#skip({ from: baseOffset, until: baseOffset + 1, epochs: [{ epoch, startOffset: baseOffset }], accepted: false });
         continue;
@@ -88,11 +90,9 @@ export class ExtentAppender {
   }
 
   /** After given-up offsets, a producer's next marker may be one that was written late, for an earlier transaction. */
-  async #mayMisfit(marker: BatchHeader, batch: Uint8Array): Promise<boolean> {
+  async #mayBeLate(marker: BatchHeader): Promise<boolean> {
     const { hasGivenUp, from } = this.#options;
     const firstOffset = this.#unmatched?.get(marker.producerId);
-    this.#unmatched?.delete(marker.producerId);
-    if (isRecoveredMarker(marker, batch)) return true;
     return firstOffset !== undefined && (await hasGivenUp?.({ from: Math.max(firstOffset, from), until: marker.baseOffset })) === true;
   }
 
