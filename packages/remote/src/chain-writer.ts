@@ -73,7 +73,10 @@ export class ChainWriter {
     return stableOffsetOf({ open: this.#open, endOffset: this.#endOffset });
   }
 
-  /** Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. */
+  /**
+   * Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. Gaps are removed
+   * with them, so a transaction that has been open since before then cannot be compared with the log either.
+   */
   get hasMissedTombstones(): boolean {
     return this.#context.log.tombstonesRemovedTo > Math.max(this.stableOffset, this.#tombstonesRemovedTo);
   }
