@@ -54,3 +54,18 @@ test("an overwrite with other bytes is refused and remembered", async () => {
   await expect(objectStores.open(url).put("a", [Buffer.from("y")], signal)).rejects.toThrow("overwritten");
   expect(objectStores.shared.bucket(url).overwrites).toEqual(["a"]);
 });
+
+test("the requests of a machine share the bandwidth of each direction", async () => {
+  const { clock, objectStores } = memoryHost();
+  const store = objectStores.open(url);
+  await store.put("a", [new Uint8Array(3000)], signal);
+  objectStores.shared.fault = () => ({ slowMs: 100, bytesPerSecond: 1000 });
+  const startMs = clock.monotonicMs();
+  const requests = [
+    store.get("a", null, signal),
+    store.get("a", { position: 0, length: 1000 }, signal),
+    store.put("b", [new Uint8Array(500)], signal),
+  ];
+  const endsMs = await clock.run(Promise.all(requests.map((request) => request.then(() => clock.monotonicMs() - startMs))));
+  expect(endsMs).toEqual([4100, 2100, 600]);
+});

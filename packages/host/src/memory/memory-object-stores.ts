@@ -13,6 +13,7 @@ import {
 } from "@ottla/runtime";
 import { assertObjectKey } from "../object-key.ts";
 import { MemoryBucket } from "./memory-bucket.ts";
+import { SharedLink } from "./shared-link.ts";
 
 export interface ObjectRequest {
   readonly kind: "put" | "get" | "list" | "remove";
@@ -30,14 +31,27 @@ export interface ObjectRequest {
  * - "lose-answer": it takes effect, and throws.
  * - `lateMs`: it throws, and takes effect that much later, even if its machine has crashed by then.
  * - `slowMs`: it succeeds after that much more latency.
+ * - `bytesPerSecond`: it succeeds, over a link with this bandwidth in each direction. A machine's requests with this fault share the link.
  */
-export type ObjectFault = "fail" | "refuse" | "hang" | "lose-answer" | { readonly lateMs: number } | { readonly slowMs: number };
+export type ObjectFault =
+  | "fail"
+  | "refuse"
+  | "hang"
+  | "lose-answer"
+  | { readonly lateMs: number }
+  | { readonly slowMs: number; readonly bytesPerSecond?: number };
 
 /** The machine from which a store is used. */
 interface Sender {
   readonly hostName: string;
   readonly timeline: Timeline;
   isDead(): boolean;
+}
+
+/** A machine with its link to the stores. */
+interface LinkedSender extends Sender {
+  readonly uplink: SharedLink;
+  readonly downlink: SharedLink;
 }
 
 /**
@@ -82,7 +96,9 @@ export class MemoryObjectStores implements ObjectStoreFactory {
 
   /** The stores as one machine sees them. */
   from(sender: Sender): MachineObjectStores {
-    return { shared: this, open: (url) => new MemoryObjectStore(this, url, sender) };
+    const clock = new ManualClock(sender.timeline);
+    const linked = { ...sender, uplink: new SharedLink(clock), downlink: new SharedLink(clock) };
+    return { shared: this, open: (url) => new MemoryObjectStore(this, url, linked) };
   }
 }
 
@@ -94,12 +110,12 @@ class MemoryObjectStore implements ObjectStore {
   readonly url: string;
   readonly #stores: MemoryObjectStores;
   readonly #bucket: MemoryBucket;
-  readonly #sender: Sender | null;
+  readonly #sender: LinkedSender | null;
   /** Not the machine's own clock, which stops at a crash while requests are still under way. */
   readonly #clock: ManualClock | null;
   #isClosed = false;
 
-  constructor(stores: MemoryObjectStores, url: string, sender: Sender | null) {
+  constructor(stores: MemoryObjectStores, url: string, sender: LinkedSender | null) {
     this.url = url;
     this.#stores = stores;
     this.#bucket = stores.bucket(url);
@@ -110,10 +126,11 @@ class MemoryObjectStore implements ObjectStore {
   async put(key: string, parts: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
     assertObjectKey(key);
     const bytes = new Uint8Array(Buffer.concat(parts));
-    await this.#request("put", key, signal, () => {
+    const store = (): void => {
       this.#bucket.put(key, bytes, this.#sender === null ? undefined : this.#stores.timeMs(this.#sender.timeline));
       this.#stores.bytes.put += bytes.length;
-    });
+    };
+    await this.#request("put", key, signal, store, bytes.length);
   }
 
   async get(key: string, range: ByteRange | null, signal: AbortSignal): Promise<Uint8Array> {
@@ -151,7 +168,7 @@ class MemoryObjectStore implements ObjectStore {
     this.#isClosed = true;
   }
 
-  async #request<T>(kind: ObjectRequest["kind"], key: string, signal: AbortSignal, apply: () => T): Promise<T> {
+  async #request<T>(kind: ObjectRequest["kind"], key: string, signal: AbortSignal, apply: () => T, sentBytes = 0): Promise<T> {
     const failure = (why: string, errorKind: ObjectStoreError["kind"] = "unavailable"): ObjectStoreError =>
       new ObjectStoreError(errorKind, `Cannot ${kind} ${key} in ${this.url}: ${why}`);
     const assertUsable = (): void => {
@@ -163,7 +180,12 @@ class MemoryObjectStore implements ObjectStore {
     const stores = this.#stores;
     stores.requests[kind]++;
     const fault = stores.down ? "fail" : stores.fault?.({ kind, url: this.url, key, hostName: this.#sender?.hostName ?? "" });
-    const { lateMs, slowMs = 0 }: { lateMs?: number; slowMs?: number } = typeof fault === "string" ? {} : (fault ?? {});
+    const numbers: { lateMs?: number; slowMs?: number; bytesPerSecond?: number } = typeof fault === "string" ? {} : (fault ?? {});
+    const { lateMs, slowMs = 0, bytesPerSecond } = numbers;
+    if (bytesPerSecond !== undefined) {
+      await this.#sender?.uplink.carry(sentBytes, bytesPerSecond, signal);
+      assertUsable();
+    }
     const latencyMs = fault === "hang" ? stores.deadlineMs : stores.latencyMs + slowMs;
 
     let answer = (): T => {
@@ -190,6 +212,11 @@ class MemoryObjectStore implements ObjectStore {
     }
     await (this.#clock === null || latencyMs === 0 ? Promise.resolve() : delay(this.#clock, latencyMs, signal));
     assertUsable();
-    return answer();
+    const result = answer();
+    if (bytesPerSecond !== undefined && result instanceof Uint8Array) {
+      await this.#sender?.downlink.carry(result.length, bytesPerSecond, signal);
+      assertUsable();
+    }
+    return result;
   }
 }
