@@ -90,6 +90,7 @@ export class Worker {
     }
     return {
       frames: frames(),
+      traffic: connection.traffic,
       closed: connection.closed.then((reason) => eventLoop.pass().then(() => reason)),
       close: (reason) => connection.close(reason),
       send: async (frame) => {

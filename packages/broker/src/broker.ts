@@ -239,6 +239,7 @@ export class Broker implements AsyncDisposable {
     const { nodeId, host, dialNode } = this.#options;
     return new ClientNetwork({
       nodeId,
+      clock: host.clock,
       hostName: host.network.hostName,
       image: this.#image,
       ownServices: this.#clients.relayedServices,

@@ -1,6 +1,6 @@
 import { Broker } from "@ottla/broker";
 import { Controller, UNKNOWN_NODE } from "@ottla/controller";
-import { type Attributes, createSessionPair, type Host, type Logger, type Session } from "@ottla/host";
+import { type Attributes, type Clock, createSessionPair, type Host, type Logger, type Session } from "@ottla/host";
 import { services, version } from "@ottla/protocol";
 import type { LoadedConfig } from "@ottla/settings";
 import { dialNode, type Dialler } from "./cluster/dial.ts";
@@ -93,7 +93,8 @@ export async function startBroker(
       nodes.endpoint(),
       ...(http ? [http.endpoint(host.network.hostName)] : []),
     ],
-    ownController: controller && (async (service, attributes) => connectToLocalController(controller, config.nodeId, service, attributes)),
+    ownController:
+      controller && (async (service, attributes) => connectToLocalController(host.clock, controller, config.nodeId, service, attributes)),
     // The broker is not ready until this process's controller has caught up with the quorum, at least to log entry `index`.
     // Returns the reason to keep waiting, or null.
     whyControllerBehind: (index) => controller?.whyBehind(index) ?? null,
@@ -107,9 +108,9 @@ export async function startBroker(
 /**
  * Connects the broker to the controller in its own process. They exchange the same frames as with a remote controller, without a socket.
  */
-function connectToLocalController(controller: Controller, nodeId: number, service: string, attributes: Attributes): Session {
+function connectToLocalController(clock: Clock, controller: Controller, nodeId: number, service: string, attributes: Attributes): Session {
   const self = `node ${nodeId}`;
-  const [dialling, accepting] = createSessionPair(service, attributes, {}, { dialling: self, accepting: self });
+  const [dialling, accepting] = createSessionPair(service, attributes, {}, { dialling: self, accepting: self }, clock);
   controller.accept(accepting);
   return dialling;
 }

@@ -1,5 +1,6 @@
 import type { Clock } from "./clock.ts";
 import { onAbort } from "./on-abort.ts";
+import { patienceLeftMs, type Traffic } from "./traffic.ts";
 
 /** An `AbortSignal.timeout` that runs on the host's clock. Call `cancel` when the wait is over; otherwise the timer stays scheduled. */
 export interface Deadline {
@@ -7,15 +8,52 @@ export interface Deadline {
   cancel(): void;
 }
 
+/** A deadline that starts again whenever the work advances. */
+export interface StallDeadline extends Deadline {
+  /** Call this when a step of the work is done. It needs no `this`. */
+  readonly onProgress: () => void;
+  /** From now on, bytes that move on this stream are progress too, and its round trip is allowed for. */
+  watch(traffic: Traffic): void;
+}
+
 /** The signal aborts after `delayMs` with a TimeoutError that says `what` took too long, or earlier if `parent` aborts. */
 export function deadline(clock: Clock, delayMs: number, what: string, parent?: AbortSignal): Deadline {
+  return extensibleDeadline(clock, delayMs, `${what} took longer than ${delayMs} ms`, parent, () => 0);
+}
+
+/** The signal aborts with a TimeoutError after `silenceMs` without progress, however long the work takes, or earlier if `parent` aborts. */
+export function stallDeadline(clock: Clock, silenceMs: number, what: string, parent?: AbortSignal): StallDeadline {
+  let progressMs = clock.monotonicMs();
+  let watched: Pick<Traffic, "silentMs" | "roundTripMs"> = { silentMs: Infinity, roundTripMs: 0 };
+  const leftMs = (): number => patienceLeftMs(watched, silenceMs, clock.monotonicMs() - progressMs);
+  const limit = extensibleDeadline(clock, silenceMs, `${what} made no progress for ${silenceMs} ms`, parent, leftMs);
+  return {
+    signal: limit.signal,
+    cancel: () => limit.cancel(),
+    onProgress: () => void (progressMs = clock.monotonicMs()),
+    watch: (traffic) => void (watched = traffic),
+  };
+}
+
+/** @param leftMs called whenever the timer expires; returns how much longer to wait */
+function extensibleDeadline(
+  clock: Clock,
+  delayMs: number,
+  message: string,
+  parent: AbortSignal | undefined,
+  leftMs: () => number,
+): Deadline {
   const controller = new AbortController();
   const abort = (): void => controller.abort(parent?.reason);
   const removeAbortListener = parent === undefined || parent.aborted ? undefined : onAbort(parent, abort);
-  const timer = clock.after(delayMs, () => {
+  const onTimer = (): void => {
+    const extraMs = leftMs();
+    // Timers have a resolution of a millisecond, so a smaller rest has passed.
+    if (extraMs >= 1 && !controller.signal.aborted) return void (timer = clock.after(extraMs, onTimer));
     removeAbortListener?.();
-    controller.abort(timeoutError(`${what} took longer than ${delayMs} ms`));
-  });
+    controller.abort(timeoutError(message));
+  };
+  let timer = clock.after(delayMs, onTimer);
   if (parent?.aborted) abort();
   return {
     signal: controller.signal,

@@ -1,3 +1,5 @@
+import type { Traffic } from "./traffic.ts";
+
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -161,6 +163,7 @@ export interface Session {
    * until `close` is called.
    */
   readonly frames: AsyncIterable<Uint8Array>;
+  readonly traffic: Traffic;
   /** Resolves when the session has ended; never rejects. */
   readonly closed: Promise<Reason>;
   /**
@@ -231,6 +234,7 @@ export interface FramedConnection {
    * and while this side does not read because other messages are unread or the memory budget is used up.
    */
   readonly arriving: { readonly bytes: number; readonly received: number } | null;
+  readonly traffic: Traffic;
   /** Resolves when the connection has ended; never rejects. */
   readonly closed: Promise<Reason>;
   /** Sets the maximum size of further incoming messages, in place of the listener's `maxFrameBytes`. */
@@ -297,10 +301,12 @@ export interface DialOptions {
   readonly lane?: string;
   /** Whether large messages arrive in reused buffers, as they do on the accepting side. The reader gives them back with `releaseBuffer`. */
   readonly reusesBuffers?: boolean;
+  /** Called after each step of connecting, such as the TLS handshake, so that a deadline can allow for a distant peer. */
+  readonly onProgress?: (() => void) | undefined;
 }
 
 /** The dialling side of a {@link FramedConnection}. */
-export type DialledConnection = Pick<FramedConnection, "send" | "frames" | "closed" | "close">;
+export type DialledConnection = Pick<FramedConnection, "send" | "frames" | "traffic" | "closed" | "close">;
 
 /** The client id of the Kafka request with which a client finds out what an address speaks. A gRPC listener does not warn about it. */
 export const DETECTION_CLIENT_ID = "ottla-protocol-detection";
@@ -320,6 +326,8 @@ export interface FramedDialOptions {
   readonly offerHttp2?: boolean;
   /** Sent first and without a length prefix, to find out which protocol the peer speaks. */
   readonly greeting?: Uint8Array;
+  /** As for {@link DialOptions}. */
+  readonly onProgress?: (() => void) | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { FrameQueue } from "./frame-queue.ts";
 import { type Attributes, type Frame, NetworkError, type PeerCertificate, type Reason, type Session } from "./network.ts";
 import { SendWindow } from "./send-window.ts";
+import type { Traffic } from "./traffic.ts";
 
 /**
  * Base class of sessions (bidirectional message streams). It has the parts that do not depend on the transport: the flow-control window,
@@ -11,6 +12,7 @@ export abstract class WindowedSession implements Session {
   readonly peer: string;
   abstract readonly attributes: Attributes;
   abstract readonly certificate: PeerCertificate | null;
+  abstract readonly traffic: Traffic;
   readonly closed: Promise<Reason>;
   protected readonly inbox = new FrameQueue((bytes) => this.onConsumed(bytes));
   protected readonly window = new SendWindow();

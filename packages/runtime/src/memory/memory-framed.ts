@@ -11,6 +11,8 @@ import {
   type Reason,
   type Session,
 } from "../network.ts";
+import { concatParts } from "../session-pair.ts";
+import type { Traffic } from "../traffic.ts";
 
 /** The simulated network has only sessions: connections that carry whole messages to a named service.
  * A session with this service name stands in for a raw TCP byte stream. */
@@ -18,6 +20,9 @@ export const BYTE_STREAM_SERVICE = "bytes";
 
 /** Reading the byte stream pauses while this many received bytes wait to be taken from `frames`. */
 const MAX_UNREAD_BYTES = 65_536;
+
+/** A larger message is sent in pieces, so that its receiver sees it arrive and its sender waits for a receiver that does not read. */
+const PIECE_BYTES = 65_536;
 
 type FramingOptions = Pick<FramedListenOptions, "maxFrameBytes" | "largeFrameBudget" | "describeMalformed">;
 
@@ -27,6 +32,7 @@ export class MemoryFramedConnection implements FramedConnection {
   readonly peer: string;
   readonly local: Address;
   readonly remote: Address;
+  readonly traffic: Traffic;
   readonly closed: Promise<Reason>;
   readonly #session: Session;
   readonly #options: FramingOptions;
@@ -42,6 +48,7 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#session = session;
     this.#options = options;
     this.peer = session.peer;
+    this.traffic = session.traffic;
     this.local = local;
     this.remote = { host: session.peer, port: 0 };
     this.#queue = new FrameQueue(() => this.#wakeReader?.());
@@ -83,7 +90,11 @@ export class MemoryFramedConnection implements FramedConnection {
     for (const part of frame) bytes += part.byteLength;
     const size = new Uint8Array(4);
     new DataView(size.buffer).setInt32(0, bytes);
-    return this.#session.send([size, ...frame]);
+    if (bytes <= PIECE_BYTES) return this.#session.send([size, ...frame]);
+    const whole = concatParts([size, ...frame]);
+    const pieces: Promise<void>[] = [];
+    for (let at = 0; at < whole.length; at += PIECE_BYTES) pieces.push(this.#session.send([whole.subarray(at, at + PIECE_BYTES)]));
+    return Promise.all(pieces).then(() => {});
   }
 
   limitFrames(bytes: number): void {

@@ -1,4 +1,4 @@
-import { connect, PairedSession } from "../session-pair.ts";
+import { connect, PairedSession, type SessionEnd } from "../session-pair.ts";
 import type { Reason } from "../network.ts";
 import type { MemoryNetwork } from "./memory-network.ts";
 import type { MemoryWire } from "./memory-wire.ts";
@@ -10,31 +10,21 @@ interface End {
   readonly wire: MemoryWire;
 }
 
+interface EndOptions extends SessionEnd {
+  readonly machine: MemoryNetwork;
+  readonly wire: MemoryWire;
+}
+
 /** A session between two simulated machines: the end that dialled and the end that accepted. */
 export class MemoryLink {
   readonly dialling: End;
   readonly accepting: End;
 
-  constructor(
-    service: string,
-    dialledAddress: string,
-    dialling: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
-    accepting: { readonly machine: MemoryNetwork; readonly wire: MemoryWire; readonly maxFrameBytes: number },
-  ) {
-    const diallingSession = new PairedSession(
-      service,
-      dialledAddress,
-      "dialling",
-      (deliver) => dialling.wire.carry(deliver),
-      dialling.maxFrameBytes,
-    );
-    const acceptingSession = new PairedSession(
-      service,
-      dialling.machine.hostName,
-      "accepting",
-      (deliver) => accepting.wire.carry(deliver),
-      accepting.maxFrameBytes,
-    );
+  constructor(service: string, dialledAddress: string, dialling: EndOptions, accepting: EndOptions) {
+    const diallingSession = new PairedSession(service, dialledAddress, "dialling", dialling);
+    const acceptingSession = new PairedSession(service, dialling.machine.hostName, "accepting", accepting);
+    dialling.wire.reverse = accepting.wire;
+    accepting.wire.reverse = dialling.wire;
     connect(diallingSession, acceptingSession);
     this.dialling = { machine: dialling.machine, session: diallingSession, wire: dialling.wire };
     this.accepting = { machine: accepting.machine, session: acceptingSession, wire: accepting.wire };

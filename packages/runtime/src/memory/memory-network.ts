@@ -1,5 +1,6 @@
 import { dialAbortedError } from "../aborted.ts";
 import { acceptSession } from "../accept-session.ts";
+import { getOrCreate } from "../collections.ts";
 import { invalidLength, unlimitedBudget } from "../frame-assembler.ts";
 import {
   dialFailureTexts,
@@ -18,11 +19,12 @@ import {
   sessionRejection,
   speaksHttp2Error,
 } from "../network.ts";
+import { Bottleneck } from "./bottleneck.ts";
 import type { ManualClock } from "./manual-clock.ts";
 import { BYTE_STREAM_SERVICE, MemoryFramedConnection } from "./memory-framed.ts";
 import { MemoryLink } from "./memory-link.ts";
 import { addressText, cannotListen, ListenerRegistry, MemoryListener } from "./memory-listener.ts";
-import { MemoryWire, type NetworkFault } from "./memory-wire.ts";
+import { MemoryWire, type NetworkFault, type Route } from "./memory-wire.ts";
 
 /** How long peers take to notice that a machine has gone silent. It stands for the timeout of real keepalives. */
 const CRASH_DETECTION_MS = 3000;
@@ -36,6 +38,8 @@ export class MemoryNetwork implements Network {
   readonly #clock: ManualClock;
   /** The injected faults, by the host to which the traffic goes; "*" applies to the hosts without an entry of their own. */
   readonly #faults = new Map<string, NetworkFault>();
+  /** The ways to other machines, by their host names. */
+  readonly #routes = new Map<string, Route>();
   /** A wire carries messages in one direction. These are the wires that lead away from this machine. */
   readonly #wires = new Set<MemoryWire>();
   /** A link is a session with its two ends. These are the links that have an end on this machine. */
@@ -60,6 +64,7 @@ export class MemoryNetwork implements Network {
     this.#faults.set(toHost, fault);
     // Delivers the messages that were held back, on the wires that are no longer stalled.
     for (const wire of this.#wires) wire.release();
+    for (const { bottleneck } of this.#routes.values()) bottleneck.transmit();
   }
 
   /** Breaks the sessions with one machine, or with all. Both sides see a reset, and messages in flight are lost. */
@@ -75,9 +80,10 @@ export class MemoryNetwork implements Network {
         link.breakOff(`${withHost} went silent`, "ETIMEDOUT");
   }
 
-  async dial(peer: Address, service: string, { attributes, maxFrameBytes, signal }: DialOptions): Promise<Session> {
+  async dial(peer: Address, service: string, { attributes, maxFrameBytes, signal, lane = "", onProgress }: DialOptions): Promise<Session> {
     const name = addressText(peer);
     const listener = await this.#findListener(peer, signal);
+    onProgress?.();
     const { machine, options } = listener;
     const offered = listener.services.get(service);
     if (offered === undefined) throw sessionRejection("UNIMPLEMENTED", `there is no ${service} here`);
@@ -88,11 +94,20 @@ export class MemoryNetwork implements Network {
         `${name} has ${options.maxSessions} sessions, which is its limit; close some or raise max.connections`,
       );
     }
+    const isGrpc = service !== BYTE_STREAM_SERVICE;
+    // As in `GrpcNetwork`, sessions share a connection if these are equal.
+    const connection = isGrpc ? [this.hostName, name, maxFrameBytes, lane].join(" ") : undefined;
     const link = new MemoryLink(
       service,
       name,
-      { machine: this, wire: this.#wireTo(machine.hostName), maxFrameBytes },
-      { machine, wire: machine.#wireTo(this.hostName), maxFrameBytes: options.maxFrameBytes },
+      { machine: this, clock: this.#clock, wire: this.#wireTo(machine.hostName, connection), maxFrameBytes, sendsReceipts: isGrpc },
+      {
+        machine,
+        clock: machine.#clock,
+        wire: machine.#wireTo(this.hostName, connection),
+        maxFrameBytes: options.maxFrameBytes,
+        sendsReceipts: isGrpc,
+      },
     );
     const serverSession = link.accepting.session;
     serverSession.attributes = { ...attributes, ":authority": name };
@@ -160,11 +175,12 @@ export class MemoryNetwork implements Network {
     return listener;
   }
 
-  async dialFramed(peer: Address, { maxFrameBytes, signal, greeting }: FramedDialOptions): Promise<DialledConnection> {
+  async dialFramed(peer: Address, { maxFrameBytes, signal, greeting, onProgress }: FramedDialOptions): Promise<DialledConnection> {
     const session = await this.dialBytes(peer, signal).catch((error: unknown) => {
       // A listener for sessions stands for a gRPC server.
       throw error instanceof NetworkError && error.reason.code === "UNIMPLEMENTED" ? speaksHttp2Error(addressText(peer)) : error;
     });
+    onProgress?.();
     if (greeting !== undefined) session.send([greeting]).catch(() => {});
     return new MemoryFramedConnection(
       session,
@@ -222,8 +238,12 @@ export class MemoryNetwork implements Network {
     });
   }
 
-  #wireTo(host: string): MemoryWire {
-    const wire = new MemoryWire(this.#clock, () => this.#faultTo(host));
+  #wireTo(host: string, connection?: string): MemoryWire {
+    const route = getOrCreate(this.#routes, host, () => {
+      const fault = (): NetworkFault => this.#faultTo(host);
+      return { clock: this.#clock, fault, bottleneck: new Bottleneck(this.#clock, fault) };
+    });
+    const wire = new MemoryWire(route, connection);
     this.#wires.add(wire);
     return wire;
   }

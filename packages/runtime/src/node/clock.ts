@@ -6,6 +6,9 @@ const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
 
 const coalescedTimers = new CoalescedTimers();
 
+/** Tells the same time as {@link nodeClock}, but runs no timers meanwhile, so it is safe in the middle of reading from a socket. */
+export const plainClock: Pick<Clock, "monotonicMs"> = { monotonicMs: () => performance.now() };
+
 /** The real clock and timers of Node.js. Simulations use a manual clock instead. */
 export const nodeClock: Clock = {
   monotonicMs() {

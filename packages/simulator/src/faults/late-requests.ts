@@ -29,6 +29,7 @@ export function withLateRequests(connection: DialledConnection, { clock, random,
   const noResponse = broken.then((): IteratorResult<Uint8Array> => ({ done: true, value: undefined }));
   return {
     frames: { [Symbol.asyncIterator]: () => ({ next: () => Promise.race([noResponse, responses.next()]) }) },
+    traffic: connection.traffic,
     closed: Promise.race([connection.closed, broken.then(() => reset)]),
     close(reason) {
       if (!isBroken) connection.close(reason);

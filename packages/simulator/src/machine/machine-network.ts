@@ -52,10 +52,11 @@ export class MachineNetwork implements Network {
 
   async dialFramed(peer: Address, options: FramedDialOptions): Promise<DialledConnection> {
     const connection = this.withFaults(await this.#network.dialFramed(peer, options).finally(this.#onActivity));
-    const { closed } = connection;
+    const { closed, traffic } = connection;
     const { frames, send } = this.#observedFramed(connection, `${peer.host}:${peer.port}`);
     return {
       frames,
+      traffic,
       closed,
       send: (frame) => {
         this.beforeRequest?.(frame);
@@ -116,6 +117,7 @@ export class MachineNetwork implements Network {
         return session.attributes;
       },
       frames: observedFrames(session.frames, onActivity),
+      traffic: session.traffic,
       closed: session.closed,
       send(frame) {
         trace.recordFrame(from, session.peer, session.service, frame);

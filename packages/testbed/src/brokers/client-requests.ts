@@ -65,12 +65,13 @@ export function withInjectedFaults(session: Session, { clock, faults, fetched, o
     }
   };
 
-  const { service, attributes, peer, certificate, closed } = session;
+  const { service, attributes, peer, certificate, traffic, closed } = session;
   return {
     service,
     attributes,
     peer,
     certificate,
+    traffic,
     closed,
     frames: requests(),
     async send(frame) {

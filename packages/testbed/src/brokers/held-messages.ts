@@ -51,12 +51,13 @@ async function heldClose(closed: Promise<Reason>, flow: MessageFlow): Promise<Re
 /** Wraps a gRPC session, so that its messages are held back while `flow` is interrupted or delayed. */
 export function heldSession(session: Session, flow: MessageFlow): Session {
   const outbox = new Outbox(flow, (frame) => session.send(frame));
-  const { service, attributes, peer, certificate } = session;
+  const { service, attributes, peer, certificate, traffic } = session;
   return {
     service,
     attributes,
     peer,
     certificate,
+    traffic,
     frames: heldFrames(session.frames, flow),
     closed: heldClose(session.closed, flow),
     send: (frame) => outbox.send(frame),
@@ -78,6 +79,7 @@ export function heldConnection(connection: FramedConnection, flow: MessageFlow):
 export function heldDialledConnection(connection: DialledConnection, flow: MessageFlow): DialledConnection {
   const outbox = new Outbox(flow, (frame) => connection.send(frame));
   return {
+    traffic: connection.traffic,
     frames: heldFrames(connection.frames, flow),
     closed: heldClose(connection.closed, flow),
     send: (frame) => outbox.send(frame),

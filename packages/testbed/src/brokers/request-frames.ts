@@ -42,12 +42,13 @@ export function intercepted(
   replaced: Partial<Pick<FramedConnection, "closed">> & Pick<FramedConnection, "frames" | "send">,
 ): FramedConnection {
   const { frames, send, closed = connection.closed } = replaced;
-  const { peer, local, remote, certificate } = connection;
+  const { peer, local, remote, certificate, traffic } = connection;
   return {
     peer,
     local,
     remote,
     certificate,
+    traffic,
     get arriving() {
       return connection.arriving;
     },

@@ -1,6 +1,7 @@
 import {
   type Address,
   type Attributes,
+  type Clock,
   type DialOptions,
   dialWithin,
   type Network,
@@ -27,6 +28,7 @@ const ONLY_DIALS = "The network of a client inside a broker can only dial; it ca
 
 interface ClientNetworkOptions {
   readonly nodeId: number;
+  readonly clock: Clock;
   readonly hostName: string;
   readonly image: ClusterImage;
   /** The services that this broker itself offers for relayed clients. */
@@ -91,10 +93,10 @@ export class ClientNetwork implements Network {
    * ends.
    */
   #dialOwn(name: string, client: RelayedClient): Promise<Session> {
-    const { ownServices, nodeId } = this.#options;
+    const { ownServices, nodeId, clock } = this.#options;
     const service = ownServices.find((each) => each.name === name);
     if (service === undefined) throw new Error(`This broker does not offer ${name}`);
-    return dialWithin(service, relayedAttributes(client), { dialling: client.peer, accepting: `node ${nodeId}` });
+    return dialWithin(service, relayedAttributes(client), { dialling: client.peer, accepting: `node ${nodeId}` }, clock);
   }
 
   async #dialOther(broker: number, service: string, client: RelayedClient, signal: AbortSignal): Promise<Session> {

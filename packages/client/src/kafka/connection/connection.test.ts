@@ -27,7 +27,8 @@ test("a frozen address is reported without naming a protocol", async () => {
   const dialFramed = network.dialFramed.bind(network);
   network.dialFramed = async (...args) => {
     const connection = await dialFramed(...args);
-    return { frames: connection.frames, closed: connection.closed, close: () => connection.close(), send: () => Promise.resolve() };
+    const { frames, traffic, closed } = connection;
+    return { frames, traffic, closed, close: () => connection.close(), send: () => Promise.resolve() };
   };
   await expect(server.run(ottla.connect({ timeoutMs: 5_000 }))).rejects.toThrow("it accepts connections, but did not answer in time");
 });

@@ -52,6 +52,7 @@ export async function negotiate(target: Target): Promise<Negotiated> {
       versions: await requestVersions(own),
       own,
       frames: { [Symbol.asyncIterator]: () => frames },
+      traffic: dialled.traffic,
       closed: dialled.closed,
       send: (frame) => dialled.send(frame),
       close: (reason) => dialled.close(reason),

@@ -42,6 +42,7 @@ export class ReauthenticatingConnection implements DialledConnection {
   readonly versions: ApiVersions;
   readonly closed: Promise<Reason>;
   readonly frames: AsyncIterable<Uint8Array>;
+  readonly traffic: DialledConnection["traffic"];
   readonly #inner: DialledConnection;
   readonly #options: ReauthenticationOptions;
   readonly #ended = new AbortController();
@@ -56,6 +57,7 @@ export class ReauthenticatingConnection implements DialledConnection {
     this.#inner = inner;
     this.#options = options;
     this.versions = options.versions;
+    this.traffic = inner.traffic;
     this.closed = inner.closed;
     this.frames = this.#othersResponses();
     this.#begin(session);

@@ -1,7 +1,13 @@
+import type { Http2Session } from "node:http2";
+import type { Socket } from "node:net";
 import type { Channel, ChannelCredentials } from "@grpc/grpc-js";
 import { NetworkError, type Address, type DialOptions, type Session, type TlsKeys } from "../../network.ts";
-import { dialStream, type DialledSession } from "./dialled-stream.ts";
-import { IDLE_CONNECTION_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
+import { plainClock } from "../clock.ts";
+import { type ChannelState, dialStream, type DialledSession } from "./dialled-stream.ts";
+import { IDLE_CONNECTION_MS, RECEIVE_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
+import type { SharedConnection } from "./grpc-session.ts";
+import { Keepalive } from "./keepalive.ts";
+import { ReceiveWindow } from "./receive-window.ts";
 import { type DialledTls, dialTls } from "./tls/dial-credentials.ts";
 
 export interface ConnectionEvents {
@@ -21,6 +27,12 @@ export class Connection {
   readonly #channel: Channel;
   readonly #tls: DialledTls | null;
   readonly #events: ConnectionEvents;
+  /** The options of the dials that wait for their peer. */
+  readonly #dials = new Set<{ readonly options: DialOptions }>();
+  readonly #shared = new WeakMap<Http2Session, SharedConnection>();
+  #socket: Socket | null = null;
+  /** When the last step of connecting ended. */
+  #stepMs = 0;
   #dialsInFlight = 0;
   #hasConnected = false;
   #retired = false;
@@ -30,7 +42,9 @@ export class Connection {
     this.#peer = peerName(peer);
     this.keys = keys;
     this.#tls = tls === undefined || keys === null ? null : dialTls(grpc, this.#peer, peer.host, tls, keys);
-    this.#channel = openChannel(grpc, this.#peer, maxFrameBytes, this.#tls?.credentials ?? grpc.credentials.createInsecure());
+    const credentials = this.#tls?.credentials ?? grpc.credentials.createInsecure();
+    this.#observeConnecting(credentials);
+    this.#channel = openChannel(grpc, this.#peer, maxFrameBytes, credentials);
     this.#events = events;
   }
 
@@ -58,8 +72,11 @@ export class Connection {
 
   async dial(service: string, options: DialOptions): Promise<Session> {
     this.#dialsInFlight += 1;
+    const dial = { options };
+    this.#dials.add(dial);
+    const state: ChannelState = { certificate: () => this.#tls?.certificate ?? null, sharedBy: (connection) => this.#sharedBy(connection) };
     try {
-      const dialled = await dialStream(this.#grpc, this.#channel, this.#peer, service, options, () => this.#tls?.certificate ?? null);
+      const dialled = await dialStream(this.#grpc, this.#channel, this.#peer, service, options, state);
       // The peer has responded, so it accepts this side's certificate, and the TLS failure of an earlier attempt no longer applies.
       this.#tls?.clearFailure();
       this.#hasConnected = true;
@@ -77,6 +94,7 @@ export class Connection {
       if (this.#retired && this.#channel.getConnectivityState(false) === this.#grpc.connectivityState.CONNECTING) this.#events.onGivenUp();
       throw this.#withTlsReason(error);
     } finally {
+      this.#dials.delete(dial);
       this.#dialsInFlight -= 1;
       this.#closeIfUnused();
     }
@@ -105,6 +123,47 @@ export class Connection {
     this.#channel.close();
   }
 
+  /** grpc-js reports no steps of connecting, but it hands each new socket to the credentials. */
+  #observeConnecting(credentials: ChannelCredentials): void {
+    const createConnector = credentials["_createSecureConnector"].bind(credentials);
+    credentials["_createSecureConnector"] = (...parameters) => {
+      const connector = createConnector(...parameters);
+      const connect = async (socket: Socket): ReturnType<typeof connector.connect> => {
+        this.#socket = socket;
+        this.#onStep();
+        const secured = await connector.connect(socket);
+        this.#onStep();
+        const { CONNECTING } = this.#grpc.connectivityState;
+        if (this.#channel.getConnectivityState(false) === CONNECTING)
+          this.#channel.watchConnectivityState(CONNECTING, Infinity, () => this.isReady && this.#onStep());
+        return secured;
+      };
+      return { ...connector, connect };
+    };
+  }
+
+  #onStep(): void {
+    this.#stepMs = plainClock.monotonicMs();
+    for (const { options } of this.#dials) options.onProgress?.();
+  }
+
+  /** Called with the HTTP/2 connection of each session that the peer accepts. */
+  #sharedBy(connection: Http2Session): SharedConnection {
+    const socket = this.#socket;
+    const shared = this.#shared.get(connection) ?? {
+      keepalive: new Keepalive(connection, {
+        // The last step of connecting was followed by the round trip in which the peer accepted the first session.
+        guessedRoundTripMs: plainClock.monotonicMs() - this.#stepMs,
+        // An older broker sends none, but allowing for that would delay every failover in a rolling upgrade.
+        expectsReceipts: () => true,
+        onTimeout: () => socket?.destroy(),
+      }),
+      window: new ReceiveWindow(connection, RECEIVE_WINDOW_BYTES, { bytes: Infinity }),
+    };
+    this.#shared.set(connection, shared);
+    return shared;
+  }
+
   #closeIfUnused(): void {
     if (!this.#retired || this.streams.size > 0 || this.#dialsInFlight > 0) return;
     this.#channel.close();
@@ -129,9 +188,6 @@ function openChannel(grpc: Grpc, peer: string, maxFrameBytes: number, credential
   return new grpc.Channel(`dns:${peer}`, credentials, {
     "grpc.max_receive_message_length": maxFrameBytes,
     "grpc.max_send_message_length": -1,
-    "grpc.keepalive_time_ms": KEEPALIVE_MS,
-    "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
-    "grpc.keepalive_permit_without_calls": 1,
     "grpc.initial_reconnect_backoff_ms": 20,
     "grpc.max_reconnect_backoff_ms": 500,
     "grpc.client_idle_timeout_ms": IDLE_CONNECTION_MS,

@@ -18,6 +18,8 @@ import {
   type TlsKeys,
 } from "../../network.ts";
 import { onAbort } from "../../on-abort.ts";
+import { TrafficMeter } from "../../traffic.ts";
+import { plainClock } from "../clock.ts";
 import { peerName } from "./connection.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import { canReadIntoBuffers, scratch } from "./read-buffers.ts";
@@ -43,15 +45,20 @@ export class DialledSocket implements DialledConnection {
   readonly closed: Promise<Reason>;
   /** Resolves when the socket itself is closed, which may be later than `closed`. */
   readonly socketClosed: Promise<void>;
+  readonly traffic: TrafficMeter;
   readonly #peer: string;
   readonly #socket: net.Socket;
   readonly #writer: FrameWriter;
   readonly #assembler: FrameAssembler;
-  readonly #queue = new FrameQueue(() => this.#updateReading());
+  readonly #queue = new FrameQueue(() => this.#onTaken());
   readonly #options: FramedDialOptions;
   #phase: "connecting" | "handshaking" | "open" = "connecting";
   #hasReceived = false;
   #paused = false;
+  /** How many more messages were sent than received. */
+  #unanswered = 0;
+  /** When a message was sent while no other was unanswered; null once a byte has arrived since. */
+  #askedMs: number | null = null;
   #ended: Reason | null = null;
   #resolveClosed: (reason: Reason) => void = () => {};
 
@@ -74,6 +81,7 @@ export class DialledSocket implements DialledConnection {
     const socket = this.#open(address, socketFactory, () => onOpen());
     this.#socket = socket;
     this.#writer = new FrameWriter(socket, () => this.#ended);
+    this.traffic = new TrafficMeter(plainClock, this.#writer);
     const removeAbortListener = onAbort(signal, () => this.#abort(dialAbortedError(this.#peer, signal).reason));
     this.connected = new Promise<void>((resolve, reject) => {
       void this.closed.then((reason) => reject(new NetworkError(reason)));
@@ -84,6 +92,7 @@ export class DialledSocket implements DialledConnection {
         if (socket instanceof net.Socket) socket.setNoDelay(true);
         if (socketFactory === undefined) socket.setKeepAlive(true, KEEPALIVE_MS);
         if (options.greeting !== undefined) socket.write(options.greeting);
+        options.onProgress?.();
         resolve();
       };
     });
@@ -106,7 +115,9 @@ export class DialledSocket implements DialledConnection {
   }
 
   send(frame: Frame): Promise<void> {
-    return this.#ended === null ? this.#writer.write(frame) : Promise.reject(new NetworkError(this.#ended));
+    if (this.#ended !== null) return Promise.reject(new NetworkError(this.#ended));
+    if (this.#unanswered++ === 0) this.#askedMs = plainClock.monotonicMs();
+    return this.#writer.write(frame);
   }
 
   close(reason?: { code: string; message: string }): void {
@@ -148,6 +159,7 @@ export class DialledSocket implements DialledConnection {
       buffer: () => this.#assembler.readBuffer,
       callback: (bytes: number, into: Uint8Array): boolean => {
         if (!this.#hasReceived) this.#checkFirstBytes(into.subarray(0, bytes));
+        this.#count(bytes);
         this.#assembler.bytesRead(bytes, into);
         this.#updateReading();
         return true;
@@ -166,7 +178,10 @@ export class DialledSocket implements DialledConnection {
       secureContext: secureContext(keys),
       ...(this.#options.offerHttp2 === true ? { ALPNProtocols: ["h2"] } : {}),
     });
-    socket.once("connect", () => (this.#phase = "handshaking"));
+    socket.once("connect", () => {
+      this.#phase = "handshaking";
+      this.#options.onProgress?.();
+    });
     socket.once("secureConnect", () => {
       if (!isTrusted(socket, keys)) this.#abort(handshakeFailure(this.#peer, "UNABLE_TO_GET_ISSUER_CERT"));
       else if (socket.alpnProtocol === "h2") this.#abort(speaksHttp2Error(this.#peer).reason);
@@ -181,7 +196,21 @@ export class DialledSocket implements DialledConnection {
   #copy(bytes: Uint8Array): void {
     if (!this.#hasReceived) this.#checkFirstBytes(bytes);
     if (this.#ended !== null) return;
+    this.#count(bytes.length);
     this.#assembler.copyFrom(bytes);
+    this.#updateReading();
+  }
+
+  /** The round trip is the time of the quickest response. The time to connect would be too short behind a local proxy or tunnel. */
+  #count(bytes: number): void {
+    this.traffic.onReceived(bytes);
+    if (this.#askedMs === null) return;
+    this.#writer.roundTripMs = Math.min(this.#writer.roundTripMs || Infinity, plainClock.monotonicMs() - this.#askedMs);
+    this.#askedMs = null;
+  }
+
+  #onTaken(): void {
+    this.#unanswered--;
     this.#updateReading();
   }
 

@@ -1,13 +1,14 @@
 import { randomBytes } from "node:crypto";
+import type { Http2Session, Http2Stream } from "node:http2";
 import type { Channel, Metadata, StatusObject } from "@grpc/grpc-js";
 import { dialAbortedError } from "../../aborted.ts";
-import { NetworkError, type DialOptions, type PeerCertificate } from "../../network.ts";
+import { NetworkError, type DialOptions, type PeerCertificate, type Reason } from "../../network.ts";
 import { readAttributes, writeAttributes } from "./attributes.ts";
-import { joinDialledInReusedBuffers } from "./grpc-framing.ts";
+import { dialledHttp2Stream, joinDialledInReusedBuffers } from "./grpc-framing.ts";
 import { MessageParts } from "./message-parts.ts";
-import { GrpcSession, type Stream } from "./grpc-session.ts";
+import { GrpcSession, RECEIPTS_ATTRIBUTE, type SharedConnection, type Stream, type StreamFields } from "./grpc-session.ts";
 import type { Grpc } from "./grpc.ts";
-import { reasonOf } from "./status.ts";
+import { reasonOf, silentPeerReason } from "./status.ts";
 
 /**
  * The attribute (gRPC metadata key) that announces the close token of a session. A gRPC client cannot send an error when it ends a stream.
@@ -26,15 +27,20 @@ export interface DialledSession {
   cancel(): void;
 }
 
-/** Opens a stream on the channel and waits until the peer accepts it as a session.
- * @param certificate returns the peer's certificate, once the channel has connected */
+/** What a stream learns from its channel, once that has connected. */
+export interface ChannelState {
+  certificate(): PeerCertificate | null;
+  sharedBy(connection: Http2Session): SharedConnection;
+}
+
+/** Opens a stream on the channel and waits until the peer accepts it as a session. */
 export function dialStream(
   grpc: Grpc,
   channel: Channel,
   peer: string,
   service: string,
   options: DialOptions,
-  certificate: () => PeerCertificate | null,
+  state: ChannelState,
 ): Promise<DialledSession> {
   return new Promise((resolve, reject) => {
     const { signal } = options;
@@ -42,7 +48,7 @@ export function dialStream(
     const token = randomBytes(CLOSE_TOKEN_BYTES);
     // The call has no deadline (Infinity), and no host override, parent call or propagation flags.
     const call = channel.createCall(`/${service}`, Infinity, null, null, null);
-    const stream = new DialledStream(call, token);
+    let shared: SharedConnection | null = null;
     let session: GrpcSession | null = null;
     let resolveStreamClosed: () => void = () => {};
     const streamClosed = new Promise<void>((done) => {
@@ -56,13 +62,18 @@ export function dialStream(
     const metadata = new grpc.Metadata();
     writeAttributes(options.attributes, metadata);
     metadata.set(CLOSE_TOKEN_ATTRIBUTE, token.toString("hex"));
+    metadata.set(RECEIPTS_ATTRIBUTE, "1");
     call.start(metadata, {
       // The peer accepts the session by sending its response headers.
       onReceiveMetadata(answer: Metadata) {
         signal.removeEventListener("abort", onAbort);
         if (signal.aborted) return;
         if (options.reusesBuffers === true) joinDialledInReusedBuffers(call);
-        session = new GrpcSession(service, peer, readAttributes(answer), stream, certificate());
+        const { [RECEIPTS_ATTRIBUTE]: receipts, ...attributes } = readAttributes(answer);
+        const http2 = dialledHttp2Stream(call);
+        shared = http2.session === undefined ? null : state.sharedBy(http2.session);
+        const stream = new DialledStream(call, token, { http2, connection: shared, receipt: receipts === undefined ? null : token });
+        session = new GrpcSession(service, peer, attributes, stream, state.certificate());
         session.start();
         resolve({ session, streamClosed, cancel: () => call.cancelWithStatus(grpc.status.CANCELLED, "closed") });
       },
@@ -72,7 +83,7 @@ export function dialStream(
       onReceiveStatus(status: StatusObject) {
         signal.removeEventListener("abort", onAbort);
         const wasAccepted = session !== null;
-        const reason = reasonOf(grpc, status, peer, wasAccepted);
+        const reason: Reason = shared?.keepalive.hasTimedOut === true ? silentPeerReason(peer) : reasonOf(grpc, status, peer, wasAccepted);
         if (session === null) reject(new NetworkError(reason));
         else session.end(reason);
         resolveStreamClosed();
@@ -83,12 +94,18 @@ export function dialStream(
 
 /** The client's end of the gRPC stream of a session. */
 class DialledStream implements Stream {
+  readonly http2: Http2Stream;
+  readonly connection: SharedConnection | null;
+  readonly receipt: Buffer | null;
   readonly #call: Call;
   readonly #token: Buffer;
   #pendingWrites = 0;
   #finishing = false;
 
-  constructor(call: Call, token: Buffer) {
+  constructor(call: Call, token: Buffer, { http2, connection, receipt }: StreamFields) {
+    this.http2 = http2;
+    this.connection = connection;
+    this.receipt = receipt;
     this.#call = call;
     this.#token = token;
   }

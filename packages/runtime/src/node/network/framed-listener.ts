@@ -5,6 +5,7 @@ import { FramedSocket } from "./framed-socket.ts";
 import type { IsHostClient } from "./host-clients.ts";
 import { type Listening, listenAt } from "./listen-at.ts";
 import { Handshakes, peerAddressOf } from "./tls/handshakes.ts";
+import { waitAtMost } from "./wait-at-most.ts";
 
 const SERVER_OPTIONS = { pauseOnConnect: true, noDelay: true };
 
@@ -100,9 +101,7 @@ export class FramedListener implements Listener {
     this.#handshakes?.close();
     if (graceMs > 0 && this.#sockets.size > 0) {
       const allClosed = Promise.all([...this.#sockets].map((socket) => socket.socketClosed));
-      let timer: NodeJS.Timeout | undefined;
-      await Promise.race([allClosed, new Promise<void>((resolve) => (timer = setTimeout(resolve, graceMs)))]);
-      clearTimeout(timer);
+      await waitAtMost(graceMs, allClosed);
     }
     const rest = [...this.#sockets];
     for (const socket of rest) socket.destroy();

@@ -1,5 +1,5 @@
-// Joins and writes large gRPC messages in reused buffers. grpc-js has no API for that, so this uses private fields of its calls. Its version
-// is pinned, and grpc-framing.test.ts fails if they change.
+// Joins and writes large gRPC messages in reused buffers, and finds the HTTP/2 stream of a call. grpc-js has no API for that, so this uses
+// private fields of its calls. Its version is pinned, and grpc-framing.test.ts fails if they change.
 import { strict as assert } from "node:assert";
 import type { Http2Stream, ServerHttp2Stream } from "node:http2";
 import type { MessageParts } from "./message-parts.ts";
@@ -7,7 +7,7 @@ import { canReadIntoBuffers } from "./read-buffers.ts";
 import { isReusedSize, releaseBuffer, takeBuffer } from "./reused-buffers.ts";
 
 /** A flag for compression, and the length of the message. */
-const PREFIX_BYTES = 5;
+export const PREFIX_BYTES = 5;
 /** The `readState` of grpc-js's decoder between two messages. */
 const BETWEEN_MESSAGES = 0;
 
@@ -30,7 +30,22 @@ export function joinInReusedBuffers(call: object): void {
 
 /** Call this when the response headers arrive: the call has no stream before. */
 export function joinDialledInReusedBuffers(call: object): void {
-  joinInReusedBuffers((call as DialledCallFields).child?.underlyingCalls?.at(-1)?.call.child ?? {});
+  joinInReusedBuffers(innermostCall(call));
+}
+
+function innermostCall(call: object): object {
+  return (call as DialledCallFields).child?.underlyingCalls?.at(-1)?.call.child ?? {};
+}
+
+export function acceptedHttp2Stream(call: object): Http2Stream {
+  return (call as CallFields).stream;
+}
+
+/** Call this when the response headers arrive. */
+export function dialledHttp2Stream(call: object): Http2Stream {
+  const { http2Stream } = innermostCall(call) as { readonly http2Stream?: Http2Stream };
+  assert(http2Stream !== undefined, "This version of grpc-js is not supported: its calls have no `http2Stream`");
+  return http2Stream;
 }
 
 /** Writes a large message to the HTTP/2 stream of a server's call.

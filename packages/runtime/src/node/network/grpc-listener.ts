@@ -1,17 +1,21 @@
 import { strict as assert } from "node:assert";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import type { Http2Server, ServerHttp2Session } from "node:http2";
+import type { Http2Server, Http2Session, ServerHttp2Session } from "node:http2";
 import net from "node:net";
 import type { ConnectionInjector, Server, ServerInterceptingCallInterface } from "@grpc/grpc-js";
 import { type Address, DETECTION_CLIENT_ID, type Listener, type ListenOptions, type PeerCertificate, type Service } from "../../network.ts";
-import { acceptStream } from "./accepted-stream.ts";
+import { type AcceptedConnection, acceptStream } from "./accepted-stream.ts";
 import { cannotListen } from "./cannot-listen.ts";
 import { type Listening, listenAt } from "./listen-at.ts";
+import { acceptedHttp2Stream } from "./grpc-framing.ts";
 import type { GrpcSession } from "./grpc-session.ts";
-import { IDLE_CONNECTION_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, SERVER_WINDOW_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
+import { Keepalive } from "./keepalive.ts";
+import { type GrowthBudget, ReceiveWindow } from "./receive-window.ts";
+import { IDLE_CONNECTION_MS, SERVER_WINDOW_BYTES, SERVER_WINDOW_GROWTH_BYTES, STREAMS_PER_CONNECTION, type Grpc } from "./grpc.ts";
 import { HANDSHAKE_LIMITS, Handshakes, peerAddressOf } from "./tls/handshakes.ts";
 import { peerCertificate } from "./tls/peer-certificate.ts";
+import { waitAtMost } from "./wait-at-most.ts";
 
 /**
  * How many connections are accepted in addition to `maxSessions`, so that a full listener can still answer health checks and tell clients
@@ -19,10 +23,11 @@ import { peerCertificate } from "./tls/peer-certificate.ts";
  */
 const SPARE_CONNECTIONS = 64;
 /**
- * How long a closed session may take to deliver its last messages. A peer that does not read for this long loses its connection, because
- * grpc-js has no other way to drop unsent messages of a stream.
+ * A closed session still delivers its last messages. A peer that takes less than {@link UNREAD_CLOSE_PROGRESS_BYTES} of them in this time
+ * loses its connection, because grpc-js has no other way to drop unsent messages of a stream.
  */
 const UNREAD_CLOSE_TIMEOUT_MS = 5000;
+const UNREAD_CLOSE_PROGRESS_BYTES = 32_768;
 
 /** RFC 9113. Importing it from node:http2 would cost every client of Kafka 3 MiB. */
 const HTTP2_INTERNAL_ERROR = 2;
@@ -33,12 +38,6 @@ const HTTP_1 = /^(?:GET|HEAD|POST|PUT|DELETE|OPTIONS|PATCH) /;
 const FIRST_BYTES_TIMEOUT_MS = 10_000;
 const WRONG_PORT_RESPONSE =
   "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\nThis port serves gRPC, for programs that use Ottla (grpc.listeners, 9093 by default). The console and the HTTP API are at http.listeners, port 9094 by default.\n";
-
-interface ClientConnection {
-  readonly connection: ServerHttp2Session;
-  /** Whether the client has ended the connection, or the network has. */
-  isEndedByPeer: boolean;
-}
 
 /** A gRPC server that turns each bidirectional stream into a session of one of its services. */
 export class GrpcListener implements Listener {
@@ -53,8 +52,8 @@ export class GrpcListener implements Listener {
   readonly #acceptor = net.createServer();
   /** The open sessions, each with a promise that resolves when its gRPC stream has closed, which is later than the end of the session. */
   readonly #sessions = new Map<GrpcSession, Promise<void>>();
-  /** The open connections by peer address. */
-  readonly #connections = new Map<string, ClientConnection>();
+  readonly #connections = new Map<Http2Session, AcceptedConnection>();
+  readonly #windowGrowth: GrowthBudget = { bytes: SERVER_WINDOW_GROWTH_BYTES };
   /** The open sockets by peer address. */
   readonly #sockets = new Map<string, net.Socket>();
   readonly #handshakes: Handshakes | null;
@@ -69,8 +68,6 @@ export class GrpcListener implements Listener {
     this.#server = new grpc.Server({
       "grpc.max_receive_message_length": options.maxFrameBytes,
       "grpc.max_send_message_length": -1,
-      "grpc.keepalive_time_ms": KEEPALIVE_MS,
-      "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
       "grpc.max_connection_idle_ms": IDLE_CONNECTION_MS,
       "grpc.max_concurrent_streams": STREAMS_PER_CONNECTION,
       "grpc.enable_channelz": 0,
@@ -145,33 +142,41 @@ export class GrpcListener implements Listener {
     });
   }
 
-  /**
-   * Whether grpc-js has destroyed the connection because the client answered no pings. This is inferred: the connection is destroyed,
-   * although this listener is not closing and the peer has not ended it.
-   */
-  #hasPingTimedOut(peer: string): boolean {
-    const connected = this.#connections.get(peer);
-    return !this.#closing && connected?.connection.destroyed === true && !connected.isEndedByPeer;
-  }
-
   #connected(connection: ServerHttp2Session): void {
-    widenWindow(connection);
     const peer = peerAddressOf(connection.socket);
-    const connected = { connection, isEndedByPeer: false };
-    this.#connections.set(peer, connected);
-    for (const event of ["end", "error"]) connection.socket.once(event, () => (connected.isEndedByPeer = true));
+    const socket = this.#sockets.get(peer);
+    // grpc-js sets the window only for clients. With HTTP/2's default a producer waits after every 64 KiB, which halves its throughput.
+    const window = new ReceiveWindow(connection, SERVER_WINDOW_BYTES, this.#windowGrowth);
+    window.announce();
+    const keepalive = new Keepalive(connection, {
+      guessedRoundTripMs: 0,
+      expectsReceipts: () => accepted.sendsReceipts,
+      onTimeout() {
+        connection.destroy();
+        // The connection alone would keep its socket open until the peer has taken what was written.
+        socket?.destroy();
+      },
+    });
+    const accepted: AcceptedConnection = { keepalive, window, sendsReceipts: false };
+    this.#connections.set(connection, accepted);
     connection.once("close", () => {
-      if (this.#connections.get(peer) === connected) this.#connections.delete(peer);
+      this.#connections.delete(connection);
+      window.release();
     });
     connection.on("error", (error: NodeJS.ErrnoException) => {
       if (error.errno === BAD_CLIENT_MAGIC) this.#options.onForeignProtocol?.(peer);
     });
   }
 
-  /** Destroys the peer's socket unless the stream closes within {@link UNREAD_CLOSE_TIMEOUT_MS}. */
-  #destroySocketUnless(streamClosed: Promise<void>, peer: string): void {
-    const timer = setTimeout(() => this.#sockets.get(peer)?.destroy(), UNREAD_CLOSE_TIMEOUT_MS);
-    void streamClosed.then(() => clearTimeout(timer));
+  /** Destroys the peer's socket if the stream of a closed session neither closes nor delivers for {@link UNREAD_CLOSE_TIMEOUT_MS}. */
+  #destroySocketUnless(streamClosed: Promise<void>, { peer, traffic }: GrpcSession): void {
+    let { sentBytes } = traffic;
+    const timer = setInterval(() => {
+      const hasDelivered = traffic.sentBytes - sentBytes >= UNREAD_CLOSE_PROGRESS_BYTES;
+      ({ sentBytes } = traffic);
+      if (!hasDelivered) this.#sockets.get(peer)?.destroy();
+    }, UNREAD_CLOSE_TIMEOUT_MS);
+    void streamClosed.then(() => clearInterval(timer));
   }
 
   /**
@@ -180,7 +185,7 @@ export class GrpcListener implements Listener {
    */
   async #drain(): Promise<void> {
     await Promise.all(this.#sessions.values());
-    const connections = Array.from(this.#connections.values(), ({ connection }) => connection);
+    const connections = [...this.#connections.keys()];
     const closed = connections.map((connection) => once(connection, "close"));
     for (const connection of connections) connection.close();
     await Promise.allSettled(closed);
@@ -208,18 +213,18 @@ export class GrpcListener implements Listener {
         call.sendStatus({ code: this.#grpc.status.UNIMPLEMENTED, details: `there is no ${path} here` });
         return;
       }
-      const peer = call.getPeer();
+      const { session: connection } = acceptedHttp2Stream(call);
       acceptStream(
         this.#grpc,
         call,
         service,
         certificateOf(call),
         () => this.#refusal(service),
-        () => this.#hasPingTimedOut(peer),
+        (connection && this.#connections.get(connection)) ?? null,
         (session, streamClosed) => {
           this.#sessions.set(session, streamClosed);
           void streamClosed.then(() => this.#sessions.delete(session));
-          void session.closed.then(() => this.#destroySocketUnless(streamClosed, session.peer));
+          void session.closed.then(() => this.#destroySocketUnless(streamClosed, session));
         },
       );
     };
@@ -270,12 +275,6 @@ function certificateOf(call: ServerInterceptingCallInterface): PeerCertificate |
 /** The error number of nghttp2 for a connection that does not begin with the HTTP/2 preface. */
 const BAD_CLIENT_MAGIC = -903;
 
-async function waitAtMost(ms: number, work: Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  await Promise.race([work, new Promise<void>((resolve) => (timer = setTimeout(resolve, ms)))]);
-  clearTimeout(timer);
-}
-
 /**
  * Catches errors that grpc-js throws when it accepts a call, such as one that the client has already cancelled. They are thrown in an event
  * handler, where they would end the process.
@@ -299,13 +298,4 @@ function http2Servers(server: Server): Iterable<Http2Server> {
   const servers: unknown = Reflect.get(server, "http2Servers");
   assert(servers instanceof Map, "This version of grpc-js is not supported: its server has no `http2Servers` map");
   return servers.keys() as Iterable<Http2Server>;
-}
-
-/**
- * Enlarges the receive window of a server connection; grpc-js has that option only for clients. With HTTP/2's default a producer waits for
- * the server after every 64 KiB, which halves its throughput.
- */
-function widenWindow(connection: ServerHttp2Session): void {
-  connection.settings({ initialWindowSize: SERVER_WINDOW_BYTES });
-  connection.setLocalWindowSize(SERVER_WINDOW_BYTES);
 }

@@ -16,14 +16,17 @@ import {
   type Service,
   type Session,
 } from "../../network.ts";
+import { patienceLeftMs } from "../../traffic.ts";
 import { Connection, peerName } from "./connection.ts";
 import { DialledSocket, type SocketFactory } from "./dialled-socket.ts";
+import type { DialledSession } from "./dialled-stream.ts";
 import { FramedListener } from "./framed-listener.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 import { loadGrpc } from "./grpc.ts";
 import { findHostClients, type IsHostClient } from "./host-clients.ts";
+import { waitAtMost } from "./wait-at-most.ts";
 
-/** How long `close` waits for the streams of closed sessions to end. */
+/** How long `close` waits for the stream of a closed session that makes no progress. */
 const CLOSE_TIMEOUT_MS = 1000;
 /** How long a connection may still take after its dial has given up. */
 const SLOW_CONNECT_TIMEOUT_MS = 30_000;
@@ -163,19 +166,20 @@ export class GrpcNetwork implements Network {
     this.#hostClientLookup.abort();
     for (const socket of this.#sockets) socket.close();
     const streams = [...this.#open].flatMap((connection) => [...connection.streams]);
-    for (const { session } of streams) session.close();
-    if (streams.length > 0) {
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-        void Promise.all(streams.map((stream) => stream.streamClosed)).then(() => {
-          clearTimeout(timer);
-          resolve();
-        });
-      });
-    }
+    await Promise.all(streams.map(closeGracefully));
     for (const connection of this.#open) connection.close();
     this.#open.clear();
     this.#connections.clear();
+  }
+}
+
+/** Closes a session, and waits for its stream to end, as long as the peer confirms that the last messages are arriving. */
+async function closeGracefully({ session, streamClosed }: DialledSession): Promise<void> {
+  session.close();
+  const waitMs = patienceLeftMs(session.traffic, CLOSE_TIMEOUT_MS, 0);
+  for (let receipts = -1; receipts < session.receiptCount;) {
+    receipts = session.receiptCount;
+    await waitAtMost(waitMs, streamClosed);
   }
 }
 

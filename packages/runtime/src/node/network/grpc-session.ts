@@ -1,10 +1,36 @@
+import type { Http2Stream } from "node:http2";
 import type { Attributes, Frame, PeerCertificate } from "../../network.ts";
 import { WINDOW_BYTES } from "../../send-window.ts";
+import { TrafficMeter } from "../../traffic.ts";
 import { WindowedSession } from "../../windowed-session.ts";
+import { plainClock } from "../clock.ts";
+import { PREFIX_BYTES } from "./grpc-framing.ts";
+import type { Keepalive } from "./keepalive.ts";
 import { MessageParts } from "./message-parts.ts";
+import type { ReceiveWindow } from "./receive-window.ts";
+
+/**
+ * The attribute (gRPC metadata key) with which the dialling side offers receipts, and the accepting side agrees. A receipt is a message
+ * that consists of the session's close token. It tells the sender of bulk data that its bytes are arriving.
+ */
+export const RECEIPTS_ATTRIBUTE = "ottla-receipts";
+
+/** What the sessions of one HTTP/2 connection share. */
+export interface SharedConnection {
+  readonly keepalive: Keepalive;
+  readonly window: ReceiveWindow;
+}
+
+export interface StreamFields {
+  readonly http2: Http2Stream;
+  /** Null if the connection ended before the session began. */
+  readonly connection: SharedConnection | null;
+  /** The message that is a receipt; null if the peer does not know receipts. */
+  readonly receipt: Buffer | null;
+}
 
 /** One bidirectional gRPC stream, seen from either end. */
-export interface Stream {
+export interface Stream extends StreamFields {
   /** Requests the next message; it arrives in `onMessage`. */
   read(): void;
   /** Sends one message. `written` is called when the message has left this process, and never if the stream breaks before that. */
@@ -23,7 +49,16 @@ export interface Stream {
 export class GrpcSession extends WindowedSession {
   readonly certificate: PeerCertificate | null;
   readonly attributes: Attributes;
+  readonly traffic: TrafficMeter;
+  /** How many receipts the peer has sent. */
+  receiptCount = 0;
   readonly #stream: Stream;
+  /** The bytes of all messages that were sent, of those that have left this process whole, and of those that have left it in part too. */
+  #queuedBytes = 0;
+  #writtenBytes = 0;
+  #sentBytes = 0;
+  /** The connection's `sentBytes` when `#sentBytes` was last updated. */
+  #connectionSentBytes = 0;
   /** A message was requested and has not arrived. */
   #reading = false;
 
@@ -32,17 +67,30 @@ export class GrpcSession extends WindowedSession {
     this.attributes = attributes;
     this.#stream = stream;
     this.certificate = certificate;
+    const sentBytes = (): number => this.#updateSentBytes();
+    this.traffic = new TrafficMeter(plainClock, {
+      get sentBytes() {
+        return sentBytes();
+      },
+      get roundTripMs() {
+        return stream.connection?.keepalive.roundTripMs ?? 0;
+      },
+    });
   }
 
   /** Starts reading. Call it once the session is accepted. */
   start(): void {
+    this.#stream.http2.on("data", ({ length }: Buffer) => this.#onData(length));
     this.#requestNextMessage();
   }
 
   /** Called with the message that `read` requested. It is a Buffer, whose `slice` makes no copy, so readers get a plain Uint8Array. */
   onMessage({ buffer, byteOffset, byteLength }: Uint8Array): void {
     this.#reading = false;
-    if (this.endReason === null) this.inbox.push(new Uint8Array(buffer, byteOffset, byteLength));
+    const frame = new Uint8Array(buffer, byteOffset, byteLength);
+    const { receipt } = this.#stream;
+    if (receipt?.length === byteLength && receipt.equals(frame)) this.receiptCount++;
+    else if (this.endReason === null) this.inbox.push(frame);
     this.#requestNextMessage();
   }
 
@@ -57,7 +105,11 @@ export class GrpcSession extends WindowedSession {
     const message = new MessageParts(frame, () => this.window.release(sending));
     const { length } = message;
     const sending = this.window.add(length, { buffersInUse: true });
-    this.#stream.write(message, () => this.window.onWindowUpdate(length));
+    this.#queuedBytes += PREFIX_BYTES + length;
+    this.#stream.write(message, () => {
+      this.#writtenBytes += PREFIX_BYTES + length;
+      this.window.onWindowUpdate(length);
+    });
     return this.window.waitUntilInWindow(sending);
   }
 
@@ -71,6 +123,23 @@ export class GrpcSession extends WindowedSession {
     else this.#stream.fail(reason);
     // Messages that still arrive are dropped, but they must be read to get to the end of the stream.
     this.#requestNextMessage();
+  }
+
+  #onData(bytes: number): void {
+    const { connection, receipt } = this.#stream;
+    this.traffic.onReceived(bytes);
+    connection?.window.onReceived(bytes, plainClock.monotonicMs(), connection.keepalive);
+    if (receipt !== null && this.endReason === null && this.traffic.takeReceipt())
+      this.#stream.write(new MessageParts([receipt], () => {}), () => {});
+  }
+
+  /** HTTP/2 reports only whole writes. Until then, a message advances with the bytes that its connection sends. */
+  #updateSentBytes(): number {
+    const connectionSentBytes = Math.max(this.#connectionSentBytes, this.#stream.connection?.keepalive.sentBytes ?? 0);
+    const advanced = this.#sentBytes + connectionSentBytes - this.#connectionSentBytes;
+    this.#connectionSentBytes = connectionSentBytes;
+    this.#sentBytes = Math.max(this.#writtenBytes, Math.min(this.#queuedBytes, advanced));
+    return this.#sentBytes;
   }
 
   #requestNextMessage(): void {

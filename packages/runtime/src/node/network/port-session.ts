@@ -2,7 +2,9 @@ import type { MessagePort } from "node:worker_threads";
 import { type Attributes, NetworkError, type Frame, type PeerCertificate, type Reason } from "../../network.ts";
 import { WINDOW_BYTES } from "../../send-window.ts";
 import { concatParts } from "../../session-pair.ts";
+import { TrafficMeter } from "../../traffic.ts";
 import { WindowedSession } from "../../windowed-session.ts";
+import { plainClock } from "../clock.ts";
 
 type PortMessage =
   | { readonly kind: "accepted"; readonly attributes: Attributes }
@@ -22,6 +24,8 @@ export class PortSession extends WindowedSession {
    * @throws NetworkError */
   readonly accepted: Promise<void>;
   readonly #port: MessagePort;
+  readonly #sent = { sentBytes: 0, roundTripMs: 0 };
+  readonly traffic: TrafficMeter = new TrafficMeter(plainClock, this.#sent);
   #onAccepted: () => void = () => {};
   /** Bytes that the reader has consumed and that have not been reported to the other side yet. */
   #unreported = 0;
@@ -56,6 +60,7 @@ export class PortSession extends WindowedSession {
     const copy = concatParts(frame);
     // `false`: the transport does not hold on to the sender's buffers, because it sends a copy.
     const sending = this.window.add(copy.byteLength, { buffersInUse: false });
+    this.#sent.sentBytes += copy.byteLength;
     this.#post({ kind: "frame", frame: copy }, [copy.buffer]);
     await this.window.waitUntilInWindow(sending);
   }
@@ -86,6 +91,7 @@ export class PortSession extends WindowedSession {
         this.attributes = message.attributes;
         return this.#onAccepted();
       case "frame":
+        this.traffic.onReceived(message.frame.byteLength);
         return this.inbox.push(message.frame);
       case "taken":
         return this.window.onWindowUpdate(message.bytes);

@@ -50,3 +50,8 @@ export function reasonOf(grpc: Grpc, status: StatusObject, peer: string, accepte
       return { kind: "rejected", code: grpc.status[status.code] ?? String(status.code), message: status.details };
   }
 }
+
+/** Why the sessions of a connection end when its keepalive has timed out. */
+export function silentPeerReason(peer: string): Reason {
+  return { kind: "reset", code: "ETIMEDOUT", message: `${peer} stopped answering` };
+}

@@ -1,0 +1,114 @@
+import type { Http2Session } from "node:http2";
+import { patienceLeftMs } from "../../traffic.ts";
+import { bytesTakenBySystem } from "./socket-progress.ts";
+
+/** The time from the acknowledgement of one ping to the next ping. */
+const PING_INTERVAL_MS = 2000;
+/** A peer is dead if nothing at all arrives from it for this long while a ping is unanswered. */
+const SILENCE_MS = 2000;
+/** Silence is counted in checks, not on the clock, so that a pause of this process does not count against the peer. */
+const CHECK_INTERVAL_MS = 500;
+/** Node.js rejects further pings while this many are unanswered. */
+const MAX_UNANSWERED_PINGS = 10;
+/** The round trip is the quickest of this many pings. The others may have waited behind data. */
+const ROUND_TRIP_SAMPLES = 3;
+/** A peer without receipts may be silent while it receives our data. It gets time for that data at this rate, up to the limit below. */
+const SLOWEST_BYTES_PER_MS = 10;
+const MAX_TRANSFER_MS = 30_000;
+/** More than pings and heartbeats bring between two checks. */
+const BULK_BYTES = 4096;
+
+export interface KeepaliveOptions {
+  /** Used until the first ping is acknowledged. */
+  readonly guessedRoundTripMs: number;
+  /** Whether a peer that receives our data is known to confirm it. Older versions of Ottla and other gRPC clients send no receipts. */
+  expectsReceipts(): boolean;
+  /** Must destroy the connection. */
+  onTimeout(): void;
+}
+
+/**
+ * Notices that the peer of an HTTP/2 connection has vanished or is frozen. It replaces the keepalive of grpc-js, which accepts only the
+ * acknowledgement of its ping. On a slow link that waits behind the data, so here every byte that arrives answers a ping.
+ */
+export class Keepalive {
+  /** Whether the connection was destroyed because the peer was silent. */
+  hasTimedOut = false;
+  readonly #connection: Http2Session;
+  readonly #options: KeepaliveOptions;
+  #roundTripsMs: number[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #unansweredPings = 0;
+  #silentMs = 0;
+  /** The counters of the socket at the last check. */
+  #checked = { bytesRead: 0, sentBytes: 0 };
+  /** How many bytes were written before the last ping that the peer has acknowledged, and so have reached the peer. */
+  #confirmedBytes = 0;
+
+  constructor(connection: Http2Session, options: KeepaliveOptions) {
+    this.#connection = connection;
+    this.#options = options;
+    connection.once("close", () => clearTimeout(this.#timer));
+    this.#beginRound();
+  }
+
+  get roundTripMs(): number {
+    return this.#roundTripsMs.length === 0 ? this.#options.guessedRoundTripMs : Math.min(...this.#roundTripsMs);
+  }
+
+  /** The bytes of all streams that the operating system has taken; 0 once the connection has ended. */
+  get sentBytes(): number {
+    return this.#isOpen ? bytesTakenBySystem(this.#connection.socket) : 0;
+  }
+
+  get #isOpen(): boolean {
+    return !this.#connection.destroyed;
+  }
+
+  #beginRound(): void {
+    if (!this.#isOpen) return;
+    this.#silentMs = 0;
+    this.#checked = { bytesRead: this.#connection.socket.bytesRead, sentBytes: this.sentBytes };
+    this.#ping();
+    this.#after(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
+  #ping(): void {
+    const { sentBytes } = this;
+    this.#unansweredPings++;
+    this.#connection.ping((error, durationMs) => {
+      this.#unansweredPings--;
+      if (error !== null) return;
+      this.#confirmedBytes = sentBytes;
+      this.#roundTripsMs = [...this.#roundTripsMs, durationMs].slice(-ROUND_TRIP_SAMPLES);
+      this.#silentMs = 0;
+      if (this.#unansweredPings === 0) this.#after(PING_INTERVAL_MS, () => this.#beginRound());
+    });
+  }
+
+  #check(): void {
+    if (!this.#isOpen) return;
+    const { bytesRead } = this.#connection.socket;
+    const { sentBytes } = this;
+    const before = this.#checked;
+    this.#checked = { bytesRead, sentBytes };
+    this.#silentMs = bytesRead > before.bytesRead ? 0 : this.#silentMs + CHECK_INTERVAL_MS;
+    const transferMs = this.#options.expectsReceipts()
+      ? 0
+      : Math.min(MAX_TRANSFER_MS, (sentBytes - this.#confirmedBytes) / SLOWEST_BYTES_PER_MS);
+    const leftMs = patienceLeftMs({ silentMs: this.#silentMs, roundTripMs: this.roundTripMs }, SILENCE_MS + transferMs);
+    if (leftMs < CHECK_INTERVAL_MS / 2) {
+      this.hasTimedOut = true;
+      return this.#options.onTimeout();
+    }
+    // The peer's own ping may be waiting behind its data too. A stream whose reader is slow sends no receipts, so a ping stands in for them.
+    const owesReceipt = bytesRead - before.bytesRead >= BULK_BYTES && sentBytes === before.sentBytes;
+    if (owesReceipt && this.#unansweredPings < MAX_UNANSWERED_PINGS) this.#ping();
+    this.#after(CHECK_INTERVAL_MS, () => this.#check());
+  }
+
+  #after(delayMs: number, run: () => void): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(run, delayMs).unref();
+  }
+}
