@@ -19,7 +19,7 @@ import { LagSampler } from "./metrics/lag-sampler.ts";
 import { shareSamples } from "./metrics/share-samples.ts";
 import { brokerSamples } from "./metrics/samples.ts";
 import { openLogDirectory } from "./open-log-directory.ts";
-import type { BrokerComponents } from "./operations/components.ts";
+import type { ComponentsWithoutBudgets } from "./operations/components.ts";
 import { MemberConnections } from "./operations/groups/member-connections.ts";
 import { MemberHeartbeats } from "./operations/groups/member-heartbeats.ts";
 import { ProducerIds } from "./operations/transactions/producer-ids.ts";
@@ -395,7 +395,7 @@ export class Broker implements AsyncDisposable {
   }
 
   /** The components that request handlers use. */
-  #operationComponents(): Omit<BrokerComponents, "answerBytes"> {
+  #operationComponents(): ComponentsWithoutBudgets {
     const { host, config, loaded, nodeId, logger } = this.#options;
     const { clock, codecs, random } = host;
     const { controllerLink, lostBrokers } = this.#membership;

@@ -17,6 +17,11 @@ export class Budget {
     return this.#used;
   }
 
+  /** The most that a request can take without waiting. */
+  get free(): number {
+    return this.contended ? 0 : Math.max(0, this.limit - this.#used);
+  }
+
   /** Whether any request is waiting for the budget. */
   get contended(): boolean {
     return this.#waiting.length > 0;

@@ -68,10 +68,16 @@ export class AnswerQueue {
     // The name is empty if the request could not be decoded.
     if (request.name !== "") metrics.answered(request.name, nowMs - request.arrivedMs);
     if (answer === null) return onRequestDone(request);
-    request.chargeForAnswer(answer);
+    let bytes = 0;
+    for (const { length } of answer) bytes += length;
+    request.chargeForAnswer(bytes);
+    const isFetch = request.name === "Fetch" || request.name === "ShareFetch";
+    const onWritten = isFetch ? request.context.fetchSize.onResponse(bytes, nowMs) : null;
     stallDetector.answerReady(nowMs);
     const sent = (): void => {
-      stallDetector.answerRead(clock.monotonicMs());
+      const sentMs = clock.monotonicMs();
+      onWritten?.(sentMs);
+      stallDetector.answerRead(sentMs);
       onRequestDone(request);
     };
     // An answer to a disconnected client is dropped.

@@ -2,7 +2,7 @@ import { type FramedConnection, type Metric, type Service, type Timer, coalesced
 import { configOfListener } from "@ottla/settings";
 import { RequestMetrics } from "../metrics/requests.ts";
 import type { ClientLoad } from "../metrics/samples.ts";
-import type { BrokerComponents } from "../operations/components.ts";
+import type { ComponentsWithoutBudgets } from "../operations/components.ts";
 import { Operations } from "../operations.ts";
 import { AuthenticationFailed } from "../authentication/failure.ts";
 import { SaslSession } from "../authentication/sasl-session.ts";
@@ -23,9 +23,11 @@ import type { SharedByClients } from "./shared-by-clients.ts";
 
 /** How often connections are checked for clients that are idle or have stopped reading or sending. */
 const CHECK_EVERY_MS = 1000;
+/** Small fetches may use a sixteenth on top of the memory for responses. */
+const SMALL_FETCH_MEMORY_DIVISOR = 16;
 
 /** The budgets, metrics and quotas that all connections of a broker have in common. */
-function sharedByClients({ config, clock, logger, image }: Omit<BrokerComponents, "answerBytes">): SharedByClients {
+function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudgets): SharedByClients {
   return {
     clock,
     logger,
@@ -34,6 +36,7 @@ function sharedByClients({ config, clock, logger, image }: Omit<BrokerComponents
     requestBytes: new Budget(config.queuedMaxRequestBytes),
     requestSlots: new Budget(config.queuedMaxRequests),
     answerBytes: new Budget(config.queuedMaxRequestBytes),
+    smallFetchBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_FETCH_MEMORY_DIVISOR)),
     maxIdleMs: config.connectionsMaxIdleMs,
     image,
     rates: new QuotaUsage(clock),
@@ -58,18 +61,14 @@ export class ClientConnections {
   #closed = false;
 
   /**
-   * @param brokerComponents the components of the broker; the memory budget for responses (`answerBytes`) is created here and added to them
+   * @param brokerComponents the components of the broker; the memory budgets for responses are created here and added to them
    * @param clusterId returns the cluster id, or in `notYet` why the broker cannot serve clients, such as "is starting"
    */
-  constructor(
-    brokerComponents: Omit<BrokerComponents, "answerBytes">,
-    acceptor: KafkaAcceptor,
-    clusterId: () => string | { readonly notYet: string },
-  ) {
+  constructor(brokerComponents: ComponentsWithoutBudgets, acceptor: KafkaAcceptor, clusterId: () => string | { readonly notYet: string }) {
     this.#shared = sharedByClients(brokerComponents);
     this.#acceptor = acceptor;
-    const { metrics, answerBytes } = this.#shared;
-    const components = { ...brokerComponents, answerBytes };
+    const { metrics, answerBytes, smallFetchBytes } = this.#shared;
+    const components = { ...brokerComponents, answerBytes, smallFetchBytes };
     const operations = new Operations(components);
     const { clientWarnings, arrivingBytes } = acceptor;
     const lateRequests = new LateRequests(components.clock);
@@ -89,8 +88,13 @@ export class ClientConnections {
   get load(): ClientLoad {
     const all = this.#connections.size;
     const kafkaConnections = [...this.#connections].filter(({ protocol }) => protocol === this.#kafka).length;
-    const { requestBytes, answerBytes } = this.#shared;
-    return { sessions: all - kafkaConnections, kafkaConnections, requestBytes: requestBytes.used, answerBytes: answerBytes.used };
+    const { requestBytes, answerBytes, smallFetchBytes } = this.#shared;
+    return {
+      sessions: all - kafkaConnections,
+      kafkaConnections,
+      requestBytes: requestBytes.used,
+      answerBytes: answerBytes.used + smallFetchBytes.used,
+    };
   }
 
   /** Charges a client's quota for processor time that was spent for it outside of its requests, for example to search records.

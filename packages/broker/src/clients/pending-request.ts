@@ -122,9 +122,8 @@ export class PendingRequest {
    * Charges the budgets for the part of a large answer that the handler has not reserved. The answer is built already, so this overdraws
    * them instead of waiting.
    */
-  chargeForAnswer(answer: Frame): void {
-    let bytes = -this.#reservedAnswerBytes;
-    for (const { length } of answer) bytes += length;
+  chargeForAnswer(answerBytes: number): void {
+    const bytes = answerBytes - this.#reservedAnswerBytes;
     if (bytes <= LARGE_ANSWER_BYTES) return;
     const memory = MemoryReservation.overdraw(this.#answerBudgets, bytes);
     this.whenSent(() => memory.shrinkTo(0), bytes);

@@ -18,6 +18,8 @@ export interface SharedByClients {
   readonly requestSlots: Budget;
   /** Memory for responses that are ready but that the clients have not read yet. */
   readonly answerBytes: Budget;
+  /** Memory for small fetch responses while `answerBytes` is used up. */
+  readonly smallFetchBytes: Budget;
   /** The setting connections.max.idle.ms. */
   readonly maxIdleMs: number;
   /** This broker's copy of the cluster metadata. */

@@ -22,6 +22,9 @@ import type { TransactionStarts } from "./transactions/transaction-starts.ts";
 /** The named components of the broker. An operation lists in this way what it uses, so that the compiler keeps it from using more. */
 export type Components<Name extends keyof BrokerComponents> = Pick<BrokerComponents, Name>;
 
+/** The components that exist before the client connections do, which add their memory budgets. */
+export type ComponentsWithoutBudgets = Omit<BrokerComponents, "answerBytes" | "smallFetchBytes">;
+
 /** All components of the broker that operations (the protocol-independent request handlers) can ask for. */
 export interface BrokerComponents {
   readonly nodeId: number;
@@ -67,4 +70,6 @@ export interface BrokerComponents {
   readonly access: Access;
   /** The memory budget for responses whose records were read from the log and not yet sent. */
   readonly answerBytes: Budget;
+  /** The memory for fetches of a few records while `answerBytes` is used up, so that they do not wait behind large fetches. */
+  readonly smallFetchBytes: Budget;
 }

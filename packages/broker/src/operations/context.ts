@@ -3,6 +3,8 @@ import type { QuotaKind } from "@ottla/protocol";
 import type { Budget } from "../budget.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
 import type { Components } from "./components.ts";
+import type { FetchOrder } from "./records/fetch-order.ts";
+import type { FetchSize } from "./records/fetch-size.ts";
 
 /** The client that has sent a request, the listener through which it came, and the deadline of the request. */
 export interface RequestContext {
@@ -14,6 +16,10 @@ export interface RequestContext {
    */
   readonly kafkaPrincipal: string | undefined;
   readonly quota: Quota;
+  /** How much a fetch of this connection returns. */
+  readonly fetchSize: FetchSize;
+  /** Which partition a fetch of this connection reads first. */
+  readonly fetchOrder: FetchOrder;
   /** Isolation level of a request that reads records; others ignore it. */
   readonly isolation: Isolation;
   readonly clientId: string;

@@ -34,7 +34,7 @@ export async function readOriginals(
   { partition }: SharePartition,
   dead: readonly DeadRecord[],
 ): Promise<{ readonly originals: ReadonlyMap<number, Original>; readonly count: number }> {
-  const { parts: batches, count } = await reader.readAcquired(partition, dead, READ_BYTES);
+  const { parts: batches, count } = await reader.readAcquired(partition, dead, { maxBytes: READ_BYTES, maxSentBytes: Infinity });
   const originals = new Map<number, Original>();
   const wanted = new Set(dead.slice(0, count).map(({ offset }) => offset));
   for (const batch of batches) {

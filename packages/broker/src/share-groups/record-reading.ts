@@ -83,20 +83,21 @@ export class ShareRecordReader {
     return resultUntil(read.nextOffset);
   }
 
-  /** Reads the given records. Stops when their batches take `maxBytes` decompressed, but returns the first batch even if it is larger.
+  /** Reads the given records. Stops when their batches take `maxBytes` decompressed or `maxSentBytes` as they are sent, but returns the
+   * first batch even if it is larger.
    * @param acquired the records that a member has acquired, in ascending order of offsets
    * @param readAt reads a batch that is not cached
    * @throws DownloadPendingError, RemoteReadError if the first record is tiered and cannot be read now */
   async readAcquired(
     partition: Partition,
     acquired: readonly AcquiredRecord[],
-    maxBytes: number,
+    { maxBytes, maxSentBytes }: { readonly maxBytes: number; readonly maxSentBytes: number },
     readAt = (offset: number): Promise<ShareBatch | null> => this.readAt(partition, offset),
   ): Promise<ReadResult> {
     const parts: Uint8Array[] = [];
     const [gone, corrupt] = [new Set<number>(), new Set<number>()];
     let [bytes, expandedBytes, headerCount, at] = [0, 0, 0, 0];
-    while (at < acquired.length && (bytes === 0 || expandedBytes < maxBytes)) {
+    while (at < acquired.length && (bytes === 0 || (expandedBytes < maxBytes && bytes < maxSentBytes))) {
       const from = acquired[at]?.offset ?? 0;
       const batch = from < partition.startOffset ? null : (this.#cache.get(partition, from) ?? (await readAt(from).catch(orRemoteError)));
       if (batch instanceof Error) {
@@ -116,7 +117,8 @@ export class ShareRecordReader {
       for (let next = at; (acquired[next]?.offset ?? Infinity) <= batch.header.lastOffset; next++)
         offsets.push(acquired[next]?.offset ?? 0);
       const selection = batch.select(offsets, headerCount);
-      if (selection.count === 0 || (bytes > 0 && expandedBytes + selection.expandedBytes > maxBytes)) break;
+      const fits = expandedBytes + selection.expandedBytes <= maxBytes && bytes + selection.batch.length <= maxSentBytes;
+      if (selection.count === 0 || (bytes > 0 && !fits)) break;
       parts.push(selection.batch);
       bytes += selection.batch.length;
       expandedBytes += selection.expandedBytes;

@@ -140,6 +140,6 @@ test("a fetch that needs a download waits for it, also while another fetch looks
     mayHaveRecords.push(partition.mayHaveRecords);
     throw download;
   });
-  await host.clock.run(partition.acquire("two", { maxRecords: 1, maxBytes: 1024, fetchedBefore: 0 }, () => false));
+  await host.clock.run(partition.acquire("two", { maxRecords: 1, maxBytes: 1024, maxSentBytes: 1024, fetchedBefore: 0 }, () => false));
   expect(mayHaveRecords).toEqual([false, false]);
 });

@@ -34,6 +34,8 @@ export interface TakenRecords {
 export interface FetchRoom {
   readonly maxRecords: number;
   readonly maxBytes: number;
+  /** The limit for the batches as they are sent, which may be compressed. */
+  readonly maxSentBytes: number;
   /** How many records it has acquired from other partitions. */
   readonly fetchedBefore: number;
 }
@@ -242,7 +244,7 @@ export class SharePartition implements WaitingFetch {
 
   async #acquireAvailable(
     member: string,
-    { maxRecords, maxBytes, fetchedBefore }: FetchRoom,
+    { maxRecords, maxBytes, maxSentBytes, fetchedBefore }: FetchRoom,
     isAbandoned: () => boolean,
   ): Promise<TakenRecords | null> {
     const lockEndMs = this.#lockEndMs();
@@ -260,7 +262,7 @@ export class SharePartition implements WaitingFetch {
         count,
         gone,
         corrupt,
-      } = await this.#components.records.readAcquired(this.partition, taken, maxBytes, this.#batches.readAt);
+      } = await this.#components.records.readAcquired(this.partition, taken, { maxBytes, maxSentBytes }, this.#batches.readAt);
       if (isAbandoned()) return null;
       kept = count;
       const read = held(taken.slice(0, count));

@@ -156,7 +156,9 @@ test("a group whose unreadable records keep out later ones says so in its descri
   // What a worker does with records that it cannot read.
   const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true };
   for (;;) {
-    const acquired = await rig.host.clock.run(share.acquire("two", { maxRecords: 2000, maxBytes: 1e9, fetchedBefore: 0 }, () => false));
+    const acquired = await rig.host.clock.run(
+      share.acquire("two", { maxRecords: 2000, maxBytes: 1e9, maxSentBytes: 1e9, fetchedBefore: 0 }, () => false),
+    );
     if (acquired === null) break;
     share.acknowledge(
       "two",

@@ -154,9 +154,9 @@ export const networkSettings = {
     doc: "The maximum number of bytes of client requests that the node holds. At the limit it stops reading from clients. Partly received requests of Kafka's clients may use another 50 % on top of this. At least grpc.max.message.bytes.",
   }),
   fetchMaxBytes: int({
-    default: 55 * MiB,
+    default: 8 * MiB,
     min: KiB,
-    doc: "The maximum size of a fetch response in bytes, even if the client allows more. A first batch that is larger is sent whole.",
+    doc: "The maximum size of a fetch response in bytes, even if the client allows more. A first batch that is larger is sent whole. Responses begin at 64 KiB on each connection, and grow up to this size while the client takes them quickly. Kafka's default is 55 MiB.",
   }),
   maxIncrementalFetchSessionCacheSlots: int({
     default: 1000,

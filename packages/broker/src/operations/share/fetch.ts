@@ -27,7 +27,9 @@ export async function shareFetch(
   // Watches the connection, so that the member's records are released if it closes. The returned signal aborts when the member leaves.
   const memberLeft = components.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || components.config.fetchMaxBytes, components.config.fetchMaxBytes);
-  const untilMs = components.clock.monotonicMs() + Math.min(call.maxWaitMs, WAIT_MAX_MS);
+  const beganMs = components.clock.monotonicMs();
+  const untilMs = beganMs + Math.min(call.maxWaitMs, WAIT_MAX_MS);
+  context.fetchSize.onFetch(beganMs);
   // Start at a random partition, so that a busy one does not starve those after it.
   const first = wanted.length > 1 ? components.random.below(wanted.length) : 0;
   const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
@@ -41,8 +43,9 @@ export async function shareFetch(
     let isLeaderNew = false;
     let [lockMs, deliveryLimit] = [0, 0];
     let [records, bytes, expandedBytes] = [0, 0, 0];
+    const { limitBytes } = context.fetchSize;
     for (const { topicId, partition: index } of rotated) {
-      if (records >= maxRecords || expandedBytes >= maxBytes) break;
+      if (records >= maxRecords || expandedBytes >= maxBytes || bytes >= limitBytes) break;
       try {
         const refusal = refusalFor?.(uuidFromBytes(topicId)) ?? null;
         if (refusal !== null) throw refusal;
@@ -51,7 +54,12 @@ export async function shareFetch(
         checked.push(sharePartition);
         ({ lockMs, deliveryLimit } = sharePartition);
         const isAbandoned = (): boolean => context.signal.aborted || memberLeft.aborted;
-        const room = { maxRecords: maxRecords - records, maxBytes: maxBytes - expandedBytes, fetchedBefore: records };
+        const room = {
+          maxRecords: maxRecords - records,
+          maxBytes: maxBytes - expandedBytes,
+          maxSentBytes: limitBytes - bytes,
+          fetchedBefore: records,
+        };
         const acquired = await sharePartition.acquire(memberId, room, isAbandoned);
         // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks
         // later ones with its key until the share partition's state is written to the controllers. `mustWrite` means that such a write is

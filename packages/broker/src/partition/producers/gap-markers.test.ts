@@ -78,7 +78,9 @@ async function write(rig: Rig, steps: Drawn<typeof step>[]): Promise<Map<number,
 async function fetchCommitted({ partition, run }: Rig, fetchOffset: number) {
   const wanted = { topicId, partition: 0, fetchOffset, maxBytes: 1 << 20, leaderEpoch: -1, lastFetchedEpoch: -1 };
   const view = { partition, error: null, diverging: null, isolation: "read_committed", readableEndOffset: partition.lastStableOffset };
-  const { error, records, aborted } = (await run(readPartitions({} as never, [wanted], [view as never], 1 << 20, 0))).fetched[0]!;
+  const { error, records, aborted } = (
+    await run(readPartitions({} as never, [wanted], [view as never], { maxBytes: 1 << 20, isSetByBroker: false }, 0))
+  ).fetched[0]!;
   const pending = new Set(aborted);
   const skipped = new Set<number>();
   const result = { error, offsets: [] as number[], next: fetchOffset + 1 };

@@ -10,12 +10,15 @@ const TIMEOUT_MS = 5_000;
  * id, as Kafka does.
  */
 export function groupContext({ clock }: Components<"clock">, context: RequestContext, timeoutMs = TIMEOUT_MS): RequestContext {
-  const { principal, kafkaPrincipal, quota, isolation, clientId, listener, peer, dialled, signal, draining } = context;
+  const { principal, kafkaPrincipal, quota, fetchSize, fetchOrder, isolation, clientId, listener, peer, dialled, signal, draining } =
+    context;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   return {
     principal,
     kafkaPrincipal,
     quota,
+    fetchSize,
+    fetchOrder,
     isolation,
     clientId,
     listener,
