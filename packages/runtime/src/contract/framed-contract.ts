@@ -254,6 +254,15 @@ export function framedContract(name: string, open: () => Setup): void {
       client.close();
     });
 
+    test("the traffic counts the bytes of an incomplete message", async () => {
+      await using fixture = await listen();
+      const [client, { traffic }] = await fixture.pair();
+      expect(traffic.silentMs).toBe(Infinity);
+      await client.send(withLengthPrefix(new Uint8Array(1000)).subarray(0, 300));
+      await until(() => traffic.receivedBytes === 300);
+      expect(traffic.silentMs).toBeLessThan(Infinity);
+    });
+
     test("closing delivers what was sent, even if the client's data is still unread", async () => {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
