@@ -73,11 +73,11 @@ export class AnswerQueue {
     request.chargeForAnswer(bytes);
     const isFetch = request.name === "Fetch" || request.name === "ShareFetch";
     const onWritten = isFetch ? request.context.fetchSize.onResponse(bytes, nowMs) : null;
-    stallDetector.answerReady(nowMs);
+    stallDetector.answerReady(nowMs, bytes);
     const sent = (): void => {
       const sentMs = clock.monotonicMs();
       onWritten?.(sentMs);
-      stallDetector.answerRead(sentMs);
+      stallDetector.answerRead(sentMs, bytes);
       onRequestDone(request);
     };
     // An answer to a disconnected client is dropped.

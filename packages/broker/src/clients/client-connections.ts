@@ -180,6 +180,7 @@ export class ClientConnections {
     const transport: Transport = {
       peer,
       closed,
+      traffic: connection.traffic,
       frames: admitted.frames,
       get arriving() {
         return connection.arriving;

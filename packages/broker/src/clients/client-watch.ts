@@ -1,89 +1,101 @@
+import { LARGE_FRAME_BYTES } from "@ottla/host";
 import type { Transport } from "./client-protocol.ts";
 
-/**
- * A connection is closed when its client has not read an answer for this long, or when no byte of an unfinished request has arrived for
- * this long.
- */
+/** A connection is closed when a response or an unfinished request has made no progress for this long. */
 const STALL_MAX_MS = 30_000;
-/**
- * Replaces {@link STALL_MAX_MS} while other clients wait for memory that this client holds. The client must then read an answer, or send at
- * least {@link PROGRESS_BYTES} more of an unfinished request, within this time.
- */
+/** Replaces {@link STALL_MAX_MS} while other clients wait for memory that this client holds. */
 export const OTHERS_WAIT_MAX_MS = 5_000;
-const PROGRESS_BYTES = 65_536;
+/** Progress is a whole message or this many bytes, so that a byte now and then does not keep a connection open. */
+const PROGRESS_BYTES = 8 << 10;
+/**
+ * A client with fewer bytes of unread responses keeps {@link STALL_MAX_MS} while others wait. A client on a slow link holds no more than
+ * that, and needs the time: Linux takes more bytes only when a third of the socket's buffer is free, which can take many seconds.
+ */
+const LITTLE_MEMORY_BYTES = 2 << 20;
 
-/** The progress of a partly received request, as observed by the periodic checks. */
-interface ReceiveProgress {
-  /** How many of its bytes have arrived. */
-  readonly received: number;
-  /** When a check first saw the present value of `received`. */
-  readonly receivedMs: number;
-  /** The byte count and the time of the last check that found at least {@link PROGRESS_BYTES} of progress. */
-  readonly progressBytes: number;
-  readonly progressMs: number;
+/** What waits for a client. */
+export interface Waiting {
+  /** Whether other clients wait for memory for their responses. */
+  readonly responses: boolean;
+  /** Whether other clients wait for memory for their requests. */
+  readonly requests: boolean;
+  readonly shutdown: boolean;
 }
 
-/** Notices a client that does not read its answers, or that stops in the middle of a request. */
-export class StallDetector {
-  #lastRequestMs: number;
-  #unreadAnswers = 0;
-  /** When the client last read an answer or, if none was waiting then, when the first unread answer was ready. */
-  #readMs = 0;
-  /** The unfinished request; null if there was none at the last check. */
-  #progress: ReceiveProgress | null = null;
+/** When one direction of a connection last made progress. */
+class Progress {
+  lastMs: number;
+  #bytes = 0;
 
   constructor(nowMs: number) {
-    this.#lastRequestMs = nowMs;
+    this.lastMs = nowMs;
   }
 
-  /** When the last request came or the last answer was read. */
+  /** @param bytes all bytes that have moved in this direction */
+  update(nowMs: number, bytes: number): void {
+    if (bytes - this.#bytes < PROGRESS_BYTES) return;
+    this.#bytes = bytes;
+    this.lastMs = nowMs;
+  }
+}
+
+/** Notices a client that does not read its responses, or that stops in the middle of a request. A slow client is neither. */
+export class StallDetector {
+  readonly #transport: Pick<Transport, "arriving" | "traffic">;
+  readonly #sending: Progress;
+  readonly #receiving: Progress;
+  #unreadBytes = 0;
+  /** When a check first saw an unfinished request; null if there was none at the last check. */
+  #arrivingSinceMs: number | null = null;
+
+  constructor(transport: Pick<Transport, "arriving" | "traffic">, nowMs: number) {
+    this.#transport = transport;
+    this.#sending = new Progress(nowMs);
+    this.#receiving = new Progress(nowMs);
+  }
+
+  /** When a request or a response last made progress. */
   get lastActiveMs(): number {
-    return Math.max(this.#lastRequestMs, this.#readMs);
+    return Math.max(this.#sending.lastMs, this.#receiving.lastMs);
   }
 
   requestArrived(nowMs: number): void {
-    this.#lastRequestMs = nowMs;
+    this.#receiving.lastMs = nowMs;
   }
 
-  answerReady(nowMs: number): void {
-    if (this.#unreadAnswers++ === 0) this.#readMs = nowMs;
+  answerReady(nowMs: number, bytes: number): void {
+    if (this.#unreadBytes === 0) this.#sending.lastMs = nowMs;
+    this.#unreadBytes += bytes;
   }
 
-  answerRead(nowMs: number): void {
-    this.#unreadAnswers--;
-    this.#readMs = nowMs;
+  answerRead(nowMs: number, bytes: number): void {
+    this.#unreadBytes -= bytes;
+    this.#sending.lastMs = nowMs;
   }
 
   /** Call this about once a second.
-   * The transport's `arriving` is the request that is partly received: its size in `bytes`, and how many of them are `received`.
-   * @param othersWait `toRead`: whether other clients wait for memory for their answers, or a shutdown waits for this client to read.
-   * `toSend`: whether other clients wait for memory for their requests.
    * @returns why the connection is to be closed, else null */
-  whyStalled(
-    nowMs: number,
-    { arriving = null }: Transport,
-    othersWait: { readonly toRead: boolean; readonly toSend: boolean },
-  ): string | null {
-    const unreadMs = this.#unreadAnswers === 0 ? 0 : nowMs - this.#readMs;
-    if (unreadMs >= (othersWait.toRead ? OTHERS_WAIT_MAX_MS : STALL_MAX_MS))
-      return `it read no response for ${Math.round(unreadMs / 1000)} s`;
-    this.#progress = arriving && updatedProgress(nowMs, arriving.received, this.#progress);
-    if (arriving === null || this.#progress === null) return null;
-    const { received, receivedMs, progressMs } = this.#progress;
-    const stopped = nowMs - receivedMs >= STALL_MAX_MS || (othersWait.toSend && nowMs - progressMs >= OTHERS_WAIT_MAX_MS);
-    return stopped ? `its request stopped arriving after ${received} of ${arriving.bytes} bytes` : null;
+  whyStalled(nowMs: number, waiting: Waiting): string | null {
+    const { traffic } = this.#transport;
+    this.#sending.update(nowMs, traffic.sentBytes);
+    this.#receiving.update(nowMs, traffic.receivedBytes);
+    return this.#whyNotReading(nowMs, waiting) ?? this.#whyNotSending(nowMs, waiting);
   }
-}
 
-/** @param before the progress at the previous check */
-function updatedProgress(nowMs: number, received: number, before: ReceiveProgress | null): ReceiveProgress {
-  // If fewer bytes have arrived than before, this is the next request.
-  if (before === null || received < before.received) return { received, receivedMs: nowMs, progressBytes: received, progressMs: nowMs };
-  const hasProgress = received - before.progressBytes >= PROGRESS_BYTES;
-  return {
-    received,
-    receivedMs: received === before.received ? before.receivedMs : nowMs,
-    progressBytes: hasProgress ? received : before.progressBytes,
-    progressMs: hasProgress ? nowMs : before.progressMs,
-  };
+  #whyNotReading(nowMs: number, { responses, shutdown }: Waiting): string | null {
+    const stalledMs = nowMs - this.#sending.lastMs;
+    const delaysOthers = shutdown || (responses && this.#unreadBytes >= LITTLE_MEMORY_BYTES);
+    if (this.#unreadBytes === 0 || stalledMs < (delaysOthers ? OTHERS_WAIT_MAX_MS : STALL_MAX_MS)) return null;
+    return `it read no response for ${Math.round(stalledMs / 1000)} s`;
+  }
+
+  #whyNotSending(nowMs: number, { requests }: Waiting): string | null {
+    const { arriving = null } = this.#transport;
+    this.#arrivingSinceMs = arriving === null ? null : (this.#arrivingSinceMs ?? nowMs);
+    if (arriving === null || this.#arrivingSinceMs === null) return null;
+    const stalledMs = nowMs - Math.max(this.#arrivingSinceMs, this.#receiving.lastMs);
+    const delaysOthers = requests && arriving.bytes > LARGE_FRAME_BYTES;
+    if (stalledMs < (delaysOthers ? OTHERS_WAIT_MAX_MS : STALL_MAX_MS)) return null;
+    return `its request stopped arriving after ${arriving.received} of ${arriving.bytes} bytes`;
+  }
 }

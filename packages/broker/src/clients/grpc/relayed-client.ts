@@ -41,6 +41,6 @@ export function parseRelayedClient(attributes: Attributes): RelayedClient {
 
 /** Wraps the session with the relaying broker as a transport whose peer is the client itself. */
 export function relayedTransport(session: Session, peer: string): Transport {
-  const { frames, closed } = session;
-  return { peer, frames, closed, send: (frame) => session.send(frame), close: (reason) => session.close(reason) };
+  const { frames, traffic, closed } = session;
+  return { peer, frames, traffic, closed, send: (frame) => session.send(frame), close: (reason) => session.close(reason) };
 }

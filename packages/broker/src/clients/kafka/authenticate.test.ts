@@ -121,6 +121,27 @@ test("a client that does not authenticate is closed after 10 s", async () => {
   expect(wire.ended).toBe(true);
 });
 
+test("a distant client authenticates although its round trips take more than 10 s together", async () => {
+  const rig = await securedBroker();
+  const client = await KafkaClient.connect(rig);
+  await rig.host.clock.advance(4000);
+  await client.ask(apiVersions, 3, who);
+  await rig.host.clock.advance(4000);
+  await client.ask(saslHandshake, 1, { mechanism: "PLAIN" });
+  await rig.host.clock.advance(4000);
+  expect(await client.ask(saslAuthenticate, 2, { authBytes: plain("alice", "pencil") })).toMatchObject({ errorCode: 0 });
+});
+
+test("a client that keeps sending ApiVersions instead of authenticating is closed", async () => {
+  const rig = await securedBroker();
+  const wire = await Wire.open(rig);
+  for (let i = 0; i < 20 && !wire.ended; i++) {
+    await wire.ask(apiVersions, 3, who, i);
+    await rig.host.clock.advance(1000);
+  }
+  expect(wire.ended).toBe(true);
+});
+
 test("a client prolongs its session by authenticating again, as the same user only; otherwise it ends in time", async () => {
   const rig = await securedBroker({ config: { connectionsMaxReauthMs: 60_000 } });
   for (const value of await credentialsOf("bob", "brush")) rig.controller.commit({ case: "credential", value });

@@ -1,4 +1,4 @@
-import { type Frame, type FramedConnection, LARGE_FRAME_BYTES } from "@ottla/host";
+import { type Frame, type FramedConnection, LARGE_FRAME_BYTES, onAbort, stallDeadline } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { SaslSession } from "../../authentication/sasl-session.ts";
 import type { Budget } from "../../budget.ts";
@@ -9,8 +9,10 @@ const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 
 /** The largest request that a client may send before it has authenticated. SaslAuthenticate has a limit of its own. */
 const REQUEST_BYTES_MAX = 16_384;
-/** Time limit for the whole authentication. */
-const AUTHENTICATION_MAX_MS = 10_000;
+/** Time limit for each step of the authentication, so that the number of round trips does not count against a distant client. */
+const STEP_MAX_MS = 10_000;
+/** Further requests get no more time. SCRAM needs the most: ApiVersions twice, SaslHandshake, and SaslAuthenticate twice. */
+const STEPS_MAX = 5;
 
 /** A client that has authenticated, with the stream of its remaining requests. */
 export interface AuthenticatedClient {
@@ -38,14 +40,16 @@ export async function authenticate(
     clientWarnings.warn("unauthenticated", { peer }, `Closed the connection of Kafka client ${peer}: ${why}`);
     connection.close({ code: "UNAUTHENTICATED", message: why });
   };
-  const timer = clock.after(AUTHENTICATION_MAX_MS, () => refuse(`it did not authenticate within ${AUTHENTICATION_MAX_MS} ms`));
+  const limit = stallDeadline(clock, STEP_MAX_MS, "The authentication");
+  onAbort(limit.signal, () => refuse(`its authentication made no progress for ${STEP_MAX_MS} ms`));
   connection.limitFrames(Math.max(REQUEST_BYTES_MAX, config.saslServerMaxReceiveSize));
   const frames = connection.frames[Symbol.asyncIterator]();
   const exchange = new SaslExchange(broker, session);
   try {
-    while (session.identity === null) {
+    for (let step = 1; session.identity === null; step++) {
       const { value: frame, done } = await frames.next();
       if (done === true) return null;
+      if (step <= STEPS_MAX) limit.onProgress();
       // To receive a large frame, the connection reserved the frame's size from `arrivingBytes`, or the whole budget if that is less. Give
       // it back now.
       if (frame.byteLength > LARGE_FRAME_BYTES) arrivingBytes.give(Math.min(frame.byteLength, arrivingBytes.limit));
@@ -63,7 +67,7 @@ export async function authenticate(
     else connection.close();
     return null;
   } finally {
-    timer.cancel();
+    limit.cancel();
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Logger, Session } from "@ottla/host";
+import type { Logger, MemoryHost, Session } from "@ottla/host";
 import { silentLogger } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { BrokerRig } from "../../broker.test.kit.ts";
@@ -21,6 +21,13 @@ export function withSize(frame: Uint8Array): Buffer {
   return Buffer.concat([size, frame]);
 }
 
+interface WireOptions {
+  readonly listener?: number;
+  readonly reads?: boolean;
+  /** The client's machine. */
+  readonly from?: MemoryHost;
+}
+
 /** A raw connection for tests: sends bytes, and collects whole answers with their correlation ids. */
 export class Wire {
   /** Correlation ids in the order in which the answers came. */
@@ -37,10 +44,14 @@ export class Wire {
     if (reads) void this.read();
   }
 
-  static async open(rig: BrokerRig, { listener = 0, reads = true } = {}): Promise<Wire> {
+  static async open(rig: BrokerRig, { listener = 0, reads = true, from = rig.host }: WireOptions = {}): Promise<Wire> {
     const address = rig.kafka[listener];
     if (address === undefined) throw new Error(`there is no listener ${listener}`);
-    return new Wire(rig, await rig.run(rig.host.network.dialBytes(address, new AbortController().signal)), reads);
+    return new Wire(
+      rig,
+      await rig.run(from.network.dialBytes({ ...address, host: rig.host.network.hostName }, new AbortController().signal)),
+      reads,
+    );
   }
 
   send(bytes: Uint8Array): Promise<void> {

@@ -1,12 +1,13 @@
 // A leader that was frozen or cut off may have been replaced without knowing it. Its records are still right, but the end of its log is
 // not: a reader that stops there misses acknowledged records. So a leader confirms that it still leads before it reports an end.
-import { deadline, delay, NetworkError, pushTo } from "@ottla/host";
+import { delay, NetworkError, pushTo } from "@ottla/host";
 import { pb, ProtocolError, services, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Leader } from "../../partition/leader/leader.ts";
 import type { Components } from "../components.ts";
 
 /** Long enough for the controllers to elect a leader, because some clients do not retry. */
 const CONFIRM_WAIT_MS = 2_500;
+/** How long a follower may stay silent. */
 const FOLLOWER_TIMEOUT_MS = 500;
 const RETRY_MS = 100;
 
@@ -50,7 +51,7 @@ async function confirmedByFollowers(components: Needs, leaders: readonly Leader[
 
 /** What another broker knows of the leaders' topics; nothing if it does not answer. */
 async function describeTopicsAt(
-  { askBroker, clock }: Needs,
+  { askBroker }: Needs,
   nodeId: number,
   leaders: readonly Leader[],
   signal: AbortSignal,
@@ -58,14 +59,11 @@ async function describeTopicsAt(
   const topicIds = Array.from(new Set(leaders.map(({ replica }) => replica.topicId)), (id) => uuidToBytes(id));
   const call = { case: "metadata", value: pb.MetadataCall.create({ topicIds }) } as const;
   const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs: FOLLOWER_TIMEOUT_MS, call });
-  const limit = deadline(clock, FOLLOWER_TIMEOUT_MS, `A request to broker ${nodeId}`, signal);
   try {
-    const { answer } = pb.CallResponse.decode(await askBroker(nodeId, services.call, [request], limit.signal));
+    const { answer } = pb.CallResponse.decode(await askBroker(nodeId, services.call, [request], signal, FOLLOWER_TIMEOUT_MS));
     return answer.case === "metadata" ? answer.value.topics : [];
   } catch (error) {
-    if (limit.signal.aborted || error instanceof NetworkError || error instanceof ProtocolError) return [];
+    if (signal.aborted || error instanceof NetworkError || error instanceof ProtocolError) return [];
     throw error;
-  } finally {
-    limit.cancel();
   }
 }

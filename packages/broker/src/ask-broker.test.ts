@@ -1,0 +1,27 @@
+import { linkProfiles, memoryHost, type Network, type Session } from "@ottla/host";
+import { expect, test } from "vitest";
+import { createAskBroker } from "./ask-broker.ts";
+
+/** Asks a broker behind a VPN link, and tolerates half a second of silence. */
+async function ask(requestBytes: number, serve: (session: Session) => Promise<void>): Promise<Uint8Array> {
+  const here = memoryHost({ hostName: "here" });
+  const there = memoryHost({ beside: here, hostName: "there" });
+  const fault = { delayMs: linkProfiles.vpn.roundTripMs / 2, bytesPerSecond: linkProfiles.vpn.bytesPerSecond };
+  for (const { network } of [here, there]) network.setFault(fault);
+  const service = { name: "test", accept: (session: Session) => (void serve(session), {}) };
+  const address = { host: "there", port: 9095 };
+  await here.clock.run(there.network.listen(address, [service], { maxFrameBytes: 8 << 20, maxSessions: 1 }));
+  const network: Pick<Network, "dial"> = { dial: (_, name, options) => here.network.dial(address, name, options) };
+  return here.clock.run(createAskBroker(here.clock, () => network)(2, "test", [new Uint8Array(requestBytes)], undefined, 500));
+}
+
+test("a request to another broker may take longer than its limit while its bytes move", async () => {
+  const answer = await ask(2 << 20, async (session) => {
+    for await (const _ of session.frames) await session.send([new Uint8Array(2 << 20)]);
+  });
+  expect(answer.length).toBe(2 << 20);
+});
+
+test("a request to a broker that stays silent fails", async () => {
+  await expect(ask(10, async () => {})).rejects.toThrow("Broker 2 has not answered");
+});
