@@ -18,6 +18,8 @@ export const KINDS: readonly Kind[] = [
   simulation("remote", 6, "--mixed --remote"),
   simulation("five-nodes", 2, "--mixed --nodes 5"),
   simulation("incidents", 2, "--incidents"),
+  simulation("slow-links", 3, "--mixed --links slow"),
+  simulation("bulk", 2, "--bulk"),
   freshCases("properties", "properties"),
   // All of them at once would take nearly as long as a run may.
   freshCases("sweeps", "sweeps --part"),

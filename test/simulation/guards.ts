@@ -150,6 +150,7 @@ function loadFor(name: SabotageName): Load & Pick<Job, "only"> {
     streams: sabotageStreams[name] ?? 0,
     remote: REMOTE_SABOTAGES.some((each) => each === name),
     incidents: INCIDENT_SABOTAGES.some((each) => each === name),
+    links: "fast",
     ...(only === undefined ? {} : { only }),
     ...(journalBytes === undefined ? {} : { journalBytes }),
   };

@@ -3,7 +3,18 @@ import type { Job } from "./simulator-worker.ts";
 /** The programs that use the cluster, in addition to those that every run has. */
 export type Load = Pick<
   Job,
-  "workers" | "processors" | "streams" | "sharers" | "registrars" | "remote" | "incidents" | "windows" | "transport"
+  | "workers"
+  | "processors"
+  | "streams"
+  | "sharers"
+  | "registrars"
+  | "remote"
+  | "incidents"
+  | "links"
+  | "bulk"
+  | "transfers"
+  | "windows"
+  | "transport"
 >;
 
 const groupLoads: readonly Load[] = [{ workers: 2 }, { processors: 2 }, { streams: 2 }];
@@ -37,7 +48,7 @@ export function commandFor(job: Job, sabotage: string | null): string {
   const options = [
     `--seed ${seed} --seeds 1`,
     nodes === 3 ? "" : `--nodes ${nodes}`,
-    job.transport === "kafka" ? "--transport kafka" : "",
+    job.transport === undefined ? "" : `--transport ${job.transport}`,
     workers === undefined ? "" : `--members ${workers}`,
     processors === undefined ? "" : `--processors ${processors}`,
     streams === undefined ? "" : `--streams ${streams}`,
@@ -46,6 +57,9 @@ export function commandFor(job: Job, sabotage: string | null): string {
     job.registrars === undefined ? "" : `--registrars ${job.registrars}`,
     job.remote === true ? "--remote" : "",
     job.incidents === true ? "--incidents" : "",
+    job.links === undefined ? "" : `--links ${job.links}`,
+    job.bulk === true ? "--bulk" : "",
+    job.transfers === undefined ? "" : `--transfers ${job.transfers.join(",")}`,
     journalBytes === undefined ? "" : `--journal ${journalBytes}`,
     faultsMs === 60_000 ? "" : `--seconds ${faultsMs / 1000}`,
     only === undefined ? "" : `--only "${only.join(",")}"`,

@@ -4,10 +4,10 @@ import { simulate } from "@ottla/simulator";
 import { sabotages } from "./sabotages.ts";
 
 test("three nodes keep all invariants during faults and recover from them, and a seed gives the same run again", async () => {
-  const first = await simulate({ seed: 5, faultsMs: 10_000, registrars: 2 });
+  const first = await simulate({ seed: 5, faultsMs: 10_000, registrars: 2, links: "fast" });
   expect(first.findings).toEqual([]);
   expect(first.acknowledged).toBeGreaterThan(0);
-  const second = await simulate({ seed: 5, faultsMs: 10_000, registrars: 2 });
+  const second = await simulate({ seed: 5, faultsMs: 10_000, registrars: 2, links: "fast" });
   expect([second.hash, second.steps]).toEqual([first.hash, first.steps]);
 });
 

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { parseArgs } from "node:util";
-import type { SimulationReport } from "@ottla/simulator";
+import { linkChoices, type SimulationReport, transferKinds } from "@ottla/simulator";
 import { wholeNumber } from "../support/whole-number.ts";
 import { checkGuards, GUARDS, isSafetyViolation } from "./guards.ts";
 import { commandFor, type Load, mixedLoad, seedsFrom } from "./seeds.ts";
-import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes, type SabotageName } from "./sabotages.ts";
+import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes } from "./sabotages.ts";
 import { bundleSimulator } from "./simulator-bundle.ts";
 import type { Job } from "./simulator-worker.ts";
 import { Workers } from "./simulator-workers.ts";
@@ -25,6 +25,9 @@ const usage = `npm run simulate -- [options]
   --registrars N    programs that register, import and delete schemas (0)
   --remote          backs up and tiers to an object store that has faults too, and restores half of the seeds; with --mixed all seeds
   --incidents       runs only the last part of --remote: lost objects and replicas, moved stores, clones, wrong clocks and restores
+  --links NAME      fast; slow for at least one slow link; or region, vpn or edge for all links (slow for one seed in four)
+  --bulk            runs only the last part of a seed with slow links: two transfers that each fill such a link
+  --transfers KIND,…  draws only these transfers: ${transferKinds.join(", ")}
   --mixed           gives the seeds in turn 2 members, 2 processors, 2 streams or 3 sharers, a third of them 3 registrars, a third an object store, and every fifth one Windows
   --journal BYTES   the size of the write journal, 0 for none (drawn for each seed)
   --seconds N       virtual time with faults (60)
@@ -57,6 +60,9 @@ const { values } = parseArgs({
     journal: { type: "string" },
     remote: { type: "boolean", default: false },
     incidents: { type: "boolean", default: false },
+    links: { type: "string" },
+    bulk: { type: "boolean", default: false },
+    transfers: { type: "string" },
     mixed: { type: "boolean", default: false },
     workers: { type: "string", default: "2" },
     only: { type: "string" },
@@ -74,10 +80,10 @@ function countOption(name: string, text: string): number {
   return wholeNumber(name, text, usage);
 }
 
-function chosenSabotage(text: string | undefined): SabotageName | null {
-  const known = SABOTAGE_NAMES.find((name) => name === text);
-  if (text === undefined || known !== undefined) return known ?? null;
-  console.error(`--sabotage ${text}: choose one of ${SABOTAGE_NAMES.join(", ")}`);
+function oneOf<T extends string>(option: string, text: string, names: readonly T[]): T {
+  const known = names.find((name) => name === text);
+  if (known !== undefined) return known;
+  console.error(`--${option} ${text}: choose one of ${names.join(", ")}`);
   process.exit(2);
 }
 
@@ -95,7 +101,9 @@ function chosenGuards(text: string): readonly string[] {
   process.exit(2);
 }
 
-const sabotage = chosenSabotage(values.sabotage);
+const sabotage = values.sabotage === undefined ? null : oneOf("sabotage", values.sabotage, SABOTAGE_NAMES);
+const links = values.links === undefined ? undefined : oneOf("links", values.links, linkChoices);
+const transfers = values.transfers?.split(",").map((kind) => oneOf("transfers", kind, transferKinds));
 const transport = chosenTransport(values.transport);
 const first = values.seed === undefined ? 1 + Math.floor(Math.random() * 1e9) : countOption("seed", values.seed);
 const isSingleSeed = values.minutes === undefined && values.seeds === "1";
@@ -135,6 +143,9 @@ function jobOf(seed: number, leftOut: readonly number[] = without): Job {
     ...loadOf(seed),
     ...(values.remote ? { remote: true } : {}),
     ...(values.incidents ? { incidents: true } : {}),
+    ...(links === undefined ? {} : { links }),
+    ...(values.bulk ? { bulk: true } : {}),
+    ...(transfers === undefined ? {} : { transfers }),
     ...(journalBytes === undefined ? {} : { journalBytes }),
     without: leftOut,
     listen: values.trace !== undefined,

@@ -4,6 +4,8 @@ import type { Invariants } from "./invariants/invariants.ts";
 import { Violation } from "./invariants/violation.ts";
 
 const NO_NODE = -1;
+/** On slow links every wait gets this many round trips in addition, for its elections, registrations, connections and retries. */
+const ROUND_TRIPS_PER_WAIT = 50;
 
 /** Tells whether the cluster has recovered from faults, and whether a node may lose its data without a loss of acknowledged records. */
 export class Health {
@@ -66,19 +68,26 @@ export class Health {
     return allControllersRun && this.healthy && this.#allAreVotersExcept(NO_NODE) && this.mayLoseData(nodeId);
   }
 
+  /** The limit of a wait on the links of this cluster. */
+  limitMs(fastLimitMs: number): number {
+    return fastLimitMs + ROUND_TRIPS_PER_WAIT * this.#cluster.roundTripMs;
+  }
+
   /** Waits until `reached` returns true.
    * @param invariant the id of the invariant that sets the limit, such as L11 (docs/internals/invariants.md)
+   * @param fastLimitMs the limit on fast links
    * @param after the event that the wait follows, for the error message
    * @param missing what has not happened, for the error message
    * @returns how long the wait took
-   * @throws Violation after `limitMs` */
+   * @throws Violation after the limit */
   async until(
     invariant: string,
-    limitMs: number,
+    fastLimitMs: number,
     after: string,
     reached: () => boolean,
     missing: string | (() => string) = "the cluster has not recovered",
   ): Promise<number> {
+    const limitMs = this.limitMs(fastLimitMs);
     const beganMs = this.#clock.monotonicMs();
     while (!reached()) {
       if (this.#clock.monotonicMs() - beganMs > limitMs)

@@ -1,13 +1,16 @@
+import type { TransferOptions } from "./bulk/transfer.ts";
 import type { CheckedHistory } from "./final-check.ts";
 import type { RecoveryTime } from "./measurements/liveness.ts";
 import { type Scenario, type ScenarioOptions } from "./scenario.ts";
 
 /** The options of one run of the cluster simulator. */
-export interface SimulationOptions extends ScenarioOptions {
+export interface SimulationOptions extends ScenarioOptions, TransferOptions {
   /** How many programs change the schema registry; none by default. */
   readonly registrars?: number;
   /** Whether to run only the incidents, with which a run with an object store ends; false by default. */
   readonly incidents?: boolean;
+  /** Whether to run only the bulk transfers, with which a run with slow links ends; false by default. */
+  readonly bulk?: boolean;
   /** The indexes in `scenario.faults` of the faults to skip. */
   readonly without?: ReadonlySet<number>;
   readonly keepHistory?: boolean;

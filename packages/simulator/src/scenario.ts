@@ -1,5 +1,6 @@
 import { SeededRandom } from "@ottla/host";
 import type { ImitatedCluster } from "@ottla/testbed";
+import { drawLinks, type LinkChoice, type LinkScenario } from "./cluster/link-scenario.ts";
 import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
@@ -26,6 +27,7 @@ export interface Scenario {
   readonly kafka: KafkaScenario | null;
   /** Null if the cluster has no object store. */
   readonly remote: RemoteScenario | null;
+  readonly links: LinkScenario;
   readonly partitions: number;
   /** The number of client programs that send and read records. */
   readonly programs: number;
@@ -83,6 +85,8 @@ export interface ScenarioOptions {
   readonly sharers?: number;
   /** Whether the cluster backs up and tiers to an object store; false by default. */
   readonly remote?: boolean;
+  /** Which links are slow; drawn from the seed by default. */
+  readonly links?: LinkChoice;
   /** The size of the write journal, 0 for none; drawn from the seed by default. */
   readonly journalBytes?: number;
   /** How long faults are injected, in virtual time. */
@@ -124,6 +128,7 @@ export function drawScenario({
   windows = false,
   sharers = 0,
   remote = false,
+  links,
   journalBytes: chosenJournalBytes,
   faultsMs = 60_000,
   only,
@@ -134,6 +139,7 @@ export function drawScenario({
     nodes,
     kafka: transport === "kafka" ? drawKafka(seed) : null,
     remote: remote ? drawRemote(seed, faultsMs) : null,
+    links: drawLinks(seed, links, remote),
     partitions: 2 + random.below(4),
     programs: 2,
     workers,

@@ -1,5 +1,7 @@
 import { delay, memoryHost, type MemoryHost, overwriteReleasedBuffers, SeededRandom } from "@ottla/host";
+import { simulateBulk } from "./bulk/bulk.ts";
 import { Cluster } from "./cluster/cluster.ts";
+import { hasSlowLinks } from "./cluster/link-scenario.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
@@ -8,7 +10,7 @@ import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
 import type { FinalRead } from "./history/history.ts";
 import { Recorder } from "./history/recorder.ts";
-import { simulateIncidents, withIncidents } from "./incidents/incidents.ts";
+import { simulateIncidents } from "./incidents/incidents.ts";
 import { WORKER_GROUP } from "./invariants/group-ownership.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { Violation } from "./invariants/violation.ts";
@@ -38,6 +40,7 @@ import { RemoteLoad } from "./remote/remote-load.ts";
 import { RestoredCluster } from "./remote/restored-cluster.ts";
 import type { SimulationOptions, SimulationReport } from "./report.ts";
 import { drawScenario, type Scenario } from "./scenario.ts";
+import { joinReports } from "./side-run.ts";
 import { StepLimit } from "./step-limit.ts";
 import { StreamsLoad } from "./streams/streams-load.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -56,6 +59,9 @@ const FIRST_START_WITHIN_MS = 30_000;
 const SHARED_WITHIN_MS = 60_000;
 /** Within this time after the timeout of an open transaction, its partitions must get the abort marker (T3). */
 const ABORTED_WITHIN_MS = 2_000;
+/** How long a run may take besides its faults. On slow links it may take the round trips in addition. */
+const RUN_MS = 600_000;
+const RUN_ROUND_TRIPS = 1_000;
 
 /**
  * Runs one seed: a cluster of real nodes on simulated machines, with client programs and faults. Invariants are checked after every step,
@@ -64,8 +70,11 @@ const ABORTED_WITHIN_MS = 2_000;
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   overwriteReleasedBuffers();
   if (options.incidents === true) return simulateIncidents(options);
-  const report = await new Simulation(options).run();
-  return options.remote === true && report.findings.length === 0 ? withIncidents(report, options) : report;
+  if (options.bulk === true) return simulateBulk(options);
+  let report = await new Simulation(options).run();
+  if (options.remote === true && report.findings.length === 0) report = joinReports(report, await simulateIncidents(options));
+  if (hasSlowLinks(report.scenario.links) && report.findings.length === 0) report = joinReports(report, await simulateBulk(options));
+  return report;
 }
 
 /**
@@ -138,6 +147,7 @@ class Simulation {
       trace,
       flushPolicy: scenario.flushPolicy,
       racks: scenario.racks,
+      links: scenario.links,
       windows: scenario.windows,
       imitate: scenario.kafka?.imitate,
       saslSessionMs: scenario.kafka?.saslSessionMs,
@@ -203,13 +213,16 @@ class Simulation {
     const work = this.#runScenario();
     work.then(markOver, markOver);
     try {
-      await clock.runUntil(() => {
-        this.#stepLimit.count();
-        this.#invariants.step();
-        this.#metadataLag.step();
-        if (this.#schemas?.violation) throw this.#schemas.violation;
-        return isOver;
-      }, this.#scenario.faultsMs + 600_000);
+      await clock.runUntil(
+        () => {
+          this.#stepLimit.count();
+          this.#invariants.step();
+          this.#metadataLag.step();
+          if (this.#schemas?.violation) throw this.#schemas.violation;
+          return isOver;
+        },
+        this.#scenario.faultsMs + RUN_MS + RUN_ROUND_TRIPS * this.#cluster.roundTripMs,
+      );
       await work;
     } catch (error) {
       work.catch(() => {});
@@ -225,6 +238,7 @@ class Simulation {
     for (const machine of [...this.#cluster.allMachines, ...this.#cluster.programMachines]) machine.kill();
     if (hasPassed) await this.#checkRestore().catch((error: unknown) => this.#addFinding(error));
     const sends = events.filter((event) => event.kind === "send");
+    if (hasPassed) figures.push(...unavailability(events, this.#healing.healedMs));
     return {
       seed: this.#options.seed,
       scenario: this.#scenario,
@@ -238,7 +252,11 @@ class Simulation {
       frames: this.#trace.frames,
       lines: this.#trace.lines,
       history: this.#history,
-      figures: hasPassed ? [...figures, ...unavailability(events, this.#healing.healedMs)] : figures,
+      // The figures of slow links stay apart. Their limits differ from seed to seed.
+      figures:
+        this.#cluster.roundTripMs === 0
+          ? figures
+          : figures.map(({ target, ms }) => ({ target: `${target} (slow links)`, limitMs: Infinity, ms })),
       errors: new Map(this.#load.flatMap(({ errors }) => [...errors])),
     };
   }
@@ -260,8 +278,9 @@ class Simulation {
    */
   async #runScenario(): Promise<void> {
     const { clock } = this.#driver;
-    const { programs, partitions, loss, damage, kafka, slowDisks } = this.#scenario;
+    const { programs, partitions, loss, damage, kafka, links, slowDisks } = this.#scenario;
     if (kafka !== null) this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
+    if (hasSlowLinks(links)) this.#trace.note(`the links are slow: ${JSON.stringify(links)}`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
     await this.#health.until("L10", FIRST_START_WITHIN_MS, "the first start of all nodes", () =>
       this.#cluster.machines.every(({ serving }) => serving),
@@ -302,7 +321,7 @@ class Simulation {
     this.#streams?.endFaults();
     const names = Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`);
     // Such readers can be slower than the producers, and then each wait below would be longer than the one before it.
-    if (this.#readersTakeTurns) clock.after(2 * SHARED_WITHIN_MS, () => (this.#driver.objectStores.shared.latencyMs = 2));
+    if (this.#readersTakeTurns) clock.after(2 * SHARED_WITHIN_MS, () => this.#remote?.speedUpStore());
     await this.#healing.awaitReaders(names, { takeTurns: this.#readersTakeTurns });
     if (this.#workers.length > 0) await this.#awaitWorkers();
     if (this.#sharers.length > 0) await this.#awaitSharers();
@@ -311,7 +330,7 @@ class Simulation {
     for (const processor of this.#processors) processor.endFaults();
     await Promise.all(this.#load.map((program) => program.stop()));
     // The final checks read everything, which would take longer than the run may.
-    if (this.#readersTakeTurns) this.#driver.objectStores.shared.latencyMs = 2;
+    if (this.#readersTakeTurns) this.#remote?.speedUpStore();
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);

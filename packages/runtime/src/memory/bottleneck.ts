@@ -21,6 +21,8 @@ export interface OutgoingMessage {
  * packets into the link's queue, and a full queue makes them wait, as TCP would after a loss.
  */
 export class Bottleneck {
+  /** All that was put into the queue, whether it has arrived or not. */
+  transmittedBytes = 0;
   readonly #clock: Clock;
   readonly #fault: () => NetworkFault;
   /** The connections that have unsent messages, in the order of their turns. */
@@ -71,6 +73,7 @@ export class Bottleneck {
       else {
         const bytes = Math.min(message.unsentBytes, packetBytes);
         message.unsentBytes -= bytes;
+        this.transmittedBytes += bytes;
         if (message.unsentBytes === 0) messages.shift();
         this.#freeAtMs = nowMs + queuedMs + bytes / bytesPerMs;
         message.onPacket(bytes, this.#freeAtMs - nowMs);

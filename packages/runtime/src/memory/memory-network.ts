@@ -59,6 +59,12 @@ export class MemoryNetwork implements Network {
     return [...this.#links].some((link) => link.remoteEnd(this).machine.#closedReason !== null);
   }
 
+  /** What this machine has transmitted to another while the bandwidth to it was limited.
+   * @internal */
+  transmittedBytes(toHost: string): number {
+    return this.#routes.get(toHost)?.bottleneck.transmittedBytes ?? 0;
+  }
+
   /** Injects a fault into the traffic from this machine to `toHost`, or by default to all machines. Pass `{}` to clear the fault. */
   setFault(fault: NetworkFault, toHost = "*"): void {
     this.#faults.set(toHost, fault);

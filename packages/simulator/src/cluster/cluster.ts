@@ -8,6 +8,7 @@ import { Machine } from "../machine/machine.ts";
 import { ProgramMachine } from "../machine/program-machine.ts";
 import { MachineNetwork } from "../machine/machine-network.ts";
 import type { Trace } from "../trace.ts";
+import type { LinkScenario } from "./link-scenario.ts";
 import { Links, type NetworkedMachine } from "./links.ts";
 import { GRPC_PORT, KAFKA_PORT, login, nodeSettings, saslSettings } from "./settings.ts";
 
@@ -33,6 +34,8 @@ export interface ClusterOptions {
   readonly flushPolicy: string;
   /** Whether each node is in its own rack. */
   readonly racks: boolean;
+  /** The links of clients and between nodes; fast by default. */
+  readonly links?: LinkScenario;
   /** Whether the nodes run on Windows; on Linux by default. */
   readonly windows?: boolean;
   /** Whether brokers check retention often enough for it to take effect in a short run; false by default. */
@@ -72,6 +75,9 @@ export class Cluster {
   readonly access: ClusterAccess;
   /** For the clients that set up, administer and judge a run. */
   readonly grpcAccess: ClusterAccess;
+  /** The round trip from a client through a leader to a follower; 0 on fast links. The limits on recovery times grow with it. */
+  readonly roundTripMs: number;
+  readonly #clientHosts: readonly MemoryHost[];
 
   constructor(options: ClusterOptions) {
     const { driver, seed, nodes, clients, trace, flushPolicy, racks, hasRetention = false, saslSessionMs } = options;
@@ -108,6 +114,7 @@ export class Cluster {
     const clientHosts = Array.from({ length: clients }, (_, at) =>
       memoryHost({ seed: random.below(2 ** 32), beside: driver, hostName: `client${at + 1}` }),
     );
+    this.#clientHosts = clientHosts;
     this.clients = clientHosts.map((host) => ({
       ...host,
       network: new MachineNetwork(host.network, trace),
@@ -122,6 +129,12 @@ export class Cluster {
     ];
     this.clientNames = machinesOfClients.map(({ hostName }) => hostName);
     this.links = new Links([...this.allMachines, ...machinesOfClients], random.fork(), NETWORK_MS);
+    const { clients: ofClients = null, nodes: ofNodes = null } = options.links ?? {};
+    this.roundTripMs = (ofClients?.roundTripMs ?? 0) + (ofNodes?.roundTripMs ?? 0);
+    for (const [at, { hostName }] of this.allMachines.entries()) {
+      if (ofClients !== null) for (const client of this.clientNames) this.links.limit(client, hostName, ofClients);
+      if (ofNodes !== null) for (const other of this.allMachines.slice(0, at)) this.links.limit(other.hostName, hostName, ofNodes);
+    }
     // The protocol is named, so that a seed has no events of its detection.
     this.grpcAccess = { bootstrap: ids.map((nodeId) => `node${nodeId}:${GRPC_PORT}`), protocol: "grpc" };
     const kafkaBootstrap = ids.map((nodeId) => `node${nodeId}:${KAFKA_PORT}`);
@@ -159,6 +172,11 @@ export class Cluster {
       machine.wallOffsetMs = 0;
     }
     this.links.healAll();
+  }
+
+  /** Kills the processes of all `clients` for good. */
+  killClients(): void {
+    for (const host of this.#clientHosts) host.kill();
   }
 
   /** Disconnects a client machine from all nodes, or connects it again. */

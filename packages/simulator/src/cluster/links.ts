@@ -1,4 +1,5 @@
 import type { MemoryHost, Random } from "@ottla/host";
+import type { SlowLink } from "./link-scenario.ts";
 
 /** A session is closed when its keepalives have been unanswered for about this long. */
 const KEEPALIVE_TIMEOUT_MS = 3000;
@@ -12,7 +13,7 @@ export interface NetworkedMachine {
   readonly frozen: boolean;
 }
 
-/** The simulated network between all machines. Each direction between two machines can be cut or slowed down. */
+/** The simulated network between all machines. Each direction between two machines can be cut or delayed, and have a limited bandwidth. */
 export class Links {
   readonly #machines: readonly NetworkedMachine[];
   readonly #random: Random;
@@ -22,6 +23,8 @@ export class Links {
   readonly #permanentCuts = new Set<string>();
   /** The longest additional delay in each slow direction. */
   readonly #slowMs = new Map<string, number>();
+  /** The directions with a limited bandwidth. Those are not faults, so `healAll` keeps them. */
+  readonly #limited = new Map<string, SlowLink>();
   readonly #baseMs: number;
 
   /** @param baseMs the shortest time that a frame takes; the longest is twice that */
@@ -70,6 +73,18 @@ export class Links {
     this.apply();
   }
 
+  /** Makes the link between two machines a slow one, in both directions. */
+  limit(one: string, other: string, link: SlowLink): void {
+    this.#limited.set(direction(one, other), link);
+    this.#limited.set(direction(other, one), link);
+    this.apply();
+  }
+
+  /** What the present process of a machine has transmitted to another machine while their link was limited. */
+  transmittedBytes(from: string, to: string): number {
+    return this.#machine(from).host.network.transmittedBytes(to);
+  }
+
   healAll(): void {
     this.#cuts.clear();
     this.#slowMs.clear();
@@ -89,8 +104,12 @@ export class Links {
         const key = direction(from.hostName, to.hostName);
         const slowMs = this.#slowMs.get(key) ?? 0;
         const stalled = this.isCut(from.hostName, to.hostName) || from.frozen || to.frozen;
-        const delayMs = (): number => this.#baseMs * (1 + this.#random.below(1000) / 1000) + slowMs * (this.#random.below(1000) / 1000);
-        from.host.network.setFault({ delayMs, stalled }, to.hostName);
+        const link = this.#limited.get(key);
+        const oneWayMs = (link?.roundTripMs ?? 0) / 2;
+        const delayMs = (): number =>
+          oneWayMs + this.#baseMs * (1 + this.#random.below(1000) / 1000) + slowMs * (this.#random.below(1000) / 1000);
+        const bandwidth = link && { bytesPerSecond: link.bytesPerSecond, queueBytes: (link.bytesPerSecond * link.queueMs) / 1000 };
+        from.host.network.setFault({ delayMs, stalled, ...bandwidth }, to.hostName);
       }
   }
 

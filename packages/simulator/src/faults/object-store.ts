@@ -1,5 +1,6 @@
 import { type Clock, delay, type MemoryObjectStores, type ObjectFault, type Random } from "@ottla/host";
-import { pick } from "../remote/remote-scenario.ts";
+import type { SlowLink } from "../cluster/link-scenario.ts";
+import { pick } from "../pick.ts";
 import type { Trace } from "../trace.ts";
 
 /** When a request that hangs gives up. */
@@ -13,9 +14,12 @@ export class StoreFaults {
   condition: Condition = "healthy";
   /** The only machine that is affected; null for all. */
   #hostName: string | null = null;
+  /** From each node to the store; null for a fast link. */
+  link: SlowLink | null;
   readonly #random: Random;
 
-  constructor(stores: MemoryObjectStores, random: Random) {
+  constructor(stores: MemoryObjectStores, random: Random, link: SlowLink | null) {
+    this.link = link;
     this.#random = random;
     stores.deadlineMs = STORE_DEADLINE_MS;
     stores.pageSize = pick(random, [7, 1000]);
@@ -38,11 +42,17 @@ export class StoreFaults {
 
   faultFor(hostName: string): ObjectFault | null {
     const random = this.#random;
-    if (this.condition === "healthy" || (this.#hostName ?? hostName) !== hostName) return null;
+    if (this.condition === "healthy" || (this.#hostName ?? hostName) !== hostName) return this.#succeed(0);
     if (this.condition === "down") return "fail";
     if (this.condition === "silent") return "hang";
-    if (this.condition === "slow") return { slowMs: random.below(1_500) };
-    if (random.below(3) > 0) return null;
+    if (this.condition === "slow") return this.#succeed(random.below(1_500));
+    if (random.below(3) > 0) return this.#succeed(0);
     return pick<ObjectFault>(random, ["fail", "refuse", "hang", "lose-answer", "lose-answer", { lateMs: random.below(STORE_DEADLINE_MS) }]);
+  }
+
+  /** Lets a request succeed after this delay, and after the time that its link needs. */
+  #succeed(slowMs: number): ObjectFault {
+    const { link } = this;
+    return link === null ? { slowMs } : { slowMs: slowMs + link.roundTripMs, bytesPerSecond: link.bytesPerSecond };
   }
 }

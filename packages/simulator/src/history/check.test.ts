@@ -221,7 +221,7 @@ describe("each fault put into a clean history is found", () => {
 });
 
 describe("each fault put into the history of a real cluster is found", async () => {
-  const { history, findings } = await simulate({ seed: 2, faultsMs: 12_000, keepHistory: true });
+  const { history, findings } = await simulate({ seed: 2, faultsMs: 12_000, keepHistory: true, links: "fast" });
   if (history === null) throw new Error("The simulation kept no history");
   test("it is clean before", () => expect(findings).toEqual([]));
   test.each(mutations)("%s", (_, kind, mutate) => {

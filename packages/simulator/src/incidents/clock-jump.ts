@@ -1,6 +1,6 @@
 import { choosePoint } from "@ottla/remote";
 import { Violation } from "../invariants/violation.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick } from "../pick.ts";
 import { checkIntact } from "./backup-status.ts";
 import { INTERVAL_MS, RETENTION_MS } from "./incident-scenario.ts";
 import type { Stage } from "./stage.ts";

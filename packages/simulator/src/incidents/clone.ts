@@ -1,6 +1,6 @@
 import { Violation } from "../invariants/violation.ts";
 import { ARCHIVE_TOPIC } from "../load/archivist.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick } from "../pick.ts";
 import { checkIntact, problemsText } from "./backup-status.ts";
 import { RETENTION_MS } from "./incident-scenario.ts";
 import { Site } from "./site.ts";

@@ -1,6 +1,6 @@
-import { type Random, SeededRandom } from "@ottla/host";
+import { SeededRandom } from "@ottla/host";
 import type { Settings } from "@ottla/node";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick, sample } from "../pick.ts";
 
 export const INTERVAL_MS = 1_000;
 export const RETENTION_MS = 8_000;
@@ -41,12 +41,6 @@ export function drawIncidents(seed: number): IncidentScenario {
     incidents: sample(random, incidentKinds, INCIDENTS_PER_SEED),
     seed: random.below(2 ** 32),
   };
-}
-
-/** Up to `count` of the values, in random order. */
-export function sample<T>(random: Random, values: readonly T[], count: number): T[] {
-  const left = [...values];
-  return Array.from({ length: Math.min(count, left.length) }).flatMap(() => left.splice(random.below(left.length), 1));
 }
 
 export function incidentSettings({ checksOften, objectBytes }: IncidentScenario, url: string): Settings {

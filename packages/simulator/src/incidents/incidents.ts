@@ -1,7 +1,4 @@
-import { Violation } from "../invariants/violation.ts";
 import type { SimulationOptions, SimulationReport } from "../report.ts";
-import { drawScenario } from "../scenario.ts";
-import { withCauses } from "../trace.ts";
 import { jumpClocks } from "./clock-jump.ts";
 import { cloneCluster } from "./clone.ts";
 import { drawIncidents, type IncidentKind } from "./incident-scenario.ts";
@@ -34,9 +31,8 @@ export async function simulateIncidents(options: SimulationOptions): Promise<Sim
   const workload = new Workload(world);
   const stage: Stage = { world, workload, site: new Site(world, "the cluster", world.newStore(), workload.observer) };
   let during = "the start";
-  const findings: { kind: string; text: string }[] = [];
-  try {
-    await world.run(async () => {
+  await world.run(
+    async () => {
       trace.note(`incidents: ${JSON.stringify(scenario)}`);
       await stage.site.start();
       await workload.createTopics(stage.site);
@@ -47,39 +43,8 @@ export async function simulateIncidents(options: SimulationOptions): Promise<Sim
         await workload.write(stage.site);
         await incidents[kind](stage);
       }
-    });
-  } catch (error) {
-    const where = `(in ${during}; --incidents runs only those)`;
-    if (error instanceof Violation) findings.push({ kind: error.invariant, text: `${error.message} ${where}` });
-    else findings.push({ kind: "stopped", text: `${withCauses(error)} ${where}\n${error instanceof Error ? error.stack : ""}` });
-  }
-  return {
-    seed: options.seed,
-    scenario: drawScenario(options),
-    findings,
-    hash: trace.hash,
-    steps: world.stepLimit.steps,
-    virtualMs: world.driver.clock.monotonicMs(),
-    acknowledged: workload.written,
-    sent: workload.written,
-    read: workload.read,
-    frames: trace.frames,
-    figures: [],
-    lines: trace.lines,
-    errors: new Map(),
-    history: null,
-  };
-}
-
-/** Adds the incidents of a seed to the report of its other faults. */
-export async function withIncidents(report: SimulationReport, options: SimulationOptions): Promise<SimulationReport> {
-  const { findings, hash, steps, virtualMs, lines } = await simulateIncidents(options);
-  return {
-    ...report,
-    findings,
-    hash: (BigInt(`0x${report.hash}`) ^ BigInt(`0x${hash}`)).toString(16).padStart(hash.length, "0"),
-    steps: report.steps + steps,
-    virtualMs: report.virtualMs + virtualMs,
-    lines: [...report.lines, ...lines],
-  };
+    },
+    () => `in ${during}; --incidents runs only those`,
+  );
+  return world.report(options, { acknowledged: workload.written, read: workload.read, figures: [] });
 }

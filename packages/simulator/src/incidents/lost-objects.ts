@@ -1,8 +1,7 @@
 import { Violation } from "../invariants/violation.ts";
 import { ARCHIVE_TOPIC } from "../load/archivist.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick, sample } from "../pick.ts";
 import { checkedStatus, checkIntact, namedOffsets, problemsText } from "./backup-status.ts";
-import { sample } from "./incident-scenario.ts";
 import type { Stage } from "./stage.ts";
 import { newestPoint } from "./stored-log.ts";
 import type { WatchedStore } from "./watched-store.ts";

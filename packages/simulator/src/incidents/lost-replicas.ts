@@ -1,8 +1,7 @@
 import { emptyDisk } from "../faults/inject.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick, sample } from "../pick.ts";
 import { checkIntact } from "./backup-status.ts";
-import { sample } from "./incident-scenario.ts";
 import type { Stage } from "./stage.ts";
 
 const LOG_DIRECTORY = `${DATA_DIRECTORY}/log`;

@@ -4,7 +4,7 @@ import { unionOf } from "@ottla/remote";
 import { NODE_PORT } from "../cluster/settings.ts";
 import { Violation } from "../invariants/violation.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick } from "../pick.ts";
 import { checkIntact } from "./backup-status.ts";
 import { neededObjects, spoil } from "./lost-objects.ts";
 import { Site } from "./site.ts";

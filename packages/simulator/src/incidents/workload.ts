@@ -5,7 +5,7 @@ import { type LogObserver, unobserved } from "../disk/replica-logs.ts";
 import { Violation } from "../invariants/violation.ts";
 import { ARCHIVE_TOPIC, CATALOG_TOPIC } from "../load/archivist.ts";
 import { fastCleanerSettings, tableSettings } from "../load/table.ts";
-import { pick } from "../remote/remote-scenario.ts";
+import { pick } from "../pick.ts";
 import type { Site } from "./site.ts";
 import type { World } from "./world.ts";
 import { markerOffset, type ReadRecord, type WrittenRecord, WrittenRecords } from "./written-records.ts";

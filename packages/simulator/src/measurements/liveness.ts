@@ -3,7 +3,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Fault } from "../faults/fault.ts";
 import type { CommittedMetadata } from "../invariants/decisions.ts";
 import { Violation } from "../invariants/violation.ts";
-import { targetsOf, type RecoveryTarget } from "./targets.ts";
+import { limitOnLinksMs, targetsOf, type RecoveryTarget } from "./targets.ts";
 
 /** A measured duration in virtual time, and its limit. */
 export interface RecoveryTime {
@@ -96,8 +96,9 @@ export class Liveness {
     const led = this.#ledBy(fault.node);
     const timed = new Set([...this.#sentTo].filter((partition) => led.size === 0 || led.has(partition)));
     const isKafka = this.#cluster.access.protocol === "kafka";
-    const targets =
+    const fastTargets =
       wasHealthy && this.#activeFaults === 1 ? targetsOf(fault, { led: led.size > 0, quorum: this.#quorumRole(fault.node), isKafka }) : [];
+    const targets = fastTargets.map((target) => ({ ...target, limitMs: limitOnLinksMs(target.limitMs, this.#cluster.roundTripMs) }));
     // Sends are not measured if there is no partition to time, or if the oldest send has already waited longer than the limit: its client
     // is then still backing off from the previous fault.
     const waitedMs = this.#clock.monotonicMs() - ([...this.#sends][0]?.invokedMs ?? Infinity);

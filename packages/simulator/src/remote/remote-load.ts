@@ -16,6 +16,7 @@ import { Purger, PURGER_GROUP, QUEUE_TOPIC } from "../load/purger.ts";
 import { Rereader } from "../load/rereader.ts";
 import { tableSettings } from "../load/table.ts";
 import type { RecoveryTime } from "../measurements/liveness.ts";
+import { limitOnLinksMs } from "../measurements/targets.ts";
 import type { Scenario } from "../scenario.ts";
 import { clicks, purchases } from "../streams/input.ts";
 import { STREAMS_GROUP } from "../streams/program-process.ts";
@@ -75,7 +76,7 @@ export class RemoteLoad {
     });
     const stores = driver.objectStores.shared;
     const uploaders = new Map<string, number>();
-    this.#faults = new StoreFaults(stores, random.fork());
+    this.#faults = new StoreFaults(stores, random.fork(), scenario.links.store);
     stores.latencyMs = remote.latencyMs;
     stores.fault = ({ kind, key, hostName }) => {
       if (kind === "put") uploaders.set(key, Number(hostName.slice("node".length)));
@@ -142,15 +143,16 @@ export class RemoteLoad {
 
   /** Checks that a silent store delays no send and no read of new records (L14), and that the backup continues afterwards (L15). */
   async checkRecovery(): Promise<void> {
-    const { driver, trace, health, remote } = this.#options;
+    const { cluster, driver, trace, health, remote } = this.#options;
     const { clock } = driver;
+    const limitMs = limitOnLinksMs(LOCAL_WITHIN_MS, cluster.roundTripMs);
     await this.#withClient(async (ottla) => {
       await using producer = ottla.producer({ lingerMs: 0 });
       const place = { topic: ARCHIVE_TOPIC, partition: 0 };
       await producer.send(place.topic, { value: "before", partition: 0 });
       trace.note("the object store is silent");
       this.#faults.condition = "silent";
-      driver.objectStores.shared.deadlineMs = 2 * LOCAL_WITHIN_MS;
+      driver.objectStores.shared.deadlineMs = 2 * limitMs;
       const { requests } = driver.objectStores.shared;
       const putsBefore = requests.put;
       for (let waitedMs = 0; waitedMs < remote.intervalMs && requests.put === putsBefore; waitedMs += 50) await delay(clock, 50);
@@ -159,8 +161,8 @@ export class RemoteLoad {
       await using consumer = ottla.consumer({ assign: [{ ...place, offset }], isolation: "read_uncommitted", count: 1 });
       for await (const _ of consumer);
       const ms = clock.monotonicMs() - beganMs;
-      this.timings.push({ target: "L14 a send and its read while the object store is silent", limitMs: LOCAL_WITHIN_MS, ms });
-      if (ms > LOCAL_WITHIN_MS) throw new Violation("L14", `a send and its read took ${ms} ms while the object store was silent`);
+      this.timings.push({ target: "L14 a send and its read while the object store is silent", limitMs, ms });
+      if (ms > limitMs) throw new Violation("L14", `a send and its read took ${ms} ms while the object store was silent`);
     });
     this.#faults.condition = "healthy";
     trace.note("the object store is healed");
@@ -171,12 +173,18 @@ export class RemoteLoad {
     if (this.backup === null) this.#copyBackup();
   }
 
+  /** Makes the store and its links fast for the rest of the run. */
+  speedUpStore(): void {
+    this.#options.driver.objectStores.shared.latencyMs = 2;
+    this.#faults.link = null;
+  }
+
   /** Called when all load has ended. Reads the tiered topics, and waits until uploads have ceased (B12) and orphans are gone (B11). */
   async finish(): Promise<void> {
-    const { health, scenario, driver, remote } = this.#options;
+    const { health, scenario, remote } = this.#options;
     const { checks } = this;
     // Waiting for a slow store would only cost steps from here on.
-    driver.objectStores.shared.latencyMs = 2;
+    this.speedUpStore();
     await this.#withClient(async (ottla) => {
       for (const { topic, partition } of this.#partitionsOf([ARCHIVE_TOPIC, ...this.#tieredTopics]))
         await this.#rereader.readAll(ottla, topic, partition);

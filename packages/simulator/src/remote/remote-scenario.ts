@@ -1,5 +1,6 @@
-import { type Random, SeededRandom } from "@ottla/host";
+import { SeededRandom } from "@ottla/host";
 import type { Settings } from "@ottla/node";
+import { pick } from "../pick.ts";
 
 export const STORE_URL = "memory://backup";
 
@@ -18,10 +19,6 @@ export interface RemoteScenario {
   /** Whether the run ends with a restore. */
   readonly restores: boolean;
   readonly seed: number;
-}
-
-export function pick<T>(random: Random, values: readonly [T, ...T[]]): T {
-  return values[random.below(values.length)] as T;
 }
 
 /** Draws from a stream of its own, so that a seed has the same faults with and without an object store. */
