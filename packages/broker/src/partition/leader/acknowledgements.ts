@@ -28,6 +28,12 @@ export class Acknowledgements {
     this.#tooFewInSyncError = tooFewInSyncError;
   }
 
+  /** Whether there are uncommitted batches with acks=-1, and the oldest of them has not timed out. */
+  get isCommitAwaited(): boolean {
+    const waiter = this.#awaitingCommit.oldestWaiter;
+    return waiter !== null && waiter.timer !== null;
+  }
+
   /** Waits for the acknowledgement of a batch that was just appended. Resolves with null on success, otherwise with the error. */
   waitForAppended(endOffset: number, bytes: number, acks: number, timeoutMs: number): Promise<ProtocolError | null> {
     if (acks !== -1) this.#awaitingCommit.push(endOffset, bytes, null); // without a waiter, only to count the bytes
@@ -82,7 +88,8 @@ export class Acknowledgements {
    * are in sync at that time, the error says so.
    */
   #waiter(resolve: (error: ProtocolError | null) => void, endOffset: number, acks: number, timeoutMs: number): ProduceWaiter {
-    const expire = (): void =>
+    const expire = (): void => {
+      waiter.timer = null;
       resolve(
         (acks === -1 ? this.#tooFewInSyncError() : null) ??
           new ProtocolError(
@@ -90,6 +97,8 @@ export class Acknowledgements {
             `The batch at offset ${endOffset - 1} of ${this.#partitionName()} was appended, but not acknowledged within ${timeoutMs} ms: whether it survives is not known`,
           ),
       );
-    return { settle: resolve, timer: this.#timeouts.after(timeoutMs, expire) };
+    };
+    const waiter: ProduceWaiter = { settle: resolve, timer: this.#timeouts.after(timeoutMs, expire) };
+    return waiter;
   }
 }

@@ -4,7 +4,7 @@ import type { ProtocolError } from "@ottla/protocol";
 /** A producer that waits for a batch. Settled once: with null when the batch is acknowledged, with an error when its outcome is unknown. */
 export interface ProduceWaiter {
   settle(error: ProtocolError | null): void;
-  /** The timeout of the wait; cancelled when the waiter is settled. */
+  /** The timeout of the wait; cancelled when the waiter is settled, and null once it has expired. */
   timer: Timer | null;
 }
 
@@ -47,6 +47,12 @@ export class CommitQueue {
 
   get length(): number {
     return this.#entries.length - this.#head;
+  }
+
+  /** The producer of the oldest batch that has one, even if it has timed out. */
+  get oldestWaiter(): ProduceWaiter | null {
+    // The entries before `#head` have no waiters.
+    return this.#entries.find(({ waiter }) => waiter !== null)?.waiter ?? null;
   }
 
   /** Removes the batches below `offset` and settles the producers that wait for them.

@@ -23,8 +23,11 @@ export class InSyncRules {
   readonly #startOffset: number;
   /** When the leader's epoch began. */
   readonly #startedMs: number;
+  readonly #isCommitAwaited: () => boolean;
 
-  constructor(replica: Replica, startOffset: number) {
+  /** @param isCommitAwaited whether there are uncommitted batches with acks=all, and the oldest of them has not timed out */
+  constructor(replica: Replica, startOffset: number, isCommitAwaited: () => boolean) {
+    this.#isCommitAwaited = isCommitAwaited;
     this.#replica = replica;
     this.#startOffset = startOffset;
     this.#startedMs = replica.environment.clock.monotonicMs();
@@ -73,7 +76,7 @@ export class InSyncRules {
     }
     if (remote?.reported.damaged === true) return { nodeId, damaged: true, why: damagedLogReason(nodeId) };
     // A follower that has not reported in this epoch counts as lagging since the epoch began.
-    const lagMs = remote === undefined ? nowMs - this.#startedMs : remote.lagMs(nowMs);
+    const lagMs = remote === undefined ? nowMs - this.#startedMs : remote.lag.ms(nowMs);
     if (remote !== undefined && remote.endOffset < highWatermark)
       return {
         nodeId,
@@ -81,8 +84,23 @@ export class InSyncRules {
         why: `broker ${nodeId} has lost records: its log ends at ${remote.endOffset}, ${highWatermark} was committed`,
       };
     if (remote?.reported.refusesWrites === true && enoughWritable) return { nodeId, damaged: false, why: refusesWritesReason(nodeId) };
-    if (lagMs > environment.lagMaxMs) return { nodeId, damaged: false, why: `broker ${nodeId} lags by ${(lagMs / 1000).toFixed(1)} s` };
-    return null;
+    if (lagMs <= environment.lagMaxMs || (remote !== undefined && this.#isLinkToBlame(remote, nowMs))) return null;
+    return { nodeId, damaged: false, why: `broker ${nodeId} lags by ${(lagMs / 1000).toFixed(1)} s` };
+  }
+
+  /**
+   * Whether a lagging follower may stay, because it keeps receiving data and its lag is only the time that the link needs (ADR 0007).
+   *
+   * If it keeps up with the fastest members, nothing would be committed sooner without it. It then stays while producers with acks=all
+   * wait, since they slow down to the rate of the link, and the time of one large batch does not count. If it is slower than the others,
+   * it delays every producer, so a large batch may at most double the allowed lag.
+   */
+  #isLinkToBlame({ isAttached, link, lag, lagBehindFastest, largeBatchMs }: RemoteReplica, nowMs: number): boolean {
+    const { lagMaxMs } = this.#replica.environment;
+    if (!isAttached || link === null || nowMs - link.acknowledgedAtMs > lagMaxMs) return false;
+    const keepsUp = lagBehindFastest.ms(nowMs) <= lagMaxMs;
+    if (keepsUp && this.#isCommitAwaited()) return true;
+    return lag.ms(nowMs) <= lagMaxMs + (keepsUp ? largeBatchMs : Math.min(largeBatchMs, lagMaxMs));
   }
 
   /** Invariant P8 (docs/internals/invariants.md): whether a follower has caught up, so that it may join the ISR. */
@@ -93,7 +111,7 @@ export class InSyncRules {
     // A follower that refuses writes may join only an ISR that is smaller than min.insync.replicas. Such an ISR needs it: the high
     // watermark cannot rise without it, so no records could be deleted to free its full disk.
     if (remote.reported.refusesWrites && record.isr.length >= minInSync(settings.minInsyncReplicas, record)) return false;
-    if (remote.lagMs(nowMs) > environment.lagMaxMs) return false;
+    if (remote.lag.ms(nowMs) > environment.lagMaxMs) return false;
     // The follower still has records that the leader has deleted. They would reappear if it became the leader.
     if (remote.reported.startOffset < log.startOffset) return false;
     // The follower must hold all committed records, and all from before this epoch, which a former leader may have committed.

@@ -1,3 +1,4 @@
+import { minInSync } from "@ottla/metadata";
 import type { pb, ProtocolError } from "@ottla/protocol";
 import { damagedLogReason, InSyncRules } from "./in-sync-rules.ts";
 import type { Replica } from "../replica.ts";
@@ -42,11 +43,12 @@ export class InSync {
   #pausedUntilMs = -Infinity;
   #ended = false;
 
-  /** @param startOffset the offset at which this leader epoch begins */
-  constructor(replica: Replica, record: pb.PartitionRecord, startOffset: number) {
+  /** @param startOffset the offset at which this leader epoch begins
+   * @param isCommitAwaited as in {@link InSyncRules} */
+  constructor(replica: Replica, record: pb.PartitionRecord, startOffset: number, isCommitAwaited: () => boolean) {
     this.#replica = replica;
     this.#record = record;
-    this.#rules = new InSyncRules(replica, startOffset);
+    this.#rules = new InSyncRules(replica, startOffset, isCommitAwaited);
     this.#maximal = record.isr;
   }
 
@@ -80,7 +82,7 @@ export class InSync {
       this.#pending === null &&
       clock.monotonicMs() >= this.#pausedUntilMs &&
       isr.length === replicas.length &&
-      replicas.every((nodeId) => nodeId === ownId || this.#remotes.get(nodeId)?.isBehind === false)
+      replicas.every((nodeId) => nodeId === ownId || this.#remotes.get(nodeId)?.lag.isBehind === false)
     );
   }
 
@@ -195,7 +197,7 @@ export class InSync {
   leaderLogGrown(): void {
     if (this.#remotes.size === 0) return;
     const nowMs = this.#replica.environment.clock.monotonicMs();
-    for (const remote of this.#remotes.values()) remote.leaderLogGrown(this.#replica.log.endOffset, nowMs);
+    for (const remote of this.#remotes.values()) remote.lag.onEndMoved(this.#replica.log.endOffset, nowMs);
   }
 
   /** Call this when the leadership ends. Nothing is proposed afterwards. */
@@ -211,6 +213,7 @@ export class InSync {
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
+    this.#updateLagsBehindFastest(nowMs);
     // A member whose log refuses writes is removed at once only if at least min.insync.replicas members still accept writes.
     const enoughWritable = this.#rules.enoughAcceptWrites(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
@@ -238,6 +241,13 @@ export class InSync {
     ];
     const damaged = [...damagedEligible, ...leaving.flatMap(({ nodeId, damaged }) => (damaged ? nodeId : []))];
     this.#propose(isr, damaged, reasons.join(", "));
+  }
+
+  #updateLagsBehindFastest(nowMs: number): void {
+    const heldOffsets = this.#record.isr.map((nodeId) => this.heldOffset(nodeId) ?? 0).sort((a, b) => b - a);
+    const neededCount = minInSync(this.#replica.settings.minInsyncReplicas, this.#record);
+    const heldByFastest = Math.min(...heldOffsets.slice(0, neededCount));
+    for (const remote of this.#remotes.values()) remote.lagBehindFastest.update(this.#rules.heldBy(remote), heldByFastest, nowMs);
   }
 
   #propose(isr: pb.InSyncReplica[], damaged: number[], reason: string): void {

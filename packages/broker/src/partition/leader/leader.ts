@@ -89,7 +89,7 @@ export class Leader {
     replica.clampHighWatermark();
     this.startOffset = this.#announcedEnd = replica.log.endOffset;
     this.#announcedStart = replica.log.startOffset;
-    this.inSync = new InSync(replica, record, this.startOffset);
+    this.inSync = new InSync(replica, record, this.startOffset, () => this.#acknowledgements.isCommitAwaited);
     this.deletions = new RecordDeletions(replica, this.inSync, () => this.#announceWatermarks());
     this.inheritedTransactions = new InheritedTransactions(replica.environment.timeouts, replica.producers);
     replica.metrics.recordElection();

@@ -1,3 +1,5 @@
+import { Lag } from "./lag.ts";
+
 /** The state of a follower's log, as the follower has reported it. */
 export interface ReportedLog {
   readonly endOffset: number;
@@ -13,6 +15,12 @@ export interface ReportedLog {
   readonly refusesWrites: boolean;
 }
 
+/** The replication stream to a follower, which all partitions of that follower share. */
+export interface FollowerLink {
+  /** When the follower last acknowledged data. */
+  readonly acknowledgedAtMs: number;
+}
+
 /** What a leader knows of one follower in its leader epoch. */
 export class RemoteReplica {
   readonly nodeId: number;
@@ -25,60 +33,44 @@ export class RemoteReplica {
   reported: ReportedLog;
   /** The offset up to which records were sent to the follower. It may be above the end offset that the follower has reported. */
   sentOffset: number;
-  /**
-   * The leader's log end offset at the time `#targetAtMs`. Once the follower holds this offset, it has everything that the leader had at
-   * that time.
-   */
-  #targetOffset: number;
-  #targetAtMs: number;
-  /** The latest time for which the follower is known to hold everything that the leader had then, like Kafka's lastCaughtUpTimeMs. */
-  #caughtUpMs: number;
-  #behind = true;
+  /** Null until the partition is first sent to the follower. */
+  link: FollowerLink | null = null;
+  /** The lag behind the end of the leader's log. */
+  readonly lag: Lag;
+  /** The lag behind the offset that min.insync.replicas members hold, which could be committed if the ISR had only those members. */
+  readonly lagBehindFastest: Lag;
+  /** The longest time that a single batch has spent on the link, of the batches that the present lag includes. */
+  #largeBatchMs = 0;
 
   constructor(nodeId: number, brokerEpoch: number, reported: ReportedLog, leaderEnd: number, nowMs: number) {
     this.nodeId = nodeId;
     this.brokerEpoch = brokerEpoch;
     this.reported = reported;
     this.sentOffset = reported.endOffset;
-    this.#targetOffset = leaderEnd;
-    this.#targetAtMs = this.#caughtUpMs = nowMs;
+    this.lag = new Lag(leaderEnd, nowMs);
+    this.lagBehindFastest = new Lag(0, nowMs);
   }
 
   get endOffset(): number {
     return this.reported.endOffset;
   }
 
-  /** Whether the follower lacks records of the leader, so that its lag grows with time. */
-  get isBehind(): boolean {
-    return this.#behind;
+  get largeBatchMs(): number {
+    return this.#largeBatchMs;
+  }
+
+  /** Call this when the follower acknowledges a chunk of a batch that takes several frames.
+   * @param elapsedMs the time since the first chunk was sent */
+  onChunkAcknowledged(elapsedMs: number): void {
+    this.#largeBatchMs = Math.max(this.#largeBatchMs, elapsedMs);
   }
 
   /** Call this when the follower has reported its progress.
    * @param held the offset up to which it has stored the log as durably as the flush policy requires */
   updateLag(held: number, leaderEnd: number, nowMs: number): void {
-    if (held >= leaderEnd) {
-      this.#behind = false;
-      return;
-    }
-    if (!this.#behind) return this.leaderLogGrown(leaderEnd, nowMs);
-    // Under constant writes a follower may never reach the leader's end. Reaching the target proves that it is caught up as of the time
-    // when the target was set.
-    if (held < this.#targetOffset) return;
-    this.#caughtUpMs = this.#targetAtMs;
-    this.#targetOffset = leaderEnd;
-    this.#targetAtMs = nowMs;
-  }
-
-  /** Call this when the leader's own log has grown. */
-  leaderLogGrown(leaderEnd: number, nowMs: number): void {
-    if (this.#behind) return;
-    this.#behind = true;
-    this.#targetOffset = leaderEnd;
-    this.#targetAtMs = this.#caughtUpMs = nowMs;
-  }
-
-  /** How long ago the follower last held everything that the leader held at that time. */
-  lagMs(nowMs: number): number {
-    return this.#behind ? nowMs - this.#caughtUpMs : 0;
+    this.lag.update(held, leaderEnd, nowMs);
+    this.#largeBatchMs = Math.min(this.#largeBatchMs, this.lag.ms(nowMs));
+    // Reviews, which update the other lag, stop while all followers are caught up.
+    if (!this.lag.isBehind) this.lagBehindFastest.update(held, leaderEnd, nowMs);
   }
 }
