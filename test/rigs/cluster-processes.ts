@@ -23,6 +23,8 @@ export interface Site {
   readonly grpc: number;
   readonly node: number;
   readonly http: number;
+  /** The port at which other nodes reach `node`, if they go through a relay. */
+  readonly advertisedNode?: number;
   /** The data directory, if it is not below that of the cluster. */
   readonly dataDir?: string;
   /** See `NodeProcessOptions.through`. */
@@ -78,7 +80,7 @@ export class ClusterProcesses {
   get #controllers(): { id: number; at: string }[] {
     return this.#voters
       .map((id) => [id, this.#sites.get(id)] as const)
-      .flatMap(([id, at]) => (at ? [{ id, at: `${at.host}:${at.node}` }] : []));
+      .flatMap(([id, at]) => (at ? [{ id, at: `${at.host}:${at.advertisedNode ?? at.node}` }] : []));
   }
 
   get running(): NodeProcess[] {
@@ -128,6 +130,7 @@ export class ClusterProcesses {
         listeners: `${site.host}:${site.kafka}`,
         "grpc.listeners": `${site.host}:${site.grpc}`,
         "node.listeners": `${site.host}:${site.node}`,
+        ...(site.advertisedNode === undefined ? {} : { "node.advertised.listeners": `${site.host}:${site.advertisedNode}` }),
         "http.listeners": `${site.host}:${site.http}`,
         ...(typeof settings === "function" ? settings(nodeId) : settings),
       },
