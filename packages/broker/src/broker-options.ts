@@ -42,5 +42,12 @@ export interface BrokerOptions {
    */
   whyControllerBehind?(index: number): string | null;
   /** Opens a session with the node at this address (its node.listeners). `nodeId` is the node expected there; null accepts any. */
-  dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  dialNode(
+    address: Address,
+    nodeId: number | null,
+    service: string,
+    attributes: Attributes,
+    signal: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<Session>;
 }

@@ -131,6 +131,7 @@ export class Controller implements AsyncDisposable {
         message: `Controller ${this.#options.nodeId} is ${this.#closed ? "stopping" : "rebuilding its state"}`,
       });
     const { replica, server } = this.#components;
+    server.roundTrips.onSessionAccepted(Number(session.attributes["ottla-node-id"]), session.traffic);
     return session.service === services.raft ? replica.quorum.accept(session) : server.accept(session);
   }
 

@@ -98,7 +98,7 @@ export async function startBroker(
     // The broker is not ready until this process's controller has caught up with the quorum, at least to log entry `index`.
     // Returns the reason to keep waiting, or null.
     whyControllerBehind: (index) => controller?.whyBehind(index) ?? null,
-    dialNode: (address, nodeId, service, attributes, signal) => dialNode(dialler, address, nodeId, service, attributes, signal),
+    dialNode: (...to) => dialNode(dialler, ...to),
   });
   clients.serve(broker.services);
   nodes.serve(broker.nodeServices);

@@ -1,4 +1,4 @@
-import type { Clock } from "@ottla/host";
+import { type Clock, patienceLeftMs, type Traffic } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
 /**
@@ -15,22 +15,33 @@ export class ControllerContact {
   readonly #clock: Clock;
   readonly #nodeId: number;
   readonly #maxSilenceMs: number;
+  readonly #roundTripMs: () => number;
   #lastMessageMs: number;
+  /** The session on which the leader has sent its last message; null once a controller has said that it does not lead. */
+  #leaderTraffic: Traffic | null = null;
 
-  constructor(clock: Clock, nodeId: number, sessionTimeoutMs: number) {
+  /** @param roundTripMs the round trip to the controllers and between them. Elections and connecting take longer by some of these */
+  constructor(clock: Clock, nodeId: number, sessionTimeoutMs: number, roundTripMs: () => number) {
+    this.#roundTripMs = roundTripMs;
     this.#clock = clock;
     this.#nodeId = nodeId;
     this.#maxSilenceMs = MAX_SILENCE_IN_SESSION_TIMEOUTS * sessionTimeoutMs;
     this.#lastMessageMs = clock.monotonicMs();
   }
 
-  /** Call this when a message from the controllers' leader arrives. */
-  recordMessage(): void {
+  /** Call this when a message from the controllers' leader arrives. From then on, each byte on its session counts as contact. */
+  recordMessage(traffic: Traffic): void {
     this.#lastMessageMs = this.#clock.monotonicMs();
+    this.#leaderTraffic = traffic;
+  }
+
+  /** Call this when a controller says that it does not lead. It cannot tell whether this broker was fenced, so its bytes do not count. */
+  onNotLeader(): void {
+    this.#leaderTraffic = null;
   }
 
   get lost(): boolean {
-    return this.#silentMs > this.#maxSilenceMs;
+    return patienceLeftMs({ silentMs: this.#silentMs, roundTripMs: this.#roundTripMs() }, this.#maxSilenceMs) < 0;
   }
 
   /** Throws if contact is lost. Call this before handling a request that another broker may be able to serve instead.
@@ -47,6 +58,6 @@ export class ControllerContact {
   }
 
   get #silentMs(): number {
-    return this.#clock.monotonicMs() - this.#lastMessageMs;
+    return Math.min(this.#clock.monotonicMs() - this.#lastMessageMs, this.#leaderTraffic?.silentMs ?? Infinity);
   }
 }

@@ -27,6 +27,7 @@ function setUp(states: readonly ["silent" | "refuses" | NetworkError | null, num
     clock,
     logger: { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text) },
     service: "s",
+    roundTripMs: () => 0,
     candidates: () => [candidate(1), candidate(2), candidate(3)],
     attributes: () => ({}),
     async serve(session, nodeId) {

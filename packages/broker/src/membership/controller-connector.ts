@@ -1,10 +1,17 @@
-import { type Attributes, type Clock, deadline, delay, doublingMs, type Logger, NetworkError, type Session } from "@ottla/host";
+import { type Attributes, type Clock, delay, doublingMs, type Logger, NetworkError, type Session, stallDeadline } from "@ottla/host";
 import type { DialTarget } from "./controllers.ts";
 
 const FIRST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
-/** The operating system still accepts connections for a frozen process. This timeout leaves time to try the other controllers. */
-const DIAL_TIMEOUT_MS = 1000;
+/**
+ * How long one step of connecting to a nearby controller may take. The operating system still accepts connections for a frozen process, and
+ * this leaves time to try the other controllers.
+ */
+const DIAL_STEP_MS = 1000;
+/** A step may take this many round trips, as TLS 1.2 does, or the first one through a proxy. */
+const ROUND_TRIPS_PER_STEP = 2;
+/** The round trip that is assumed while none is known and the first attempts have failed: that of the slowest supported link. */
+const UNKNOWN_ROUND_TRIP_MS = 600;
 /** Errors that retrying does not fix: a wrong setting, the data directory of another cluster, or another process with this node's id. */
 const PERMANENT_ERRORS = new Set(["INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_PROTOCOL", "INVALID_REGISTRATION"]);
 
@@ -13,6 +20,8 @@ export interface ControllerConnectorOptions {
   readonly logger: Logger;
   /** The name of the controller's service to open sessions with. */
   readonly service: string;
+  /** The longest round trip between this broker and the active controller, or between controllers; null until one has answered. */
+  roundTripMs(): number | null;
   /** The controllers that this broker may dial. */
   candidates(): DialTarget[];
   /** What this broker sends to a controller when it opens a session, like request headers. */
@@ -129,10 +138,11 @@ export class ControllerConnector {
   }
 
   async #dial(candidate: DialTarget, interrupt: AbortSignal): Promise<Session> {
-    const { clock, service, attributes } = this.#options;
-    const limit = deadline(clock, DIAL_TIMEOUT_MS, `Dialling ${candidate.name}`, interrupt);
+    const { clock, service, attributes, roundTripMs } = this.#options;
+    const assumedMs = roundTripMs() ?? (this.#failures.has(candidate.name) ? UNKNOWN_ROUND_TRIP_MS : 0);
+    const limit = stallDeadline(clock, DIAL_STEP_MS + ROUND_TRIPS_PER_STEP * assumedMs, `Dialling ${candidate.name}`, interrupt);
     try {
-      return await candidate.dial(service, attributes(), limit.signal);
+      return await candidate.dial(service, attributes(), limit.signal, () => limit.onProgress());
     } finally {
       limit.cancel();
     }

@@ -152,6 +152,7 @@ export class StandInController {
               committedIndex: this.#index,
               leader: undefined,
               leaderless: false,
+              quorumRoundTripMs: 0,
               ready: [],
               endedProducers: [],
             }),
@@ -295,7 +296,7 @@ export class StandInController {
       case "describeQuorum":
         return {
           case: "describeQuorum",
-          value: { leaderId: 1, term: 1, commitIndex: this.#index, firstIndex: 1, members: [] },
+          value: { leaderId: 1, term: 1, commitIndex: this.#index, firstIndex: 1, members: [], laggingIds: [] },
         };
       case "shutdown":
         return { case: "shutdown", value: {} };

@@ -11,8 +11,9 @@ export interface DialTarget {
   readonly nodeId: number | null;
   /** Opens a session (a gRPC stream) with the controller.
    * @param service the name of the streaming gRPC method
-   * @param attributes key-value pairs that are sent before the first frame, such as who is dialling */
-  dial(service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+   * @param attributes key-value pairs that are sent before the first frame, such as who is dialling
+   * @param onProgress called after each step of connecting */
+  dial(service: string, attributes: Attributes, signal: AbortSignal, onProgress?: () => void): Promise<Session>;
 }
 
 export interface ControllerDirectoryOptions {
@@ -21,7 +22,14 @@ export interface ControllerDirectoryOptions {
   readonly image: ClusterImage;
   /** Opens a session with the controller in this process; null if the process has no controller. */
   readonly ownController: ((service: string, attributes: Attributes) => Promise<Session>) | null;
-  dialNode(address: Address, nodeId: number | null, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  dialNode(
+    address: Address,
+    nodeId: number | null,
+    service: string,
+    attributes: Attributes,
+    signal: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<Session>;
 }
 
 /** Lists where controllers may be found: in this process, at the addresses in the metadata, and at the addresses in the configuration. */
@@ -67,7 +75,7 @@ export class ControllerDirectory {
       found.set(name, {
         name,
         nodeId,
-        dial: (service, attributes, signal) => dialNode(address, nodeId, service, attributes, signal),
+        dial: (...how) => dialNode(address, nodeId, ...how),
       });
     };
     for (const { nodeId, host, port } of image.voters) {

@@ -12,8 +12,16 @@ import { ResponseWatchdog } from "./response-watchdog.ts";
 const CATCH_UP_TIMEOUT_MS = 500;
 /** Longest wait for this broker to apply the result of a command, so that the caller can read its own write here. */
 const APPLY_TIMEOUT_MS = 1000;
+/**
+ * Over a long distance a wait for the controllers gets this many round trips more: to the leader, from there to a majority, and for the
+ * metadata to arrive through another controller, with one to spare.
+ */
+const ROUND_TRIPS_PER_COMMAND = 4;
+/** A larger message is split if it has several commands, so that the first ones are decided while the others are on their way. */
+const MESSAGE_SPLIT_BYTES = 64 << 10;
 
-export interface ControllerLinkOptions extends Omit<ControllerConnectorOptions, "service" | "serve">, Omit<RegistrationOptions, "ask"> {
+export interface ControllerLinkOptions
+  extends Omit<ControllerConnectorOptions, "service" | "serve" | "roundTripMs">, Omit<RegistrationOptions, "ask"> {
   readonly nodeId: number;
   readonly timeouts: Timeouts;
   readonly heartbeatIntervalMs: number;
@@ -52,11 +60,12 @@ export class ControllerLink {
   #appliedToReport = 0;
   /** The highest Raft term of a controller leader that was seen in the metadata. */
   #term = 0;
+  #roundTripMs: number | null = null;
 
   constructor(options: ControllerLinkOptions) {
     const { clock, timeouts, heartbeatIntervalMs, nodeId, sessionTimeoutMs } = options;
     this.#options = options;
-    this.contact = new ControllerContact(clock, nodeId, sessionTimeoutMs);
+    this.contact = new ControllerContact(clock, nodeId, sessionTimeoutMs, () => this.#roundTripMs ?? 0);
     this.#duplicateNodeId = duplicateNodeIdDebouncer(clock, sessionTimeoutMs);
     this.#commands = new CommandQueue(
       clock,
@@ -77,6 +86,7 @@ export class ControllerLink {
     this.#connector = new ControllerConnector({
       ...options,
       service: services.session,
+      roundTripMs: () => this.#roundTripMs,
       serve: (session, nodeId) => this.#serve(session, nodeId),
     });
   }
@@ -89,6 +99,19 @@ export class ControllerLink {
   /** Why no controller can be reached; empty while there is a session. */
   get failures(): string[] {
     return this.#session === null ? this.#connector.failures : [];
+  }
+
+  /**
+   * The longest round trip between this broker and the active controller, or between that and the other controllers. It is null until an
+   * active controller has answered, and is remembered while there is none.
+   */
+  get roundTripMs(): number | null {
+    return this.#roundTripMs;
+  }
+
+  /** Adds the time that a command spends on the links between nodes to a timeout that suffices for nearby nodes. */
+  withRoundTrips(timeoutMs: number): number {
+    return timeoutMs + Math.round(ROUND_TRIPS_PER_COMMAND * (this.#roundTripMs ?? 0));
   }
 
   start(): void {
@@ -104,7 +127,7 @@ export class ControllerLink {
     options: CommandOptions = {},
   ): Promise<ReplyOf<K>> {
     const reply = await this.#commands.ask({ case: kind, value } as pb.Command["command"], timeoutMs, options);
-    await this.#options.applied.whenApplied(reply.index, APPLY_TIMEOUT_MS);
+    await this.#options.applied.whenApplied(reply.index, this.withRoundTrips(APPLY_TIMEOUT_MS));
     return replyValue(reply, kind);
   }
 
@@ -140,10 +163,11 @@ export class ControllerLink {
 
   async #catchUpOnce(): Promise<boolean> {
     const { applied, clock } = this.#options;
-    const untilMs = clock.monotonicMs() + CATCH_UP_TIMEOUT_MS;
+    const timeoutMs = this.withRoundTrips(CATCH_UP_TIMEOUT_MS);
+    const untilMs = clock.monotonicMs() + timeoutMs;
     try {
       // Any command will do: every reply carries the controllers' commit index.
-      const { index } = await this.#commands.ask({ case: "describeQuorum", value: {} }, CATCH_UP_TIMEOUT_MS);
+      const { index } = await this.#commands.ask({ case: "describeQuorum", value: {} }, timeoutMs);
       await applied.whenApplied(index, Math.max(1, untilMs - clock.monotonicMs()));
       return applied.value >= index;
     } catch (error) {
@@ -155,15 +179,16 @@ export class ControllerLink {
   /** Exchanges messages with one controller until the session ends.
    * @returns whether this controller served the broker, rather than only redirecting it to the leader */
   async #serve(session: Session, nodeId: number): Promise<boolean> {
-    const { logger, onCommitted, onTransactionsEnded } = this.#options;
+    const { clock, logger, onCommitted, onTransactionsEnded } = this.#options;
     this.#session = session;
     this.#watchdog.restart();
     // The listeners are open by now, so the endpoints to register are known.
     this.#registration.begin();
     let served = false;
+    let leaderlessSinceMs: number | null = null;
     try {
       this.#send([...this.#commands.takeUnanswered(), ...this.#takeQueued()]);
-      this.#scheduleHeartbeat();
+      this.#scheduleHeartbeat(session);
       for await (const frame of session.frames) {
         this.#watchdog.responseReceived();
         const message = pb.SessionReply.decode(frame);
@@ -171,6 +196,7 @@ export class ControllerLink {
         this.#commands.requeuePostponed(message.ready);
         onCommitted(message.committedIndex);
         onTransactionsEnded(message.endedProducers);
+        if (message.leaderless || message.leader !== undefined) this.contact.onNotLeader();
         // Only a controller that does not lead sets `leader`: to the leader's id, or to -1 if it knows none.
         if (message.leader !== undefined) {
           logger.debug({ controller: nodeId, leader: message.leader }, "The contacted controller is not the leader");
@@ -180,8 +206,14 @@ export class ControllerLink {
           return served;
         }
         served = true;
-        // A controller that knows no leader cannot tell whether this broker was fenced, so its messages do not count as contact.
-        if (!message.leaderless) this.contact.recordMessage();
+        if (message.leaderless) {
+          leaderlessSinceMs ??= clock.monotonicMs();
+          if (this.#shouldLeave(nodeId, clock.monotonicMs() - leaderlessSinceMs)) throw this.#notLeaderError(-1);
+        } else {
+          leaderlessSinceMs = null;
+          this.contact.recordMessage(session.traffic);
+          this.#roundTripMs = Math.max(session.traffic.roundTripMs, message.quorumRoundTripMs);
+        }
         this.#sendSoon();
       }
       logger.debug({ controller: nodeId, reason: (await session.closed).message }, "The session with the controller ended");
@@ -190,6 +222,15 @@ export class ControllerLink {
       this.#session = null;
       this.#heartbeat?.cancel();
     }
+  }
+
+  /**
+   * Whether to ask other controllers instead of waiting at one that knows no leader. The controller in this process answers even while it
+   * does not hear a leader that the others have, and that leader would fence a broker that stayed here.
+   */
+  #shouldLeave(controllerId: number, leaderlessMs: number): boolean {
+    const { nodeId, sessionTimeoutMs, candidates } = this.#options;
+    return controllerId === nodeId && leaderlessMs >= sessionTimeoutMs / 2 && candidates().length > 1;
   }
 
   /**
@@ -215,15 +256,16 @@ export class ControllerLink {
    * Sends a heartbeat at every interval, which the controller answers at once. A heartbeat is an ordinary session message, possibly without
    * commands.
    */
-  #scheduleHeartbeat(): void {
+  #scheduleHeartbeat(session: Session): void {
     const { clock, heartbeatIntervalMs } = this.#options;
     this.#heartbeat?.cancel();
     this.#heartbeat = coalescedTimer(clock, heartbeatIntervalMs, () => {
-      if (this.#watchdog.checkTimedOut()) return this.#session?.close({ code: "SILENT", message: "The controller does not respond" });
+      if (this.#watchdog.checkTimedOut(session.traffic))
+        return session.close({ code: "SILENT", message: "The controller does not respond" });
       this.#registration.begin();
       this.#watchdog.requestSent();
       this.#send(this.#takeQueued());
-      this.#scheduleHeartbeat();
+      this.#scheduleHeartbeat(session);
     });
   }
 
@@ -253,6 +295,11 @@ export class ControllerLink {
       commands,
       lowSpace: this.#options.lowSpace(),
     });
+    if (frame.length > MESSAGE_SPLIT_BYTES && commands.length > 1) {
+      const perMessage = Math.ceil(commands.length / Math.ceil(frame.length / MESSAGE_SPLIT_BYTES));
+      for (let at = 0; at < commands.length; at += perMessage) this.#send(commands.slice(at, at + perMessage));
+      return;
+    }
     // A failed send is ignored: the read loop notices that the session has ended, and unanswered commands are then resent.
     session.send([frame]).catch(() => {});
   }

@@ -10,6 +10,8 @@ import { MetadataFollower } from "./metadata-follower.ts";
 import { checkReachability } from "./reachability.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
+const silent = { receivedBytes: 0, sentBytes: 0, silentMs: Infinity, roundTripMs: 0 };
+
 function broker(nodeId: number, changes: Partial<pb.BrokerRecord> = {}): pb.BrokerRecord {
   const none = new Uint8Array(16);
   const endpoints = [{ listener: "NODE", host: `node-${nodeId}`, port: 9095 }];
@@ -42,6 +44,7 @@ test("the broker follows another controller when the metadata from one are more 
     image,
     applied: new AppliedIndex(new Timeouts(clock), () => {}),
     attributes: () => ({}),
+    roundTripMs: () => 0,
     candidates: () => [source("one", 1), source("two", 2)],
     applyToPartitions: () => Promise.resolve(),
     onLeader: () => {},
@@ -93,11 +96,11 @@ test("time in which this process did not run does not count against the controll
   const watchdog = new ResponseWatchdog(clock, 500);
   watchdog.requestSent();
   await clock.advance(500);
-  expect(watchdog.checkTimedOut()).toBe(false);
+  expect(watchdog.checkTimedOut(silent)).toBe(false);
   await clock.advance(60_000);
-  expect(watchdog.checkTimedOut()).toBe(false);
+  expect(watchdog.checkTimedOut(silent)).toBe(false);
   await clock.advance(500);
-  expect(watchdog.checkTimedOut()).toBe(true);
+  expect(watchdog.checkTimedOut(silent)).toBe(true);
 });
 
 test("controllers that answer late are given more time with each that was given up, until one answers in time", async () => {
@@ -108,7 +111,7 @@ test("controllers that answer late are given more time with each that was given 
     watchdog.requestSent();
     for (let ms = 500; ; ms += 500) {
       await clock.advance(500);
-      if (watchdog.checkTimedOut()) return ms;
+      if (watchdog.checkTimedOut(silent)) return ms;
     }
   };
   const waits: number[] = [];

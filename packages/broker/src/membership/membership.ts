@@ -113,6 +113,7 @@ export class Membership {
     this.#metadataFollower = new MetadataFollower({
       ...commonOptions,
       image,
+      roundTripMs: () => this.controllerLink.roundTripMs,
       applyToPartitions: (change) => this.#applyChange(change),
       onLeader: (leader, term) => {
         this.controllerLink.onControllerElected(leader, term);
@@ -178,14 +179,15 @@ export class Membership {
   }
 
   /**
-   * Tells the controllers, once, that this broker is shutting down. Resolves when they have moved leadership away, or after 3 s, or after
-   * half of the time that is left until the deadline. Never rejects.
+   * Tells the controllers, once, that this broker is shutting down. Resolves when they have moved leadership away, or after 3 s and a few
+   * round trips, or after half of the time that is left until the deadline. Never rejects.
    */
   announceShutdown(deadlineMs: number): Promise<void> {
     const { host, logger, nodeId } = this.#options;
     if (this.controllerLink.brokerEpoch === null) return Promise.resolve();
     const leftMs = Math.max(0, deadlineMs - host.clock.monotonicMs());
-    this.#shutdownAnnounced ??= this.controllerLink.command("shutdown", {}, Math.min(ANNOUNCE_MAX_MS, leftMs / 2)).then(
+    const timeoutMs = Math.min(this.controllerLink.withRoundTrips(ANNOUNCE_MAX_MS), leftMs / 2);
+    this.#shutdownAnnounced ??= this.controllerLink.command("shutdown", {}, timeoutMs).then(
       () => {},
       (error: unknown) => logger.warn({ err: error }, `Could not tell the controllers that broker ${nodeId} is shutting down`),
     );

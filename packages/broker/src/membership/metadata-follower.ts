@@ -1,10 +1,13 @@
-import { messageOf, type Session, type Timer } from "@ottla/host";
+import { messageOf, patienceLeftMs, type Session, type Timer } from "@ottla/host";
 import type { ClusterImage, ImageChange } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import type { AppliedIndex } from "./applied-index.ts";
 import { ControllerConnector, type ControllerConnectorOptions } from "./controller-connector.ts";
 
-/** When the metadata from a controller have been behind for longer than this, the broker follows another controller. */
+/**
+ * When the metadata from a nearby controller have been behind for longer than this, the broker follows another controller. The time in
+ * which a snapshot or a large delta is arriving does not count: another controller would have to send a whole snapshot.
+ */
 const BEHIND_MAX_MS = 1000;
 
 export interface MetadataFollowerOptions extends Omit<ControllerConnectorOptions, "service" | "serve"> {
@@ -29,6 +32,10 @@ export class MetadataFollower {
   #acknowledgeTimer: Timer | null = null;
   /** Runs while the image is behind what the controllers have committed. */
   #behindTimer: Timer | null = null;
+  /** Since when the controller could have sent what the image lacks: the session has begun, or its link has become free. */
+  #linkFreeSinceMs = 0;
+  /** The bytes that the session had received when its last message was handled. Further bytes belong to a message that is arriving. */
+  #handledBytes = 0;
   #closed = false;
 
   constructor(options: MetadataFollowerOptions) {
@@ -61,29 +68,48 @@ export class MetadataFollower {
    * another controller.
    */
   onCommitted(index: number): void {
-    const { clock, image, logger } = this.#options;
+    const { clock, image } = this.#options;
     if (this.#closed || index <= image.index || this.#behindTimer !== null) return;
-    this.#behindTimer = clock.after(BEHIND_MAX_MS, () => {
-      this.#behindTimer = null;
-      if (image.index >= index) return;
-      logger.info(
-        { applied: image.index, committed: index },
-        `The metadata from this controller are more than ${BEHIND_MAX_MS} ms behind; asking another one`,
-      );
-      this.#session?.close();
-    });
+    const sinceMs = clock.monotonicMs();
+    this.#behindTimer = clock.after(BEHIND_MAX_MS, () => this.#checkBehind(index, sinceMs));
+  }
+
+  #checkBehind(index: number, sinceMs: number): void {
+    const { clock, image, logger, roundTripMs } = this.#options;
+    const session = this.#session;
+    this.#behindTimer = null;
+    if (image.index >= index || session === null) return;
+    const { traffic } = session;
+    const nowMs = clock.monotonicMs();
+    if (traffic.receivedBytes > this.#handledBytes) this.#linkFreeSinceMs = Math.max(this.#linkFreeSinceMs, nowMs - traffic.silentMs);
+    // The entry may have to travel from the leader to this controller first.
+    const longestMs = Math.max(traffic.roundTripMs, roundTripMs() ?? 0);
+    const leftMs = patienceLeftMs({ silentMs: nowMs - this.#linkFreeSinceMs, roundTripMs: longestMs }, BEHIND_MAX_MS, nowMs - sinceMs);
+    if (leftMs > 0) {
+      this.#behindTimer = clock.after(Math.ceil(leftMs), () => this.#checkBehind(index, sinceMs));
+      return;
+    }
+    logger.info(
+      { applied: image.index, committed: index },
+      `The metadata from this controller are more than ${BEHIND_MAX_MS} ms behind; asking another one`,
+    );
+    session.close();
   }
 
   /** Applies the metadata deltas from one controller until the session ends.
    * @returns whether the controller sent any metadata; false if its metadata are older than the image */
   async #serve(session: Session): Promise<boolean> {
-    const { image, applied, logger, onLeader } = this.#options;
+    const { clock, image, applied, logger, onLeader } = this.#options;
     this.#session = session;
+    this.#linkFreeSinceMs = clock.monotonicMs();
+    this.#handledBytes = 0;
     let served = false;
     try {
       await session.send([pb.MetadataRequest.encode({ appliedIndex: image.index })]);
       for await (const frame of session.frames) {
         const delta = pb.MetadataDelta.decode(frame);
+        this.#handledBytes = session.traffic.receivedBytes;
+        if (delta.snapshot) this.#linkFreeSinceMs = clock.monotonicMs();
         if (delta.index < image.index) {
           logger.debug(
             { index: delta.index, applied: image.index },

@@ -1,7 +1,7 @@
-import type { Clock } from "@ottla/host";
+import { type Clock, patienceLeftMs, type Traffic } from "@ottla/host";
 
 /**
- * After this long without a response the broker switches to another controller. If the silent controller is frozen and is also the source
+ * After this long without a byte from a nearby controller, the broker switches to another controller. If the silent controller is frozen and is also the source
  * of the broker's metadata, the broker has no other way to learn of the new controller leader. The broker must reach the new leader before
  * it gets fenced, so this timeout is shorter than an election plus the broker's session timeout.
  */
@@ -47,10 +47,10 @@ export class ResponseWatchdog {
   }
 
   /**
-   * Whether the controller has not answered for too long. If so, the limit for the next controller is doubled. Must be called at regular
+   * Whether the controller has for too long neither sent nor confirmed any bytes. If so, the limit for the next controller is doubled. Must be called at regular
    * intervals.
    */
-  checkTimedOut(): boolean {
+  checkTimedOut(traffic: Traffic): boolean {
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#checkedMs;
     this.#checkedMs = nowMs;
@@ -58,7 +58,7 @@ export class ResponseWatchdog {
     // Far more than one interval has passed since the last call, so this process was paused. That time does not count against the
     // controller.
     if (elapsedMs > 2 * this.#intervalMs) this.#sinceMs = Math.min(nowMs, this.#sinceMs + elapsedMs);
-    if (nowMs - this.#sinceMs < this.#limitMs) return false;
+    if (patienceLeftMs(traffic, this.#limitMs, nowMs - this.#sinceMs) > 0) return false;
     this.#limitMs = Math.min(RESPONSE_TIMEOUT_MAX_MS, 2 * this.#limitMs);
     return true;
   }

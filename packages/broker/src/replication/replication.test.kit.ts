@@ -1,4 +1,4 @@
-import { type Listener, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
+import { deadline, type Listener, type Logger, memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { ClusterImage } from "@ottla/metadata";
 import { encodeBatchSync, errors, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
@@ -260,8 +260,10 @@ export class ReplicationNode {
       image,
       find: (id, index) => partitions.get(id, index),
       attributes: () => ({ "ottla-node-id": String(nodeId), "ottla-incarnation": uuidFromBytes(incarnation) }),
-      dialNode: (address, _expected, service, attributes, signal) =>
-        network.dial(address, service, { attributes, maxFrameBytes: 4 << 20, signal }),
+      dialNode: (address, _expected, service, attributes, parent) => {
+        const limit = deadline(clock, 2000, "Connecting", parent);
+        return network.dial(address, service, { attributes, maxFrameBytes: 4 << 20, signal: limit.signal }).finally(() => limit.cancel());
+      },
       controllersLost: () => false,
       alterPartitions: (value) => cluster.alter(nodeId, value),
       reportTruncations: async ({ truncations }) => {

@@ -82,3 +82,21 @@ test("on Kafka, a broker that only partitions name is fenced, and what Kafka doe
   const text = statusText(summarizeCluster(view, Date.now()), view);
   expect(text).toMatch(/^Unhealthy: 1 partition has no leader, broker 2 is fenced\nCluster c, 1 topic, 1 partition\n/);
 });
+
+test.each([
+  ["three times within a minute", ["fenced", "fenced", "fenced"], 10_000, ["broker 2 is fenced again and again (see cluster events)"]],
+  ["three times, but over a longer time", ["fenced", "fenced", "fenced"], 25_000, []],
+  ["three times, with a restart in between", ["fenced", "fenced", "registered", "fenced"], 10_000, []],
+])("the status of a cluster with a live broker that was fenced %s", (_, kinds, apartMs, troubles) => {
+  const nowMs = 1_000_000;
+  const events = kinds.map((kind, at) => {
+    const timeMs = nowMs - (kinds.length - at) * apartMs;
+    return { number: at, timeMs, kind, nodeId: 2, topic: null, partition: null, text: "" };
+  });
+  const nodes = [{ nodeId: 2, broker: true, fenced: false } as ClusterView["cluster"]["nodes"][number]];
+  const rest = { topics: [], directories: [], silent: [], transactions: [], missingRights: [], mayDescribeNodes: true, isKafka: false };
+  expect(summarizeCluster({ cluster: { ...cluster, nodes }, quorum, events, ...rest }, nowMs)).toMatchObject({
+    healthy: troubles.length === 0,
+    troubles,
+  });
+});

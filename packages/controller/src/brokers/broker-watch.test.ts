@@ -3,6 +3,7 @@ import { services } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
 import { BrokerSession } from "../server/broker-session.ts";
+import { RoundTrips } from "../server/round-trips.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { BrokerWatch } from "./broker-watch.ts";
 
@@ -13,7 +14,16 @@ test("a broker that comes back while the controllers are too busy to fence it st
   const brokerEpoch = decisions.broker(1, 1);
   const waiting: ((entry: PendingEntry) => void)[] = [];
   const proposer = { decide: (run: (entry: PendingEntry) => void) => void waiting.push(run) };
-  const watch = new BrokerWatch({ host, state, proposer, environment, sessionTimeoutMs: 1_000, tickMs: 100, onUnfenced: () => {} });
+  const watch = new BrokerWatch({
+    host,
+    state,
+    proposer,
+    environment,
+    sessionTimeoutMs: 1_000,
+    tickMs: 100,
+    roundTrips: new RoundTrips(),
+    onUnfenced: () => {},
+  });
   const pass = async (ms: number): Promise<void> => {
     for (let passedMs = 0; passedMs < ms; passedMs += 100) {
       await host.clock.advance(100);
@@ -22,7 +32,7 @@ test("a broker that comes back while the controllers are too busy to fence it st
   };
   const session = (order: number): BrokerSession => {
     const [, accepting] = createSessionPair(services.session, {}, {}, { dialling: "broker 1", accepting: "controller 1" });
-    return new BrokerSession(accepting, 1, host.clock, order, () => ({ committedIndex: 0, leaderless: false }));
+    return new BrokerSession(accepting, 1, host.clock, order, () => ({ committedIndex: 0, leaderless: false, quorumRoundTripMs: 0 }));
   };
   const catchUp = (): void => {
     for (const run of waiting.splice(0)) decisions.entry(run);

@@ -1,4 +1,4 @@
-import { type Address, deadline, type Host, NetworkError } from "@ottla/host";
+import { type Address, deadline, type Host, NetworkError, patienceLeftMs } from "@ottla/host";
 import type { Environment } from "../commands/context.ts";
 import type { IncarnationStatus } from "./registration.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -6,10 +6,16 @@ import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
 import { fence, unfence } from "./fencing.ts";
 import type { BrokerSession } from "../server/broker-session.ts";
+import type { RoundTrips } from "../server/round-trips.ts";
 import { Liveness } from "./liveness.ts";
 
 /** After a controller election, a broker whose process still accepts connections has this long to open a session with the new leader. */
 const RECONNECT_GRACE_MS = 1000;
+/**
+ * A distant broker gets this many round trips more to open a session: it must learn where to connect, complete the handshakes of TCP, TLS
+ * and gRPC, and send a heartbeat.
+ */
+const RECONNECT_ROUND_TRIPS = 6;
 /** A message may arrive this long after the process that sent it has exited. */
 const MAX_DELIVERY_MS = 200;
 /** The delay before fencing is retried when its records could not be appended, as with a full disk. */
@@ -35,6 +41,8 @@ export class BrokerWatch {
   readonly #lastMessageMs = new WeakMap<BrokerSession, number>();
   /** For each broker, the sequence number ({@link BrokerSession.order}) of the newest session on which it has sent a message. */
   readonly #newestSessionOrder = new Map<number, number>();
+  readonly #roundTrips: RoundTrips;
+  readonly #sessionTimeoutMs: number;
   readonly #onUnfenced: () => void;
   #probes = new AbortController();
   #fencings = 0;
@@ -46,12 +54,15 @@ export class BrokerWatch {
     environment: Environment;
     sessionTimeoutMs: number;
     tickMs: number;
+    roundTrips: RoundTrips;
     onUnfenced(): void;
   }) {
     this.#host = o.host;
     this.#state = o.state;
     this.#proposer = o.proposer;
     this.#environment = o.environment;
+    this.#roundTrips = o.roundTrips;
+    this.#sessionTimeoutMs = o.sessionTimeoutMs;
     this.#onUnfenced = o.onUnfenced;
     this.#liveness = new Liveness(o.sessionTimeoutMs, o.tickMs, o.host.clock.monotonicMs());
   }
@@ -64,7 +75,7 @@ export class BrokerWatch {
       if (fenced) continue;
       this.#liveSinceMs.set(nodeId, nowMs);
       this.#liveness.expectSession(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
-      this.#probe(nodeId, brokerEpoch);
+      this.#awaitSession(nodeId, brokerEpoch);
     }
   }
 
@@ -107,7 +118,11 @@ export class BrokerWatch {
   /** Called when a broker's session has closed. Checks whether its process is still there. */
   onSessionClosed(session: BrokerSession): void {
     const lost = this.#liveness.onSessionClosed(session);
-    if (lost) this.#probe(lost.nodeId, lost.brokerEpoch);
+    if (lost === null) return;
+    // The bytes of an incomplete message have counted as heartbeats too.
+    const sinceMessageMs = this.#host.clock.monotonicMs() - (this.#lastMessageMs.get(session) ?? Infinity);
+    this.#liveness.extend(lost.nodeId, Math.max(0, sinceMessageMs - session.traffic.silentMs));
+    this.#awaitSession(lost.nodeId, lost.brokerEpoch);
   }
 
   /**
@@ -141,17 +156,26 @@ export class BrokerWatch {
     return this.#liveness.sessionOf(nodeId)?.open === true;
   }
 
-  /** Called periodically. Fences the brokers whose heartbeat is overdue. */
+  /** Called periodically. Fences the brokers whose heartbeat is overdue, unless it waits behind a large message that is still arriving. */
   tick(nowMs: number): void {
-    for (const { nodeId, brokerEpoch, session } of this.#liveness.tick(nowMs)) {
+    const isMoving = ({ traffic }: BrokerSession): boolean => patienceLeftMs(traffic, this.#sessionTimeoutMs) > 0;
+    for (const { nodeId, brokerEpoch, session } of this.#liveness.tick(nowMs, isMoving)) {
       this.#fence(nodeId, brokerEpoch, "it sent no heartbeat within broker.session.timeout.ms");
       session?.close();
     }
   }
 
-  /** Fences the broker at once if its process accepts no connections, instead of waiting for the session timeout. */
-  #probe(nodeId: number, brokerEpoch: number): void {
+  /**
+   * Gives a broker without a session the time that its link needs to open one. Fences it at once if its process accepts no connections,
+   * instead of waiting for the session timeout.
+   */
+  #awaitSession(nodeId: number, brokerEpoch: number): void {
     const { signal } = this.#probes;
+    const { clock } = this.#host;
+    const startedMs = clock.monotonicMs();
+    const knownMs = this.#roundTrips.ms(nodeId);
+    const assumedMs = knownMs ?? this.#roundTrips.longestMs(this.#state.voters);
+    this.#liveness.extend(nodeId, RECONNECT_ROUND_TRIPS * assumedMs);
     // "NODE" is the listener at which the other nodes of the cluster reach the broker.
     const address = this.#state.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
     const fenceAsDead = (): void => {
@@ -162,7 +186,11 @@ export class BrokerWatch {
     if (!address) return fenceAsDead();
     const leftMs = this.#liveness.remainingMs(nodeId, this.#host.clock.monotonicMs());
     void refusesConnections(this.#host, address, leftMs, signal).then((refuses) => {
-      if (refuses) fenceAsDead();
+      if (refuses) return fenceAsDead();
+      // For a broker that this controller has never heard from, the time that the probe took is the only measure of its link.
+      const probedMs = clock.monotonicMs() - startedMs;
+      if (knownMs === null && !signal.aborted && probedMs < leftMs && !this.isConnected(nodeId))
+        this.#liveness.extend(nodeId, RECONNECT_ROUND_TRIPS * Math.max(0, probedMs - assumedMs));
     });
   }
 

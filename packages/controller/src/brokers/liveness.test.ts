@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Liveness } from "./liveness.ts";
 
-const silent = (liveness: Liveness<string>, nowMs: number): number[] => liveness.tick(nowMs).map(({ nodeId }) => nodeId);
+const silent = (liveness: Liveness<string>, nowMs: number): number[] => liveness.tick(nowMs, () => false).map(({ nodeId }) => nodeId);
 
 test("a broker counts as silent when its session timeout has passed since its last message", () => {
   const liveness = new Liveness<string>(1000, 100, 0);

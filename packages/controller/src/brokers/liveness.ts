@@ -40,6 +40,12 @@ export class Liveness<Session> {
       this.#brokers.set(nodeId, { brokerEpoch, session: null, deadlineMs: nowMs - this.#pausedMs + withinMs });
   }
 
+  /** Moves the deadline of a broker that is being tracked. */
+  extend(nodeId: number, ms: number): void {
+    const watched = this.#brokers.get(nodeId);
+    if (watched !== undefined) this.#brokers.set(nodeId, { ...watched, deadlineMs: watched.deadlineMs + ms });
+  }
+
   /** Forgets the session, but not the deadline: the broker may open another session until then.
    * @returns the broker that the session belonged to */
   onSessionClosed(session: Session): { nodeId: number; brokerEpoch: number } | null {
@@ -69,12 +75,14 @@ export class Liveness<Session> {
     this.#brokers.clear();
   }
 
-  /** @returns the brokers whose deadline has passed; they are no longer tracked */
-  tick(nowMs: number): { nodeId: number; brokerEpoch: number; session: Session | null }[] {
+  /** @param isMoving whether bytes still arrive on a session, although no whole message has arrived in time
+   * @returns the brokers whose deadline has passed; they are no longer tracked */
+  tick(nowMs: number, isMoving: (session: Session) => boolean): { nodeId: number; brokerEpoch: number; session: Session | null }[] {
     const sinceLastMs = nowMs - this.#lastTickMs;
     if (sinceLastMs > 2 * this.#tickMs) this.#pausedMs += sinceLastMs - this.#tickMs;
     this.#lastTickMs = nowMs;
-    const expired = [...this.#brokers].filter(([, { deadlineMs }]) => deadlineMs <= nowMs - this.#pausedMs);
+    const overdue = [...this.#brokers].filter(([, { deadlineMs }]) => deadlineMs <= nowMs - this.#pausedMs);
+    const expired = overdue.filter(([, { session }]) => session === null || !isMoving(session));
     for (const [nodeId] of expired) this.#brokers.delete(nodeId);
     return expired.map(([nodeId, { brokerEpoch, session }]) => ({ nodeId, brokerEpoch, session }));
   }

@@ -27,5 +27,7 @@ export function writeVoters(entry: PendingEntry, { nodeId }: Pick<QuorumView, "n
 
 export function describeQuorum({ quorum }: Context): pb.DescribeQuorumAnswer {
   const { nodeId, term, commitIndex, firstIndex } = quorum;
-  return { leaderId: nodeId, term, commitIndex, firstIndex, members: quorum.members() };
+  const members = quorum.members();
+  const laggingIds = members.map((member) => member.nodeId).filter((id) => quorum.lagging.has(id));
+  return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds };
 }

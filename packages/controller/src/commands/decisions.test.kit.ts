@@ -141,6 +141,7 @@ export class Decisions {
       term: 1,
       commitIndex: index,
       firstIndex: 1,
+      lagging: new Set<number>(),
       members: () => members,
       metadataVersions: () => this.controllers,
       changedVoters: () => this.newVoters,

@@ -9,6 +9,8 @@ export interface QuorumView {
   readonly commitIndex: number;
   /** The index of the oldest entry that is still in the log. */
   readonly firstIndex: number;
+  /** The ids of the nodes that lack entries which were committed several seconds ago. It may name former members. */
+  readonly lagging: ReadonlySet<number>;
   /** The voters and the learners. */
   members(): pb.QuorumMember[];
   /** The levels of metadata.version that each connected controller supports, by node id. */
@@ -18,9 +20,10 @@ export interface QuorumView {
   changedVoters(call: pb.ChangeVotersCall, current: pb.VotersRecord): pb.VotersRecord;
 }
 
-export function quorumViewOf(quorum: Quorum, nodeId: number): QuorumView {
+export function quorumViewOf(quorum: Quorum, nodeId: number, lagging: ReadonlySet<number>): QuorumView {
   return {
     nodeId,
+    lagging,
     get term() {
       return quorum.status.term;
     },

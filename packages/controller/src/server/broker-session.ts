@@ -1,4 +1,4 @@
-import { type Clock, type Session, type Timer, messageOf } from "@ottla/host";
+import { type Clock, type Session, type Timer, type Traffic, messageOf } from "@ottla/host";
 import { pb } from "@ottla/protocol";
 import { refusalReply } from "../commands/decide-command.ts";
 
@@ -14,6 +14,7 @@ interface ControllerReport {
   readonly committedIndex: number;
   /** Whether this controller knows no Raft leader. */
   readonly leaderless: boolean;
+  readonly quorumRoundTripMs: number;
 }
 
 /** The controller's end of a broker's session. It reads requests, and sends the replies that are ready at the same time in one message. */
@@ -48,6 +49,10 @@ export class BrokerSession {
 
   get open(): boolean {
     return this.#open;
+  }
+
+  get traffic(): Traffic {
+    return this.#session.traffic;
   }
 
   /** Passes requests to `handle` until the session ends. A request that cannot be decoded ends it. */

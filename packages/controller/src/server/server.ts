@@ -25,6 +25,7 @@ import { LowSpaceWatch } from "../brokers/low-space.ts";
 import { MetadataLag } from "../brokers/metadata-lag.ts";
 import { MetadataPublisher } from "./metadata-publisher.ts";
 import { quorumViewOf } from "../commands/quorum-view.ts";
+import { RoundTrips } from "./round-trips.ts";
 
 /** The leader ticks often, to notice brokers that have stopped sending heartbeats. */
 const TICK_MS = 250;
@@ -35,6 +36,10 @@ const IDLE_TICK_MS = 500;
  * is sent separately after this delay.
  */
 const PUBLISH_INDEX_MS = 100;
+/** A broker lags when it has not applied an entry that was committed this long before its last report. */
+const BROKER_LAG_MAX_MS = 1000;
+/** A controller lags when it lacks an entry that was committed this long ago. One that keeps up needs a round trip and a sync. */
+const CONTROLLER_LAG_MAX_MS = 5000;
 
 export interface ServerOptions extends BackupOptions {
   readonly metadataVersions: MetadataVersions;
@@ -45,6 +50,7 @@ export interface ServerOptions extends BackupOptions {
  * the cluster's metadata. While this controller leads, the server also runs the periodic checks of brokers, groups and transactions.
  */
 export class Server {
+  readonly roundTrips = new RoundTrips();
   readonly #options: ServerOptions;
   /**
    * This controller's copy of the replicated state, with its Raft node (`quorum`) and its `proposer`, which writes new log entries while it
@@ -53,7 +59,9 @@ export class Server {
   readonly #replica: Replica;
   /** Fences brokers that stopped sending heartbeats, and unfences those that returned. */
   readonly #brokerWatch: BrokerWatch;
+  /** Finds brokers whose metadata lags too far behind for them to lead partitions: they would give clients stale answers. */
   readonly #metadataLag: MetadataLag;
+  readonly #controllerLag = new MetadataLag(CONTROLLER_LAG_MAX_MS);
   readonly #lowSpace: LowSpaceWatch;
   /** Enforces the timeouts of groups, and reassigns partitions when subscribed topics change. */
   readonly #groupWatch: GroupWatch;
@@ -88,7 +96,7 @@ export class Server {
     this.#replica = replica;
     const { state, proposer } = replica;
     this.#shareMembers = new ShareMembers(host.clock);
-    this.#metadataLag = new MetadataLag(config.brokerHeartbeatIntervalMs);
+    this.#metadataLag = new MetadataLag(BROKER_LAG_MAX_MS + config.brokerHeartbeatIntervalMs);
     const environment: Environment = {
       config,
       metadataVersions,
@@ -104,6 +112,7 @@ export class Server {
       environment,
       sessionTimeoutMs: config.brokerSessionTimeoutMs,
       tickMs: TICK_MS,
+      roundTrips: this.roundTrips,
       onUnfenced: () => this.#commands.retryWaitingFor(LIVE_BROKERS),
     });
     this.#backup = new Backup(options, replica);
@@ -111,7 +120,7 @@ export class Server {
       host,
       logger,
       environment,
-      quorum: quorumViewOf(replica.quorum, options.nodeId),
+      quorum: quorumViewOf(replica.quorum, options.nodeId, this.#controllerLag.lagging),
       state,
       proposer,
       brokerWatch: this.#brokerWatch,
@@ -210,6 +219,7 @@ export class Server {
     this.#offsetLeases.clear();
     this.#housekeeping.onLeadershipLost();
     this.#metadataLag.clear();
+    this.#controllerLag.clear();
     this.#lowSpace.clear();
     this.#appliedWaits.clear();
     this.#commands.discardWaiting();
@@ -239,6 +249,7 @@ export class Server {
     const broker = new BrokerSession(session, nodeId, this.#options.host.clock, ++this.#sessionsAccepted, () => ({
       committedIndex: this.#replica.appliedIndex,
       leaderless: !this.#replica.proposer.leading,
+      quorumRoundTripMs: Math.round(this.roundTrips.longestMs(this.#replica.state.voters)),
     }));
     this.#sessions.add(broker);
     await broker.receive((request, bytes) => this.#handleRequest(broker, request, bytes));
@@ -274,6 +285,15 @@ export class Server {
     this.#brokerWatch.onApplied(nodeId, index);
   }
 
+  #updateControllerLag(nowMs: number): void {
+    for (const { nodeId, matchIndex } of this.#replica.quorum.members()) {
+      // The index falls when a controller has lost its directory.
+      this.#controllerLag.forget(nodeId);
+      this.#controllerLag.onApplied(nodeId, matchIndex);
+    }
+    this.#controllerLag.tick(nowMs, this.#replica.appliedIndex);
+  }
+
   #scheduleTick(): void {
     const tickMs = this.#replica.proposer.leading ? TICK_MS : IDLE_TICK_MS;
     this.#tickTimer = this.#options.host.clock.between(0.6 * tickMs, tickMs, () => {
@@ -290,6 +310,7 @@ export class Server {
     proposer.expire(nowMs);
     if (!proposer.leading) return;
     this.#metadataLag.tick(nowMs, this.#replica.appliedIndex);
+    this.#updateControllerLag(nowMs);
     this.#brokerWatch.tick(nowMs);
     this.#commands.tick(nowMs);
     this.#lowSpace.tick(nowMs);

@@ -2,12 +2,12 @@ import {
   type Address,
   type Attributes,
   type Clock,
-  deadline,
   type DialOptions,
   type Network,
   NetworkError,
   type Session,
   sessionRejection,
+  stallDeadline,
 } from "@ottla/host";
 import { formatAddress, services } from "@ottla/protocol";
 import { NODE_FRAME_BYTES } from "../listeners/node-listeners.ts";
@@ -15,7 +15,8 @@ import type { NodeTls } from "../tls/listener-security.ts";
 import { PROTOCOL_RANGE } from "./handshake.ts";
 import { certificateProblem } from "./node-certificate.ts";
 
-const CONNECT_TIMEOUT_MS = 2000;
+/** How long one step of connecting may take, such as the handshake of TCP or of TLS. */
+const CONNECT_STEP_MS = 2000;
 /**
  * The services that brokers offer to other nodes: replication, and client requests relayed by another broker. Controllers offer all other
  * services.
@@ -37,10 +38,11 @@ export interface Dialler {
 }
 
 /**
- * Opens a session with another node, at its node.listeners. Record data uses a separate connection (lane), so that it cannot delay
- * heartbeats and votes.
+ * Opens a session with another node, at its node.listeners. Each service has a connection (lane) of its own, so that the
+ * heartbeats and votes of one never wait behind the records, snapshots or large responses of another.
  * @param expected id of the node that should answer; null when only the address is known
  * @param attributes sent to the peer when the session opens, like request headers
+ * @param onProgress called after each step of connecting
  * @throws NetworkError that names the node and the address
  */
 export async function dialNode(
@@ -50,8 +52,9 @@ export async function dialNode(
   service: string,
   attributes: Attributes,
   signal: AbortSignal,
+  onProgress?: () => void,
 ): Promise<Session> {
-  const limit = deadline(clock, CONNECT_TIMEOUT_MS, "Connecting", signal);
+  const limit = stallDeadline(clock, CONNECT_STEP_MS, "Connecting", signal);
   try {
     const options: DialOptions = {
       attributes: {
@@ -62,7 +65,11 @@ export async function dialNode(
       },
       maxFrameBytes: NODE_FRAME_BYTES,
       signal: limit.signal,
-      lane: brokerServices.has(service) ? "records" : "control",
+      onProgress: () => {
+        limit.onProgress();
+        onProgress?.();
+      },
+      lane: service,
       reusesBuffers: service === services.replication,
     };
     return await (tls === null ? network.dial(address, service, options) : dialWithTls(network, address, service, options, tls));

@@ -7,7 +7,7 @@ import type { Components } from "../components.ts";
 
 /** Long enough for the controllers to elect a leader, because some clients do not retry. */
 const CONFIRM_WAIT_MS = 2_500;
-/** How long a follower may stay silent. */
+/** How long a nearby follower may stay silent. */
 const FOLLOWER_TIMEOUT_MS = 500;
 const RETRY_MS = 100;
 
@@ -17,7 +17,7 @@ type Needs = Components<"askBroker" | "clock" | "controllerLink" | "image">;
  * @throws the signal's reason */
 export async function confirmLeaders(components: Needs, leaders: Iterable<Leader>, signal: AbortSignal): Promise<Set<Leader>> {
   const { clock, controllerLink, image } = components;
-  const untilMs = clock.monotonicMs() + CONFIRM_WAIT_MS;
+  const untilMs = clock.monotonicMs() + controllerLink.withRoundTrips(CONFIRM_WAIT_MS);
   const isInImage = ({ replica, epoch }: Leader): boolean => image.topic(replica.topicId)?.partitions[replica.index]?.leaderEpoch === epoch;
   let open = [...leaders];
   const confirmed = new Set(open.filter(({ inSync }) => inSync.otherCandidates.length === 0));
@@ -51,16 +51,17 @@ async function confirmedByFollowers(components: Needs, leaders: readonly Leader[
 
 /** What another broker knows of the leaders' topics; nothing if it does not answer. */
 async function describeTopicsAt(
-  { askBroker }: Needs,
+  { askBroker, controllerLink }: Needs,
   nodeId: number,
   leaders: readonly Leader[],
   signal: AbortSignal,
 ): Promise<readonly pb.TopicMetadata[]> {
   const topicIds = Array.from(new Set(leaders.map(({ replica }) => replica.topicId)), (id) => uuidToBytes(id));
   const call = { case: "metadata", value: pb.MetadataCall.create({ topicIds }) } as const;
-  const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs: FOLLOWER_TIMEOUT_MS, call });
+  const timeoutMs = controllerLink.withRoundTrips(FOLLOWER_TIMEOUT_MS);
+  const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs, call });
   try {
-    const { answer } = pb.CallResponse.decode(await askBroker(nodeId, services.call, [request], signal, FOLLOWER_TIMEOUT_MS));
+    const { answer } = pb.CallResponse.decode(await askBroker(nodeId, services.call, [request], signal, timeoutMs));
     return answer.case === "metadata" ? answer.value.topics : [];
   } catch (error) {
     if (signal.aborted || error instanceof NetworkError || error instanceof ProtocolError) return [];

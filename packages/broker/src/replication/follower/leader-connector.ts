@@ -1,6 +1,5 @@
-import { type Clock, deadline, delay, doublingMs, type Logger, messageOf, NetworkError, type Session } from "@ottla/host";
+import { type Clock, delay, doublingMs, type Logger, messageOf, NetworkError, type Session } from "@ottla/host";
 
-const DIAL_TIMEOUT_MS = 2000;
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1000;
 
@@ -8,7 +7,7 @@ export interface LeaderConnectorOptions {
   readonly leader: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** @throws Error when the leader's address is unknown, or the connection fails */
+  /** @throws Error when the leader's address is unknown, or connecting fails or stalls */
   dial(signal: AbortSignal): Promise<Session>;
 }
 
@@ -55,9 +54,8 @@ export class LeaderConnector {
     const { clock, logger, leader, dial } = this.#options;
     let pauses = 0;
     while (!this.stopped) {
-      const limit = deadline(clock, DIAL_TIMEOUT_MS, `Dialling broker ${leader}`, this.#stop.signal);
       try {
-        const session = await dial(limit.signal).finally(() => limit.cancel());
+        const session = await dial(this.#stop.signal);
         if (this.stopped) return session.close();
         this.#failure = null;
         const startedMs = clock.monotonicMs();

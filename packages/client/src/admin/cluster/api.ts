@@ -143,6 +143,8 @@ export interface QuorumDescription {
   /** The oldest index that is still in the log; earlier entries are only in a snapshot. */
   readonly firstIndex: number;
   readonly members: readonly QuorumMember[];
+  /** The node ids of the members that lack entries which were committed more than 5 s ago. Left out if none is known to. */
+  readonly laggingIds?: readonly number[];
 }
 
 export interface Feature {

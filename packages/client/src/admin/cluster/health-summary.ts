@@ -1,10 +1,13 @@
 import type { TransactionListing } from "../transactions/api.ts";
-import type { BrokerUsage, ClusterHealth, ClusterSummary } from "./api.ts";
+import type { BrokerUsage, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
 import type { ClusterView } from "./health-view.ts";
 import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts, withUnreadyLeader } from "./partition-trouble.ts";
 
 /** A voter counts as silent when the leader has not heard from it for this long. */
 const SILENT_VOTER_MS = 3_000;
+/** A broker flaps if one run of its process was fenced this often within {@link FLAPPING_WITHIN_MS}. */
+const FLAPPING_FENCINGS = 3;
+const FLAPPING_WITHIN_MS = 60_000;
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 const LONG_OPEN_MS = 60_000;
 /**
@@ -34,6 +37,10 @@ export function summarizeCluster(
   const silentVoters = (quorum?.members ?? [])
     .filter(({ voter, nodeId, silentMs }) => voter && nodeId !== quorum?.leaderId && (silentMs < 0 || silentMs > SILENT_VOTER_MS))
     .map(({ nodeId }) => nodeId);
+  const laggingVoters = (quorum?.members ?? [])
+    .filter(({ voter, nodeId }) => voter && quorum?.laggingIds?.includes(nodeId) === true && !silentVoters.includes(nodeId))
+    .map(({ nodeId }) => nodeId);
+  const flapping = flappingBrokers(view.events ?? [], nowMs).filter((nodeId) => listed.has(nodeId) && !fenced.includes(nodeId));
   const troubles = [
     // Kafka with ZooKeeper, and some managed services, never describe a quorum.
     ...(quorum === null && mayDescribeNodes && !isKafka ? ["no controller leads, or none answers"] : []),
@@ -53,6 +60,8 @@ export function summarizeCluster(
     ...(fenced.length > 0 ? [`${nodesAre("broker", fenced)} fenced`] : []),
     ...(silent.length > 0 ? [`${nodesAre("broker", silent)} not answering`] : []),
     ...(silentVoters.length > 0 ? [`${nodesAre("controller", silentVoters)} not answering the leader`] : []),
+    ...(laggingVoters.length > 0 ? [`${nodesAre("controller", laggingVoters)} far behind the leader (see controller list)`] : []),
+    ...(flapping.length > 0 ? [`${nodesAre("broker", flapping)} fenced again and again (see cluster events)`] : []),
   ];
   const notOnPreferred = partitions.filter(needsPreferredElection).length;
   const healthy = troubles.length > 0 ? false : missingRights.length > 0 ? null : true;
@@ -107,6 +116,17 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
       };
     });
   return { ...summarizeCluster(view, nowMs), missingRights, cluster, brokers };
+}
+
+function flappingBrokers(events: readonly ClusterEvent[], nowMs: number): number[] {
+  const fencings = new Map<number, number>();
+  for (const { kind, nodeId, timeMs } of events) {
+    if (nodeId === null || nowMs - timeMs > FLAPPING_WITHIN_MS) continue;
+    // A restart may have fixed the cause.
+    if (kind === "registered") fencings.delete(nodeId);
+    if (kind === "fenced") fencings.set(nodeId, (fencings.get(nodeId) ?? 0) + 1);
+  }
+  return [...fencings].flatMap(([nodeId, count]) => (count >= FLAPPING_FENCINGS ? [nodeId] : [])).toSorted((a, b) => a - b);
 }
 
 function headlineOf(healthy: boolean | null, needsAttention: boolean): string {

@@ -4,7 +4,7 @@ import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import type { TransactionListing } from "../transactions/api.ts";
-import type { BackupDescription, ClusterDescription, LogDirDescription, QuorumDescription } from "./api.ts";
+import type { BackupDescription, ClusterDescription, ClusterEvent, LogDirDescription, QuorumDescription } from "./api.ts";
 
 interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free; -1 on Kafka, which has no such limit. */
@@ -24,6 +24,8 @@ export interface ClusterView {
   readonly transactions: readonly TransactionListing[];
   /** Null or left out on Kafka, and if the request failed. */
   readonly backup?: BackupDescription | null;
+  /** The newest events, oldest first. Left out on Kafka, and empty if the request failed. */
+  readonly events?: readonly ClusterEvent[];
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
   readonly missingRights: readonly string[];
   /** The user who lacks them. */
@@ -41,6 +43,8 @@ type Details = Omit<ClusterView, "cluster" | "isKafka">;
 const PART_TIMEOUT_MS = 3_000;
 /** A Kafka cluster is often far away, and a request may first need a connection with TLS and SASL. */
 const KAFKA_PART_TIMEOUT_MS = 10_000;
+/** Enough for several fencings of a broker, each with the elections and ISR changes that it causes. */
+const RECENT_EVENTS = 100;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
 
@@ -61,9 +65,10 @@ async function ottlaDetails(
   options: CallOptions,
 ): Promise<Details> {
   const { signal } = options;
-  const [backup, quorum, transactions, missingRights, directories] = await Promise.all([
+  const [backup, quorum, events, transactions, missingRights, directories] = await Promise.all([
     orNull(admin.describeBackup(options), options),
     orNull(admin.describeQuorum(options), options),
+    orNull(admin.describeEvents({ ...options, limit: RECENT_EVENTS }), options),
     orNull(admin.listTransactions({ ...options, unfinished: true }), options),
     Promise.all([
       missingRight(admin, theCluster, signal),
@@ -76,6 +81,7 @@ async function ottlaDetails(
     topics,
     backup,
     quorum,
+    events: events ?? [],
     directories: directories.filter((one) => one !== null),
     silent: live.filter((_, at) => directories[at] === null),
     transactions: transactions ?? [],

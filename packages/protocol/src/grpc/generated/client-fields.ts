@@ -146,7 +146,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   AcceptBackupLoss: { topic: "string", partition: "uint32?" },
   AlterBackupAnswer: { givenUp: "BackupProblem[]" },
   DescribeQuorumCall: {  },
-  DescribeQuorumAnswer: { leaderId: "sint32", term: "uint32", commitIndex: "uint64", firstIndex: "uint64", members: "QuorumMember[]" },
+  DescribeQuorumAnswer: { leaderId: "sint32", term: "uint32", commitIndex: "uint64", firstIndex: "uint64", members: "QuorumMember[]", laggingIds: "int32[]" },
   QuorumMember: { nodeId: "int32", directoryId: "bytes", voter: "bool", host: "string", port: "uint32", matchIndex: "uint64", silentMs: "sint64" },
   Acl: { resourceType: "uint32", resource: "string", prefixed: "bool", principal: "string", host: "string", operation: "uint32", deny: "bool" },
   AclFilter: { resourceType: "uint32?", resource: "string?", patternType: "uint32", principal: "string?", host: "string?", operation: "uint32?", deny: "bool?" },

@@ -5919,9 +5919,11 @@ export interface DescribeQuorumAnswer {
   commitIndex: number;
   firstIndex: number;
   members: QuorumMember[];
+  /** The members that lack entries which were committed more than 5 s ago. Empty from older controllers. */
+  laggingIds: number[];
 }
 export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageType<DescribeQuorumAnswer>({
-  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [] }),
+  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [], laggingIds: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeQuorumAnswer");
@@ -5941,12 +5943,19 @@ export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageTy
         case 42:
           r.push(m.members, r.message(QuorumMember, "DescribeQuorumAnswer.members"), "DescribeQuorumAnswer.members");
           break;
+        case 48:
+          r.push(m.laggingIds, r.int32("DescribeQuorumAnswer.laggingIds"), "DescribeQuorumAnswer.laggingIds");
+          break;
+        case 50:
+          r.packed(m.laggingIds, "DescribeQuorumAnswer.laggingIds", (packed, item) => packed.int32(item));
+          break;
         default:
           r.skip(tag, "DescribeQuorumAnswer");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.laggingIds, (packed, value, item) => packed.int32(value, item), 50, "DescribeQuorumAnswer.laggingIds");
     w.messages(m.members, QuorumMember, 42, "DescribeQuorumAnswer.members");
     if (m.firstIndex !== 0) w.uint64(m.firstIndex, "DescribeQuorumAnswer.firstIndex").tag(32);
     if (m.commitIndex !== 0) w.uint64(m.commitIndex, "DescribeQuorumAnswer.commitIndex").tag(24);

@@ -200,7 +200,8 @@ export const PartitionKey: MessageType<PartitionKey> = messageType<PartitionKey>
 /** How far the follower's logs are; one message for all that moved in a turn. */
 export interface ReplicationProgress {
   partitions: ReplicaProgress[];
-  /** The number of data frames that the follower has processed in this session. The leader sends at most two more than that. */
+  /** The number of data frames that the follower has processed in this session. The leader may always send two more than that, and sends further ones
+   * to a distant follower. */
   framesTaken: number;
 }
 export const ReplicationProgress: MessageType<ReplicationProgress> = messageType<ReplicationProgress>({

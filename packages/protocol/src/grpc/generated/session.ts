@@ -3,7 +3,7 @@ import { messageType, type MessageType, NO_BYTES } from "../wire/message.ts";
 import { AbortTransactionAnswer, AbortTransactionCall, AlterBackupAnswer, AlterBackupCall, AlterConfigsAnswer, AlterConfigsCall, AlterQuotasAnswer, AlterQuotasCall, AlterReplicationFactorAnswer, AlterReplicationFactorCall, AlterShareOffsetsAnswer, AlterShareOffsetsCall, AlterUsersAnswer, AlterUsersCall, ChangeVotersAnswer, ChangeVotersCall, CommitOffsetsAnswer, CommitOffsetsCall, ConfigEntry, ConsumerHeartbeatAnswer, ConsumerHeartbeatCall, CreateAclsAnswer, CreateAclsCall, CreatePartitionsAnswer, CreatePartitionsCall, CreateTopicsAnswer, CreateTopicsCall, DeleteAclsAnswer, DeleteAclsCall, DeleteGroupsAnswer, DeleteGroupsCall, DeleteOffsetsAnswer, DeleteOffsetsCall, DeleteTopicsAnswer, DeleteTopicsCall, DescribeBackupAnswer, DescribeBackupCall, DescribeEventsAnswer, DescribeEventsCall, DescribeQuorumAnswer, DescribeQuorumCall, DescribeShareOffsetsAnswer, DescribeShareOffsetsCall, DescribeTransactionsAnswer, DescribeTransactionsCall, DrainBrokerAnswer, DrainBrokerCall, ElectLeadersAnswer, ElectLeadersCall, ErrorDetails, FetchOffsetsAnswer, FetchOffsetsCall, GroupHistoryAnswer, GroupHistoryCall, GroupMember, ListGroupsAnswer, ListGroupsCall, OffsetOutcome, OffsetRange, ReassignPartitionsAnswer, ReassignPartitionsCall, RemoveBrokerAnswer, RemoveBrokerCall, ShareHeartbeatAnswer, ShareHeartbeatCall, TopicPartitions, TransactionalProducer, UpdateFeaturesAnswer, UpdateFeaturesCall, type TransactionState } from "./client.ts";
 import { Endpoint, GroupMemberRecord, GroupProtocol, GroupRecord, MetadataRecord, Reader, RemoteUpload, RemoveAllSchemasRecord, SchemaReference, ShareBlockRecord, ShareProgressRecord, SubjectSettings } from "./metadata.ts";
 
-/** Any message counts as a heartbeat. */
+/** Any message counts as a heartbeat, from its first byte on. */
 export interface SessionRequest {
   brokerEpoch: number;
   /** The broker has the answers to all commands before this sequence, so the controllers may forget them. */
@@ -774,9 +774,11 @@ export interface SessionReply {
   ready: number[];
   /** Producers whose last transaction has ended in all partitions, if a client of this broker waits for that. The metadata tell it a little later. */
   endedProducers: number[];
+  /** The longest round trip between this controller and another voter, which the broker allows for in its timeouts. 0 from older controllers. */
+  quorumRoundTripMs: number;
 }
 export const SessionReply: MessageType<SessionReply> = messageType<SessionReply>({
-  empty: () => ({ replies: [], committedIndex: 0, leader: undefined, leaderless: false, ready: [], endedProducers: [] }),
+  empty: () => ({ replies: [], committedIndex: 0, leader: undefined, leaderless: false, ready: [], endedProducers: [], quorumRoundTripMs: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("SessionReply");
@@ -805,12 +807,16 @@ export const SessionReply: MessageType<SessionReply> = messageType<SessionReply>
         case 50:
           r.packed(m.endedProducers, "SessionReply.endedProducers", (packed, item) => packed.uint64(item));
           break;
+        case 56:
+          m.quorumRoundTripMs = r.uint32("SessionReply.quorumRoundTripMs");
+          break;
         default:
           r.skip(tag, "SessionReply");
       }
     }
   },
   write: (w, m) => {
+    if (m.quorumRoundTripMs !== 0) w.uint32(m.quorumRoundTripMs, "SessionReply.quorumRoundTripMs").tag(56);
     w.packed(m.endedProducers, (packed, value, item) => packed.uint64(value, item), 50, "SessionReply.endedProducers");
     w.packed(m.ready, (packed, value, item) => packed.uint64(value, item), 42, "SessionReply.ready");
     if (m.leaderless) w.bool(m.leaderless).tag(32);

@@ -87,7 +87,14 @@ export async function describeQuorum(attempt: KafkaAttempt): Promise<pb.Describe
       silentMs: nowMs < 0 || lastFetchTimestamp < 0 ? -1 : Math.max(0, nowMs - lastFetchTimestamp),
     };
   });
-  return { leaderId: log.leaderId, term: log.leaderEpoch, commitIndex: Math.max(-1, log.highWatermark - 1), firstIndex: -1, members };
+  return {
+    leaderId: log.leaderId,
+    term: log.leaderEpoch,
+    commitIndex: Math.max(-1, log.highWatermark - 1),
+    firstIndex: -1,
+    members,
+    laggingIds: [],
+  };
 }
 
 export async function changeVoters(attempt: KafkaAttempt, { change, nodeId }: pb.ChangeVotersCall): Promise<pb.ChangeVotersAnswer> {
