@@ -1,7 +1,7 @@
 import type { Admin, Ottla, TopicDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 
-const OFFSETS_TIMEOUT_MS = 10_000;
+const OFFSETS_SILENCE_MS = 10_000;
 
 /** Describes topics, or all. Kafka's description lacks min.insync.replicas and reassignments, so there they are added, if the user may see them. */
 export async function describedTopics(
@@ -41,7 +41,7 @@ export async function listedOffsets(
   const list = async (at: "earliest" | "latest"): Promise<Map<string, number>> => {
     const calls = [...leaders].map((node) => {
       const queries = all.filter(({ leader }) => leader === node).map(({ topic, partition }) => ({ topic, partition, at }));
-      return orNothing(admin.listOffsets(queries, { signal, timeoutMs: OFFSETS_TIMEOUT_MS }));
+      return orNothing(admin.listOffsets(queries, { signal, silenceMs: OFFSETS_SILENCE_MS }));
     });
     return new Map((await Promise.all(calls)).flat().map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
   };

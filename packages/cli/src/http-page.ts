@@ -2,7 +2,7 @@ import { get } from "node:http";
 import { text } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
 import type { SecurityOptions } from "@ottla/client";
-import { openSocket } from "./open-socket.ts";
+import { openSocket, type SocketLimit } from "./open-socket.ts";
 
 /** The status code and body of an HTTP response. */
 export interface HttpPage {
@@ -10,20 +10,23 @@ export interface HttpPage {
   readonly text: string;
 }
 
-export interface PageOptions {
+export interface PageOptions extends SocketLimit {
   /** Null for a connection that is not encrypted. */
   readonly tls: ConnectionOptions | null;
   readonly authorization?: string | undefined;
-  readonly signal: AbortSignal;
 }
 
 /** Sends a GET request to a node's HTTP listener for health and metrics. */
-export function fetchHttpPage(address: string, path: string, { tls, authorization, signal }: PageOptions): Promise<HttpPage> {
+export function fetchHttpPage(address: string, path: string, { tls, authorization, signal, onProgress }: PageOptions): Promise<HttpPage> {
   const headers = authorization === undefined ? {} : { authorization };
   return new Promise((resolve, reject) => {
-    get(`http://${address}${path}`, { headers, signal, createConnection: () => openSocket(address, tls, signal) }, (response) => {
-      text(response).then((answer) => resolve({ status: response.statusCode, text: answer }), reject);
-    }).on("error", reject);
+    get(
+      `http://${address}${path}`,
+      { headers, signal, createConnection: () => openSocket(address, tls, { signal, onProgress }) },
+      (response) => {
+        text(response).then((answer) => resolve({ status: response.statusCode, text: answer }), reject);
+      },
+    ).on("error", reject);
   });
 }
 

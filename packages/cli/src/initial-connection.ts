@@ -2,8 +2,11 @@ import type { Ottla } from "@ottla/client";
 import { type Logger, silentLogger } from "@ottla/host";
 import type { ClusterOptions } from "./invocation.ts";
 
-/** Shorter than the request timeout: a wrong address, or a node that does not run, should be reported soon. */
-const CONNECT_TIMEOUT_MS = 5_000;
+/**
+ * A wrong address, or a node that does not run, is reported after this long without progress. While connecting to a distant node advances,
+ * only --timeout ends it.
+ */
+const CONNECT_SILENCE_MS = 5_000;
 
 /**
  * Connects a command to its first node. Until that succeeds, `logger` collects the error of each bootstrap address, and prints them once
@@ -15,8 +18,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
   readonly logger: Logger;
   connect(ottla: Ottla): Promise<void>;
 } {
-  // The time allowed for the first connection.
-  const withinMs = Math.min(CONNECT_TIMEOUT_MS, timeoutMs);
+  const silenceMs = Math.min(CONNECT_SILENCE_MS, timeoutMs);
   const failures = new Map<string, string>();
   let connecting = true;
   let anyRetriable = false;
@@ -37,7 +39,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
     anyRetriable ||= retriable === true;
     // While another address may still answer there is nothing to report. If no retry can help, the command ends with these errors anyway.
     if (failures.size === bootstrap.length && anyRetriable)
-      terminal.error(`${[...failures.values()].join("; ")}. Trying again for ${withinMs / 1000} s\n`);
+      terminal.error(`${[...failures.values()].join("; ")}. Trying again for ${silenceMs / 1000} s\n`);
   };
   const error = ({ code }: { code?: string }, message: string): void => {
     // Commands that keep running during an outage print their own message about it.
@@ -46,7 +48,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
   return {
     logger: { ...silentLogger, warn, error },
     async connect(ottla) {
-      await ottla.connect({ timeoutMs: withinMs, signal });
+      await ottla.connect({ silenceMs, signal });
       connecting = false;
     },
   };

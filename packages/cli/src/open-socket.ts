@@ -1,6 +1,7 @@
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import type { SecurityOptions } from "@ottla/client";
+import { deadline, nodeClock, stallDeadline } from "@ottla/host";
 
 /**
  * The options of node:tls for a connection that the command opens itself, without `@ottla/client`; null if the command was not asked to
@@ -21,11 +22,36 @@ export function tlsOptions({ tls }: SecurityOptions, address: string): Connectio
   };
 }
 
+/** When to give up on a connection. */
+export interface SocketLimit {
+  readonly signal: AbortSignal;
+  /** Called when the TCP connection is open, and again after the TLS handshake. */
+  readonly onProgress?: (() => void) | undefined;
+}
+
+/**
+ * A check gives up on an address after this long without progress. One step can take two round trips of a slow link: a TLS 1.2 handshake
+ * does, and so does the first response through a proxy.
+ */
+export const CHECK_SILENCE_MS = 4_000;
+
+/** Runs a check of an address that ends after {@link CHECK_SILENCE_MS} without progress, and at the latest after `timeoutMs`. */
+export async function withCheckLimit<T>(timeoutMs: number, signal: AbortSignal, check: (limit: SocketLimit) => Promise<T>): Promise<T> {
+  const total = deadline(nodeClock, timeoutMs, "The check", signal);
+  const stall = stallDeadline(nodeClock, CHECK_SILENCE_MS, "The check", total.signal);
+  try {
+    return await check(stall);
+  } finally {
+    stall.cancel();
+    total.cancel();
+  }
+}
+
 /** Opens a TLS connection, or a plain TCP connection if `tls` is null. */
-export function openSocket(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Socket {
-  const socket = connect({ ...hostAndPort(address), signal });
+export function openSocket(address: string, tls: ConnectionOptions | null, { signal, onProgress = () => {} }: SocketLimit): Socket {
+  const socket = connect({ ...hostAndPort(address), signal }).once("connect", onProgress);
   if (tls === null) return socket;
-  const secured = connectTls({ ...tls, socket });
+  const secured = connectTls({ ...tls, socket }).once("secureConnect", onProgress);
   socket.on("error", (error) => secured.destroy(error));
   return secured;
 }

@@ -139,8 +139,7 @@ export class Ottla implements AsyncDisposable {
    * @throws ProtocolError naming each address and why it cannot be reached */
   async connect(options: CallOptions = {}): Promise<void> {
     this.#checkOpen("connect");
-    const { timeoutMs = this.#cluster.requestTimeoutMs, signal } = callLimits(options);
-    await this.#cluster.connect(timeoutMs, signal);
+    await this.#cluster.connect(callLimits(options));
   }
 
   /** For `@ottla/kafkajs` and `@ottla/sql`.

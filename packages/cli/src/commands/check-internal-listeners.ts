@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { messageOf } from "@ottla/host";
 import { fetchHttpPage } from "../http-page.ts";
 import { type ClusterOptions, withClientUnchecked } from "../invocation.ts";
-import { openSocket, tlsOptions } from "../open-socket.ts";
+import { CHECK_SILENCE_MS, openSocket, tlsOptions, withCheckLimit } from "../open-socket.ts";
 import { type AdvertisedListener, type CheckedAddress, isLoopback } from "./check-advice.ts";
 
 /** Checks a node's NODE listener (for other nodes) or HTTP listener (for health and metrics), for `ottla cluster check --all-listeners`.
@@ -35,7 +35,7 @@ async function nodeListenerProblem(cluster: ClusterOptions, address: string, sig
   // Unchecked: the client is created without first checking that a node can be reached.
   return await withClientUnchecked(cluster, async (ottla) => {
     try {
-      await ottla.admin().describeCluster({ signal });
+      await ottla.admin().describeCluster({ silenceMs: CHECK_SILENCE_MS, signal });
       return "clients are served there: it is not a listener for nodes";
     } catch (error) {
       signal.throwIfAborted();
@@ -47,23 +47,26 @@ async function nodeListenerProblem(cluster: ClusterOptions, address: string, sig
 async function finishesHandshake(address: string, { security, timeoutMs }: ClusterOptions, signal: AbortSignal): Promise<boolean> {
   const tls = tlsOptions(security, address);
   if (tls === null) return false;
-  const socket = openSocket(address, tls, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
-  try {
-    await once(socket, "secureConnect");
-    return true;
-  } catch {
-    return false;
-  } finally {
-    socket.destroy();
-  }
+  return await withCheckLimit(timeoutMs, signal, async (limit) => {
+    const socket = openSocket(address, tls, limit);
+    try {
+      await once(socket, "secureConnect");
+      return true;
+    } catch {
+      return false;
+    } finally {
+      socket.destroy();
+    }
+  });
 }
 
 async function httpProblem(address: string, cluster: ClusterOptions, signal: AbortSignal): Promise<string | null> {
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(cluster.timeoutMs)]);
   try {
     const tls = (await finishesHandshake(address, cluster, signal)) ? tlsOptions(cluster.security, address) : null;
     // With exclude=replicas the node reports ready without waiting for its replicas to be in sync.
-    const { status, text } = await fetchHttpPage(address, "/readyz?exclude=replicas", { tls, signal: limit });
+    const { status, text } = await withCheckLimit(cluster.timeoutMs, signal, (limit) =>
+      fetchHttpPage(address, "/readyz?exclude=replicas", { ...limit, tls }),
+    );
     return status === 200 ? null : `${status}: ${text.trim()}`;
   } catch (error) {
     signal.throwIfAborted();

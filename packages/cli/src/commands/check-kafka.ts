@@ -3,7 +3,7 @@ import type { SecurityOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { ClusterOptions } from "../invocation.ts";
-import { openSocket, tlsOptions } from "../open-socket.ts";
+import { openSocket, type SocketLimit, tlsOptions, withCheckLimit } from "../open-socket.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress } from "./check-advice.ts";
 
 /**
@@ -27,7 +27,7 @@ export async function checkKafka(
     .flatMap(({ nodeId, listeners }) => listeners.filter(({ name }) => !nonKafkaNames.has(name)).map((each) => ({ nodeId, ...each })));
   const rows = await Promise.all(
     kafkaListeners.map(async ({ nodeId, name, address }) => {
-      const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
+      const problem = await withCheckLimit(timeoutMs, signal, (limit) => kafkaProblem(address, security, limit));
       signal.throwIfAborted();
       const fix = problem === null ? null : unreachableBrokerAdvice({ nodeId, address }, bootstrapAddress, KAFKA_SETTINGS_PREFIX);
       return { name, checked: { address, what: `listener ${name} of broker ${nodeId} for Kafka's clients`, problem, fix } };
@@ -46,10 +46,10 @@ const nonKafkaNames = new Set(["GRPC", "NODE", "HTTP"]);
  * broker may have listeners of both kinds.
  * @returns null if either attempt succeeds; otherwise why the first one failed
  */
-export async function kafkaProblem(address: string, security: SecurityOptions, signal: AbortSignal): Promise<string | null> {
+export async function kafkaProblem(address: string, security: SecurityOptions, limit: SocketLimit): Promise<string | null> {
   const tls = tlsOptions(security, address);
-  const problem = await apiVersionsProblem(address, tls, signal);
-  return problem === null || tls === null || (await apiVersionsProblem(address, null, signal)) === null ? null : problem;
+  const problem = await apiVersionsProblem(address, tls, limit);
+  return problem === null || tls === null || (await apiVersionsProblem(address, null, limit)) === null ? null : problem;
 }
 
 /** The versions of each API that a listener without TLS offers.
@@ -58,14 +58,14 @@ export async function kafkaVersions(
   address: string,
   signal: AbortSignal,
 ): Promise<readonly { readonly apiKey: number; readonly minVersion: number; readonly maxVersion: number }[]> {
-  return kafka.decodeResponse(kafka.apis.apiVersions, 0, await requestApiVersions(address, null, signal)).body.apiKeys;
+  return kafka.decodeResponse(kafka.apis.apiVersions, 0, await requestApiVersions(address, null, { signal })).body.apiKeys;
 }
 
 /** Sends an ApiVersions request, as every Kafka client does first.
  * @returns why it failed, else null */
-async function apiVersionsProblem(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Promise<string | null> {
+async function apiVersionsProblem(address: string, tls: ConnectionOptions | null, limit: SocketLimit): Promise<string | null> {
   try {
-    const answer = await requestApiVersions(address, tls, signal);
+    const answer = await requestApiVersions(address, tls, limit);
     const { body } = kafka.decodeResponse(kafka.apis.apiVersions, 0, answer);
     return body.errorCode === 0 ? null : `it answers with error ${body.errorCode}`;
   } catch (error) {
@@ -77,7 +77,7 @@ const SIZE_BYTES = 4;
 /** No ApiVersions response is longer. A larger size means that the server speaks another protocol. */
 const RESPONSE_MAX_BYTES = 65_536;
 
-function requestApiVersions(address: string, tls: ConnectionOptions | null, signal: AbortSignal): Promise<Uint8Array> {
+function requestApiVersions(address: string, tls: ConnectionOptions | null, limit: SocketLimit): Promise<Uint8Array> {
   const header = { correlationId: 1, clientId: "ottla-check" };
   const request = Buffer.concat(
     kafka.encodeRequest(kafka.apis.apiVersions, 0, header, { clientSoftwareName: "ottla", clientSoftwareVersion: "" }),
@@ -85,7 +85,7 @@ function requestApiVersions(address: string, tls: ConnectionOptions | null, sign
   const size = Buffer.alloc(SIZE_BYTES);
   size.writeInt32BE(request.length);
   return new Promise((resolve, reject) => {
-    const socket = openSocket(address, tls, signal);
+    const socket = openSocket(address, tls, limit);
     let received: Buffer = Buffer.alloc(0);
     const end = (settle: () => void): void => {
       socket.destroy();
@@ -94,7 +94,9 @@ function requestApiVersions(address: string, tls: ConnectionOptions | null, sign
     socket.on("error", (error) =>
       end(() =>
         reject(
-          signal.aborted ? new Error(`${address} does not answer in time`) : new Error(`${address} cannot be reached: ${messageOf(error)}`),
+          limit.signal.aborted
+            ? new Error(`${address} does not answer in time`)
+            : new Error(`${address} cannot be reached: ${messageOf(error)}`),
         ),
       ),
     );

@@ -9,13 +9,14 @@ import {
   requireGrpc,
   withClientUnchecked,
 } from "../invocation.ts";
+import { CHECK_SILENCE_MS } from "../open-socket.ts";
 import { printItems } from "../output/show.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress, duplicateAdvice, bootstrapAdvice } from "./check-advice.ts";
 import { checkInternalListener } from "./check-internal-listeners.ts";
 import { checkKafka } from "./check-kafka.ts";
 
-const DIAL_TIMEOUT_MS = 3_000;
-const DETECTION_TIMEOUT_MS = 1_000;
+/** No address has answered over gRPC by then, so the command only looks for a better message before it fails. */
+const DETECTION_SILENCE_MS = 1_000;
 
 interface Options extends ClusterFlags {
   allListeners: boolean;
@@ -56,7 +57,7 @@ export function clusterCheckCommand(context: CommandContext): Command {
 /** The advice of this command is about Ottla's settings, and would mislead for an address that speaks Kafka's protocol. */
 async function rejectKafka(cluster: ClusterOptions): Promise<void> {
   await withClientUnchecked(cluster, async (ottla) => {
-    const limits = { timeoutMs: Math.min(DETECTION_TIMEOUT_MS, cluster.timeoutMs), signal: cluster.context.signal };
+    const limits = { silenceMs: DETECTION_SILENCE_MS, signal: cluster.context.signal };
     const isKnown =
       cluster.protocol !== undefined ||
       (await ottla.connect(limits).then(
@@ -69,13 +70,13 @@ async function rejectKafka(cluster: ClusterOptions): Promise<void> {
 
 async function checkAll(given: ClusterOptions, allListeners: boolean, signal: AbortSignal): Promise<CheckedAddress[]> {
   const { saslMechanism: _, ...security } = given.security;
-  const cluster = { ...given, security, protocol: "grpc" as const, timeoutMs: Math.min(DIAL_TIMEOUT_MS, given.timeoutMs) };
+  const cluster = { ...given, security, protocol: "grpc" as const };
   const entries = flagOtherClusters(await Promise.all(cluster.bootstrap.map((address) => checkEntry(cluster, address, signal))));
   const first = entries.find(({ problem }) => problem === null);
   if (first === undefined) return entries;
   // Unlike `withClient`, `withClientUnchecked` does not first test that a node can be reached.
   const advertised = await withClientUnchecked({ ...cluster, bootstrap: [first.address] }, async (ottla): Promise<AdvertisedBroker[]> => {
-    const { nodes } = await ottla.admin().describeCluster({ signal });
+    const { nodes } = await ottla.admin().describeCluster({ silenceMs: CHECK_SILENCE_MS, signal });
     return nodes
       .filter(({ broker }) => broker)
       .map(({ fenced, nodeId, endpoints, ...clientAddress }) => ({
@@ -112,7 +113,7 @@ function flagOtherClusters(entries: readonly CheckedEntry[]): CheckedAddress[] {
 async function checkEntry(cluster: ClusterOptions, address: string, signal: AbortSignal): Promise<CheckedEntry> {
   return await withClientUnchecked({ ...cluster, bootstrap: [address] }, async (ottla) => {
     try {
-      const { clusterId } = await ottla.admin().describeCluster({ signal });
+      const { clusterId } = await ottla.admin().describeCluster({ silenceMs: CHECK_SILENCE_MS, signal });
       return { clusterId, address, what: `bootstrap entry, cluster ${clusterId}`, problem: null, fix: null };
     } catch (error) {
       signal.throwIfAborted();
@@ -136,7 +137,7 @@ async function checkBroker(
   return await withClientUnchecked({ ...cluster, bootstrap: [entry] }, async (ottla) => {
     try {
       // The answer does not matter: this request makes the client connect to the broker at its advertised address.
-      await ottla.admin().describeLogDirs({ nodes: [nodeId], signal });
+      await ottla.admin().describeLogDirs({ nodes: [nodeId], silenceMs: CHECK_SILENCE_MS, signal });
       return { address, what, problem: null, fix: null };
     } catch (error) {
       signal.throwIfAborted();

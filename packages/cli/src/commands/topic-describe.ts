@@ -9,7 +9,7 @@ import { formatBytes, formatCount } from "../output/size.ts";
 import { table } from "../output/table.ts";
 import { describedTopics, listedOffsets } from "../described-topics.ts";
 
-const LOG_DIRS_TIMEOUT_MS = 3_000;
+const LOG_DIRS_SILENCE_MS = 3_000;
 
 type Settings = Awaited<ReturnType<Admin["describeConfigs"]>>[number]["configs"];
 
@@ -146,7 +146,7 @@ async function logDirs(admin: Admin, signal: AbortSignal): Promise<LogDirDescrip
     .filter(({ broker, fenced }) => broker && !fenced)
     .map(async ({ nodeId }) => {
       try {
-        return await admin.describeLogDirs({ nodes: [nodeId], signal, timeoutMs: LOG_DIRS_TIMEOUT_MS });
+        return await admin.describeLogDirs({ nodes: [nodeId], signal, silenceMs: LOG_DIRS_SILENCE_MS });
       } catch (error) {
         signal.throwIfAborted();
         if (error instanceof ProtocolError && error.error === "CLUSTER_AUTHORIZATION_FAILED") return null;

@@ -4,7 +4,7 @@ import type { Terminal } from "../terminal.ts";
 
 /** Seconds without an acknowledgement before the notice is printed: longer than an election takes. */
 const NOTICE_AFTER_SECONDS = 3;
-const PROBE_TIMEOUT_MS = 3_000;
+const PROBE_SILENCE_MS = 3_000;
 
 /** Tells the user of `ottla produce` why it is stalled when no record has been acknowledged for some seconds. The producer itself retries
  * silently until its timeout. */
@@ -74,7 +74,7 @@ export async function describeUnresponsiveBrokers(
   admin: Pick<Admin, "describeCluster" | "describeLogDirs">,
   signal: AbortSignal,
 ): Promise<string> {
-  const options = { timeoutMs: PROBE_TIMEOUT_MS, signal };
+  const options = { silenceMs: PROBE_SILENCE_MS, signal };
   try {
     const [{ nodes }, answers] = await Promise.all([admin.describeCluster(options), admin.describeLogDirs(options)]);
     const brokers = nodes.filter(({ broker }) => broker);

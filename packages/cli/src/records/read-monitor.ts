@@ -6,7 +6,7 @@ import { type EndOffsetTracker, offsetsAt } from "@ottla/records";
 /** After this long without a batch, the monitor checks the offsets with the partition leaders. */
 const IDLE_MS = 2_000;
 /** Longer than an election takes, so that `--follow` reports only leaders that are really gone. */
-const LEADER_TIMEOUT_MS = 5_000;
+const LEADER_SILENCE_MS = 5_000;
 
 export interface ReadMonitorOptions {
   readonly ottla: Ottla;
@@ -89,7 +89,7 @@ class ReadMonitor {
   /** Prints a notice, once, if a leader does not respond. Returns true, because reading without an end always continues. */
   async #reportUnavailable(signal: AbortSignal): Promise<true> {
     try {
-      await offsetsAt(this.#admin, this.#assigned, "latest", { signal, timeoutMs: LEADER_TIMEOUT_MS });
+      await offsetsAt(this.#admin, this.#assigned, "latest", { signal, silenceMs: LEADER_SILENCE_MS });
       this.reportRecovery();
     } catch (error) {
       if (signal.aborted) return true;

@@ -17,19 +17,18 @@ export async function waitForBrokers(
 ): Promise<void> {
   if (cluster.traits.showsChangesImmediately) return;
   const { clock } = cluster.host;
-  const untilMs = clock.monotonicMs() + Math.min(timeoutMs, MAX_WAIT_MS);
-  const leftMs = (): number => untilMs - clock.monotonicMs();
+  const startedMs = clock.monotonicMs();
+  const leftMs = (): number => startedMs + Math.min(timeoutMs, cluster.withRoundTrips(MAX_WAIT_MS)) - clock.monotonicMs();
+  const remaining = (): CallLimits => ({ timeoutMs: startedMs + timeoutMs - clock.monotonicMs(), silenceMs: leftMs(), signal });
   const giveUp = (error: unknown): void => {
     if (!(error instanceof ProtocolError) || signal?.aborted) throw error;
   };
   const waitFor = async (node: number): Promise<void> => {
     for (let attempt = 1; leftMs() > doublingMs(attempt, BACKOFF); attempt++) {
-      if (await isShown({ node, once: true, timeoutMs: leftMs(), signal })) return;
+      if (await isShown({ ...remaining(), node, once: true })) return;
       await delay(clock, doublingMs(attempt, BACKOFF), signal);
     }
   };
-  const answer = await cluster
-    .call("metadata", { case: "metadata", value: pb.MetadataCall.create() }, { timeoutMs: leftMs(), signal })
-    .catch(giveUp);
+  const answer = await cluster.call("metadata", { case: "metadata", value: pb.MetadataCall.create() }, remaining()).catch(giveUp);
   await Promise.all((answer?.brokers ?? []).map(({ nodeId }) => waitFor(nodeId).catch(giveUp)));
 }

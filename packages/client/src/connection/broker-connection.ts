@@ -7,19 +7,28 @@ import {
   type Logger,
   messageOf,
   NetworkError,
+  patienceLeftMs,
   type Runtime,
+  stallDeadline,
+  type Traffic,
 } from "@ottla/runtime";
 import { formatAddress, ProtocolError, services } from "@ottla/protocol";
 import { ConnectionError, connectionError } from "../errors.ts";
 import { detectProtocol } from "../kafka/detect-protocol.ts";
 import { LONGEST_CONNECT_MS, type Traits } from "../transport/traits.ts";
+import { type Progress, withRoundTrips } from "../transport/pending-requests.ts";
 import { MAX_FRAME_BYTES } from "../transport/request-stream.ts";
-import type { BrokerLink, ProduceChannel, Protocol, Transport } from "../transport/transport.ts";
+import type { BrokerLink, DialLimits, ProduceChannel, Protocol, Transport } from "../transport/transport.ts";
 import type { Security } from "../transport/security.ts";
 import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "../transport/connect-errors.ts";
 
 /** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
 const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
+/**
+ * The least time for a step of connecting once the address has accepted the TCP connection. Such a step can take two round trips of a link
+ * that is not measured yet: a TLS 1.2 handshake does, and so does the first response through a proxy or tunnel.
+ */
+const LATER_STEP_MS = 4_000;
 /** TLS without a client certificate or custom authorities, to probe whether an address speaks TLS. */
 const NO_KEYS = {};
 
@@ -36,6 +45,10 @@ export interface BrokerConnectionOptions {
   readonly address: Address;
   /** Called when a stream failed: the metadata may be outdated. */
   readonly onFailure: () => void;
+  /** The round trip to other brokers, which is assumed for this one until a stream to it has been opened. */
+  readonly assumedRoundTripMs: () => number;
+  /** Called when a stream to the broker has been opened. */
+  readonly onOpen: (traffic: Traffic) => void;
   /** Called with each frame from the broker. */
   readonly onFrame: () => void;
   /** Called when a request begins to wait for this broker. */
@@ -54,6 +67,11 @@ export class BrokerConnection {
   heardMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time of the last attempt to connect. */
   triedMs = Number.NEGATIVE_INFINITY;
+  /**
+   * The monotonic time at which connecting last advanced. A step that an earlier attempt has also reached, without a response since, does
+   * not count: a frozen broker's machine accepts one connection after the other.
+   */
+  advancedMs = Number.NEGATIVE_INFINITY;
   /**
    * After an outdated or failed response a broker is demoted: it becomes the last choice for requests that any broker can answer. 0 if it
    * never was; a higher value means a more recent demotion. See `BrokerConnections.demote`.
@@ -74,6 +92,10 @@ export class BrokerConnection {
    */
   #lostResponses = false;
   #diallingSinceMs: number | null = null;
+  /** The most steps that an attempt to connect has completed since the last frame. */
+  #repeatedSteps = 0;
+  /** That of the newest stream, even if it has ended. */
+  #traffic: Traffic | null = null;
   /** The monotonic time at which the reconnect backoff ends. */
   #readyMs = Number.NEGATIVE_INFINITY;
 
@@ -101,7 +123,8 @@ export class BrokerConnection {
     // The first attempt is short, so that a dead address is soon reported. Later ones leave time for a distant Kafka.
     const connectMs = this.#failures === 0 ? this.#options.traits().connectMs : LONGEST_CONNECT_MS;
     this.#detection ??= this.#dial(
-      (signal) => detectProtocol({ host, address, label, tls: security.tls, signal }, others),
+      (limits) => detectProtocol({ host, address, label, tls: security.tls, ...limits }, others),
+      () => {},
       connectMs,
     ).finally(() => (this.#detection = null));
     return this.#detection;
@@ -112,31 +135,33 @@ export class BrokerConnection {
     return Math.max(0, this.#readyMs - this.#options.host.clock.monotonicMs());
   }
 
+  get roundTripMs(): number {
+    return this.#traffic?.roundTripMs ?? this.#options.assumedRoundTripMs();
+  }
+
+  /** The broker is silent while no bytes move on any of its streams, and connecting does not advance. */
+  get progress(): Progress {
+    let silentMs = this.#options.host.clock.monotonicMs() - Math.max(this.heardMs, this.advancedMs);
+    for (const stream of this.#transport?.streams ?? []) silentMs = Math.min(silentMs, stream.silentMs);
+    return { silentMs, roundTripMs: this.roundTripMs };
+  }
+
   /** Whether a request waits for this broker, or for a connection to it. */
   get hasPendingRequests(): boolean {
-    return this.#diallingSinceMs !== null || this.#overdueMs !== null;
+    return this.#diallingSinceMs !== null || [...(this.#transport?.streams ?? [])].some((stream) => stream.hasPendingRequests);
   }
 
   /**
-   * Whether the broker seems to be down: the last connection failed, or a request has waited too long without any frame. Other brokers are
-   * preferred then.
+   * Whether the broker seems to be down: the last connection failed, or a request has waited too long while no bytes moved. Other brokers
+   * are preferred then.
    */
   get suspect(): boolean {
     if (this.failure !== null || this.#lostResponses) return true;
     const { dialSuspectMs, extraSilenceMs } = this.#options.traits();
     const nowMs = this.#options.host.clock.monotonicMs();
-    if (this.#diallingSinceMs !== null && nowMs - this.#diallingSinceMs > dialSuspectMs) return true;
-    return (this.#overdueMs ?? 0) > extraSilenceMs;
-  }
-
-  /**
-   * By how much the broker's silence exceeds what the least patient pending request tolerates. Positive: the broker is suspected to be
-   * down. Negative: all requests still tolerate the silence. Null: no request is pending.
-   */
-  get #overdueMs(): number | null {
-    const nowMs = this.#options.host.clock.monotonicMs();
-    const overdue = [...(this.#transport?.streams ?? [])].flatMap((stream) => stream.overdueMs(nowMs, this.heardMs) ?? []);
-    return overdue.length === 0 ? null : Math.max(...overdue);
+    const { progress } = this;
+    if (this.#diallingSinceMs !== null && patienceLeftMs(progress, dialSuspectMs, nowMs - this.#diallingSinceMs) < 0) return true;
+    return [...(this.#transport?.streams ?? [])].some((stream) => (stream.overdueMs(nowMs, progress) ?? 0) > extraSilenceMs);
   }
 
   /** The next request on each opens it again. */
@@ -157,7 +182,7 @@ export class BrokerConnection {
       address,
       label,
       isSuspect: () => this.suspect,
-      dial: (open) => this.#dial(open),
+      dial: (open, onProgress) => this.#dial(open, onProgress),
       checkCluster: (clusterId) => {
         const message = this.#options.checkCluster(clusterId, label);
         if (message !== null) throw this.#recordFailure(connectionError(label, message, { sent: false, error: "INCONSISTENT_CLUSTER_ID" }));
@@ -165,12 +190,18 @@ export class BrokerConnection {
       streamOptions: {
         broker: label,
         clock,
+        roundTripMs: () => this.roundTripMs,
+        onOpen: (traffic) => {
+          this.#traffic = traffic;
+          this.#options.onOpen(traffic);
+        },
         onRequest: this.#options.onRequest,
         onFrame: () => {
           this.heardMs = clock.monotonicMs();
           this.failure = null;
           this.#lostResponses = false;
           this.#failures = 0;
+          this.#repeatedSteps = 0;
           this.#options.onFrame();
         },
         onBroken: (hadFrames, lostResponses) => {
@@ -184,30 +215,45 @@ export class BrokerConnection {
     };
   }
 
-  async #dial<T>(open: (signal: AbortSignal) => Promise<T>, timeoutMs = this.#options.traits().connectMs): Promise<T> {
+  async #dial<T>(open: (limits: DialLimits) => Promise<T>, onStep: () => void, stepMs = this.#options.traits().connectMs): Promise<T> {
     const { clock } = this.#options.host;
     if (this.backoffMs > 0) await delay(clock, this.backoffMs, this.#closing.signal);
     this.#closing.signal.throwIfAborted();
-    const limit = deadline(clock, timeoutMs, `Connecting to ${this.label}`, this.#closing.signal);
+    const what = `Connecting to ${this.label}`;
+    const firstStepMs = withRoundTrips(stepMs, this.roundTripMs);
+    const stall = stallDeadline(clock, Math.max(firstStepMs, LATER_STEP_MS), what, this.#closing.signal);
+    const firstStep = deadline(clock, firstStepMs, what);
+    let steps = 0;
+    const limits = {
+      signal: AbortSignal.any([stall.signal, firstStep.signal]),
+      onProgress: (): void => {
+        firstStep.cancel();
+        stall.onProgress();
+        if (++steps > this.#repeatedSteps) this.advancedMs = clock.monotonicMs();
+        onStep();
+      },
+    };
     this.triedMs = clock.monotonicMs();
     this.#diallingSinceMs ??= this.triedMs;
     this.#options.onRequest();
     try {
-      return await open(limit.signal);
+      return await open(limits);
     } catch (cause) {
-      throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, limit.signal));
+      throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, limits));
     } finally {
       this.#diallingSinceMs = null;
-      limit.cancel();
+      this.#repeatedSteps = Math.max(this.#repeatedSteps, steps);
+      firstStep.cancel();
+      stall.cancel();
     }
   }
 
-  async #failureOf(cause: unknown, signal: AbortSignal): Promise<ConnectionError> {
+  async #failureOf(cause: unknown, limits: DialLimits): Promise<ConnectionError> {
     if (cause instanceof ProtocolError) return connectionError(this.label, cause.message, { sent: false, error: cause.error, cause });
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
     // Set if retrying at this address does not help, for example because the login was refused.
     let unusable = cause instanceof NetworkError ? explainUnusableAddress(this.label, this.#options.security.identityLabel, cause) : null;
-    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(signal))) unusable = tlsRequiredError(this.label);
+    if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(limits))) unusable = tlsRequiredError(this.label);
     if (unusable !== null) return connectionError(this.label, unusable.message, { sent: false, error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(cause) : messageOf(cause);
     return connectionError(this.label, `Cannot connect to ${this.label}: ${why}${this.#advertisedHint(cause)}`, {
@@ -232,12 +278,12 @@ export class BrokerConnection {
    * Probes whether the address has closed a plaintext connection because it expects TLS, by connecting with TLS. A failed handshake, as
    * with an untrusted certificate, also counts as yes. False if this client already uses TLS.
    */
-  async #requiresTls(signal: AbortSignal): Promise<boolean> {
+  async #requiresTls(limits: DialLimits): Promise<boolean> {
     const { host, security } = this.#options;
     if (security.tls !== null) return false;
     try {
       const tls = { keys: () => NO_KEYS };
-      (await host.network.dial(this.address, services.call, { attributes: {}, maxFrameBytes: MAX_FRAME_BYTES, signal, tls })).close();
+      (await host.network.dial(this.address, services.call, { attributes: {}, maxFrameBytes: MAX_FRAME_BYTES, tls, ...limits })).close();
       return true;
     } catch (error) {
       return error instanceof NetworkError && error.reason.code === "TLS_FAILED";

@@ -1,5 +1,5 @@
 import { formatAddress } from "@ottla/protocol";
-import { type Address, isSameAddress, type Logger, type Runtime } from "@ottla/runtime";
+import { type Address, isSameAddress, type Logger, type Runtime, type Traffic } from "@ottla/runtime";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 import { type ConnectionError, connectionError } from "../errors.ts";
 import { isWholeClusterError } from "../transport/connect-errors.ts";
@@ -56,6 +56,8 @@ export class BrokerConnections {
   /** Whether the brokers of the metadata are the second choice, until a bootstrap address has sent metadata. */
   #isRebootstrapping = false;
   readonly #outageWatch: OutageWatch;
+  /** That of the newest stream to any broker, even if it has ended. */
+  #traffic: Traffic | null = null;
 
   constructor(options: BrokerConnectionsOptions) {
     this.#options = options;
@@ -169,9 +171,24 @@ export class BrokerConnections {
     return failures.some((failure) => failure === null || !isWholeClusterError(failure.error));
   }
 
-  /** The monotonic time of the last frame from any broker, if one of them seems to be down; otherwise null. */
+  /** The monotonic time at which any broker last showed progress, if one of them seems to be down; otherwise null. */
   get silentSinceMs(): number | null {
-    return this.#all.some(({ suspect }) => suspect) ? Math.max(...this.#all.map(({ heardMs }) => heardMs)) : null;
+    return this.#all.some(({ suspect }) => suspect) ? this.#options.host.clock.monotonicMs() - this.silentMs : null;
+  }
+
+  /** The time since any broker last showed progress. */
+  get silentMs(): number {
+    return Math.min(...this.#all.map(({ progress }) => progress.silentMs));
+  }
+
+  /** The monotonic time at which connecting to any address last advanced. */
+  get advancedMs(): number {
+    return Math.max(...this.#all.map(({ advancedMs }) => advancedMs));
+  }
+
+  /** The round trip of the newest stream; 0 before the first. */
+  get roundTripMs(): number {
+    return this.#traffic?.roundTripMs ?? 0;
   }
 
   /** Null also if no retry can help: see {@link anyUsable}. */
@@ -250,6 +267,8 @@ export class BrokerConnections {
         if (nodeId !== null) onFailure();
         if (this.#isReplaced) this.#options.onReplaced();
       },
+      assumedRoundTripMs: () => this.roundTripMs,
+      onOpen: (traffic) => (this.#traffic = traffic),
       onFrame: () => this.#outageWatch.onFrame(),
       onRequest,
       checkCluster: (clusterId, label) => this.#clusterMismatch(clusterId, label),

@@ -1,4 +1,14 @@
-import { abortable, type Address, backoffMs, createChildSignal, deadline, delay, type Logger, type Runtime } from "@ottla/runtime";
+import {
+  abortable,
+  type Address,
+  backoffMs,
+  createChildSignal,
+  deadline,
+  delay,
+  type Logger,
+  patienceLeftMs,
+  type Runtime,
+} from "@ottla/runtime";
 import { assert, formatAddress, kafka, ProtocolError } from "@ottla/protocol";
 import { ClosedError, ConnectionError, connectionError } from "../errors.ts";
 import type { TopicIds } from "../kafka/topic-ids.ts";
@@ -8,6 +18,7 @@ import type { BrokerConnection } from "./broker-connection.ts";
 import { BrokerConnections, type Outage } from "./broker-connections.ts";
 import { Metadata } from "./metadata.ts";
 import { FailureDetector } from "./failure-detector.ts";
+import { type Progress, withRoundTrips } from "../transport/pending-requests.ts";
 import type { Security } from "../transport/security.ts";
 import type { AnswerTo, AttemptLimits, BrokerLink, CallName, CallOf, Protocol, Transport } from "../transport/transport.ts";
 import { GrpcTransport } from "../grpc/grpc-transport.ts";
@@ -15,13 +26,13 @@ import { KafkaAttempt } from "../kafka/attempt.ts";
 import { KafkaCluster } from "../kafka/kafka-cluster.ts";
 import { KafkaTransport } from "../kafka/kafka-transport.ts";
 
-/** The default, and longest, time for one attempt of a call. */
+/** The default, and longest, time for one attempt of a call. Like all times of attempts, it counts only while no bytes move. */
 const ATTEMPT_MS = 10_000;
 /** The time for a broker to answer a request that every broker can answer. After this time another broker is asked. */
 export const ANY_BROKER_ATTEMPT_MS = 1_000;
 /** The time for one metadata attempt. A broker that auto-creates a topic may have to wait for the brokers that get its replicas. */
 const METADATA_ATTEMPT_MS = { plain: 1_000, creating: 2_000 };
-const METADATA_TIMEOUT_MS = 10_000;
+const METADATA_SILENCE_MS = 10_000;
 const RETRY = { firstMs: 50, maxMs: 1_000 };
 
 export interface ClusterOptions {
@@ -41,8 +52,13 @@ export interface ClusterOptions {
 }
 
 export interface CallLimits {
-  /** The time for the call, retries included. */
+  /** The caller's deadline for the call, retries included. It holds even while bytes move. `requestTimeoutMs` by default. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Gives up earlier, after this long without progress. Time in which connecting advances, or in which the bytes of an attempt move, does
+   * not count. Use it for every limit that the client chooses itself: see {@link untilSilentFor}.
+   */
+  readonly silenceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
    * The timeout of the first attempt. It doubles after each attempt that times out, up to 10 s, so that a busy broker can answer in the
@@ -62,6 +78,11 @@ export interface CallLimits {
   readonly outlastsOutage?: boolean;
   /** Called with the error of each attempt that is retried. */
   readonly onRetry?: ((error: ProtocolError) => void) | undefined;
+}
+
+/** The limits of a call that no user's deadline bounds, so that it takes as long as a slow link needs. */
+export function untilSilentFor(silenceMs: number): CallLimits {
+  return { timeoutMs: Number.POSITIVE_INFINITY, silenceMs };
 }
 
 /** Sends requests to the brokers of one cluster, for one client. */
@@ -138,7 +159,7 @@ export class Cluster {
           "metadata",
           { case: "metadata", value },
           {
-            timeoutMs: METADATA_TIMEOUT_MS,
+            ...untilSilentFor(METADATA_SILENCE_MS),
             outlastsOutage: true,
             attemptMs: METADATA_ATTEMPT_MS[value.allowAutoCreation ? "creating" : "plain"],
           },
@@ -215,26 +236,30 @@ export class Cluster {
   /** Like {@link call}, for any method of a transport. */
   async retry<T>(name: string, limits: CallLimits, attemptOn: (transport: Transport, limits: AttemptLimits) => Promise<T>): Promise<T> {
     const { clock, random } = this.host;
-    const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
+    const { timeoutMs = this.requestTimeoutMs, silenceMs = Number.POSITIVE_INFINITY, attemptMs = ATTEMPT_MS, node, once = false } = limits;
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
     using child = createChildSignal(limits.signal);
     const { signal } = child;
     const startedMs = clock.monotonicMs();
     const untilMs = startedMs + timeoutMs;
+    // Only the first connection restarts `silenceMs`. A broker that accepts connections and never responds must not prolong the call.
+    let connectedMs: number | null = null;
+    const timeLeftMs = (): number =>
+      Math.min(untilMs, (connectedMs ?? Math.max(startedMs, this.#connections.advancedMs)) + silenceMs) - clock.monotonicMs();
     let failure: ProtocolError | null = null;
     let nextAttemptMs = attemptMs;
     for (let attempt = 1; ; attempt++) {
       if (this.closing.aborted) throw new ClosedError(`call ${name}`, "this client");
       signal?.throwIfAborted();
-      let leftMs = untilMs - clock.monotonicMs();
-      if (leftMs <= 0) throw this.#timeoutError(name, timeoutMs, failure);
+      let leftMs = timeLeftMs();
+      if (leftMs <= 0) throw this.#timeoutError(name, clock.monotonicMs() < untilMs ? silenceMs : timeoutMs, failure);
       const expired = limits.outlastsOutage ? null : this.expiredByOutage;
       if (expired !== null && startedMs <= expired.startedByMs) throw expired.error;
       let connection: BrokerConnection | undefined;
       try {
         if (this.#lookup !== null) {
           await this.#lookup.ensureAddresses(leftMs, signal);
-          leftMs = untilMs - clock.monotonicMs();
+          leftMs = timeLeftMs();
           if (leftMs <= 0 || this.closing.aborted) continue;
         }
         connection = node === undefined ? this.#connections.pick() : this.connection(node);
@@ -246,8 +271,12 @@ export class Cluster {
         else {
           // If any broker can answer, connecting has a short timeout of its own, so that an unreachable broker is soon passed over.
           // Both timeouts are extended by the backoff.
-          if (node === undefined)
-            await this.#connectTo(connection, name, Math.min(leftMs, this.traits.connectAttemptMs + connection.backoffMs), signal);
+          if (node === undefined) {
+            const stepMs = Math.min(leftMs, this.traits.connectAttemptMs + connection.backoffMs);
+            await this.#connectTo(connection, name, { timeoutMs: stepMs, untilMs, signal });
+          }
+          connectedMs ??= clock.monotonicMs();
+          leftMs = Math.max(leftMs, timeLeftMs());
           nextAttemptMs = Math.max(nextAttemptMs, this.traits.minAttemptMs);
           const answer = await attemptOn(connection.transport, {
             timeoutMs: Math.min(leftMs, nextAttemptMs + connection.backoffMs),
@@ -276,23 +305,23 @@ export class Cluster {
         if (error.error === "REQUEST_TIMED_OUT") nextAttemptMs = Math.min(ATTEMPT_MS, 2 * nextAttemptMs);
         const pauseMs = backoffMs(random, attempt, RETRY);
         // Another broker is asked without a pause.
-        if (!canAskAnother) await delay(clock, Math.min(pauseMs, Math.max(0, untilMs - clock.monotonicMs())), signal);
+        if (!canAskAnother) await delay(clock, Math.min(pauseMs, Math.max(0, timeLeftMs())), signal);
       }
     }
   }
 
   /** Checks that a broker answers, and remembers the other brokers that it names.
-   * @param onRetry may throw its error, to give up before the timeout
+   * @param limits `onRetry` may throw its error, to give up before the timeout
    * @throws ProtocolError naming each address and why it cannot be reached; or the signal's reason */
-  async connect(timeoutMs: number, signal: AbortSignal | undefined, onRetry?: CallLimits["onRetry"]): Promise<void> {
+  async connect(limits: CallLimits): Promise<void> {
+    const { timeoutMs = this.requestTimeoutMs, silenceMs = timeoutMs, signal, onRetry } = limits;
     const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
     try {
-      const limits = { timeoutMs, signal, onRetry, attemptMs: ANY_BROKER_ATTEMPT_MS };
-      const { brokers } = await this.call("metadata", { case: "metadata", value }, limits);
+      const { brokers } = await this.call("metadata", { case: "metadata", value }, { ...limits, attemptMs: ANY_BROKER_ATTEMPT_MS });
       this.#connections.setFallbackBrokers(new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])));
     } catch (cause) {
       if (signal?.aborted || !(cause instanceof ProtocolError) || this.connectionErrors === null) throw cause;
-      const within = cause.retriable && onRetry === undefined ? ` within ${timeoutMs} ms` : "";
+      const within = cause.retriable && onRetry === undefined ? ` within ${Math.min(timeoutMs, silenceMs)} ms` : "";
       throw new ProtocolError(cause.error, `No broker can be reached${within}: ${this.connectionErrors}`, { cause });
     }
   }
@@ -302,7 +331,17 @@ export class Cluster {
     return this.#protocol !== null && this.#connections.pick()?.transport.calls.isOpen === true;
   }
 
-  /** The monotonic time of the last response, if a broker seems to be down; otherwise null. */
+  /** The cluster is silent while no broker shows progress. */
+  get progress(): Progress {
+    return { silentMs: this.#connections.silentMs, roundTripMs: this.#connections.roundTripMs };
+  }
+
+  /** Adds the allowance for a distant cluster to the time for a few small requests. */
+  withRoundTrips(limitMs: number): number {
+    return withRoundTrips(limitMs, this.#connections.roundTripMs);
+  }
+
+  /** The monotonic time of the last progress, if a broker seems to be down; otherwise null. */
   get silentSinceMs(): number | null {
     return this.#connections.silentSinceMs;
   }
@@ -362,17 +401,27 @@ export class Cluster {
     }
   }
 
-  async #connectTo(connection: BrokerConnection, name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  /** Waits for as long as connecting advances. The connection is still completed after a timeout. */
+  async #connectTo(connection: BrokerConnection, name: string, limits: AttemptLimits & { readonly untilMs: number }): Promise<void> {
     if (this.#protocol !== null && connection.transport.calls.isOpen) return;
-    const limit = deadline(this.host.clock, timeoutMs, name, signal);
-    try {
-      await abortable(this.#open(connection), limit.signal);
-    } catch (cause) {
-      if (!limit.signal.aborted || signal?.aborted) throw cause;
-      const why = `${name}: cannot connect to ${connection.label} within ${Math.round(timeoutMs)} ms`;
-      throw connectionError(connection.label, why, { sent: false, error: "REQUEST_TIMED_OUT", cause });
-    } finally {
-      limit.cancel();
+    const { clock } = this.host;
+    const { timeoutMs, untilMs, signal } = limits;
+    const startedMs = clock.monotonicMs();
+    const opening = this.#open(connection);
+    for (let waitMs = timeoutMs; ;) {
+      const limit = deadline(clock, waitMs, name, signal);
+      try {
+        return await abortable(opening, limit.signal);
+      } catch (cause) {
+        if (!limit.signal.aborted || signal?.aborted) throw cause;
+        const nowMs = clock.monotonicMs();
+        waitMs = Math.min(untilMs - nowMs, patienceLeftMs(connection.progress, timeoutMs, nowMs - startedMs));
+        if (waitMs >= 1) continue;
+        const why = `${name}: cannot connect to ${connection.label} within ${Math.round(timeoutMs)} ms`;
+        throw connectionError(connection.label, why, { sent: false, error: "REQUEST_TIMED_OUT", cause });
+      } finally {
+        limit.cancel();
+      }
     }
   }
 

@@ -5,7 +5,8 @@ import type { TopicInfo } from "./topics.ts";
 import { errorOfResponse } from "../response-error.ts";
 
 const RETRY = { firstMs: 20, maxMs: 1_000 };
-const ATTEMPT_TIMEOUT_MS = 5_000;
+/** One attempt ends after this long without progress. */
+const ATTEMPT_SILENCE_MS = 5_000;
 /**
  * How long a storage error is retried. That gives a new leader time to take over from a broker with a failing disk. An error that lasts
  * longer comes from damaged files, which no retry repairs.
@@ -33,7 +34,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   cluster: Cluster,
   requests: readonly Q[],
   send: (requests: readonly Q[], limits: CallLimits) => Promise<readonly A[]>,
-  { timeoutMs = cluster.requestTimeoutMs, signal: callerSignal }: CallLimits,
+  { timeoutMs = cluster.requestTimeoutMs, silenceMs = timeoutMs, signal: callerSignal }: CallLimits,
 ): Promise<Map<Q, A | ProtocolError>> {
   // Many calls may share the caller's signal. So that their listeners do not pile up on it, listen to a child signal, which aborts when the
   // caller's does.
@@ -41,16 +42,22 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   const { signal } = childSignal;
   const { clock, random } = cluster.host;
   const startedMs = clock.monotonicMs();
-  const untilMs = startedMs + timeoutMs;
+  // No attempt begins after `retryMs`. One whose bytes still move continues until the caller's deadline.
+  const retryMs = Math.min(timeoutMs, silenceMs);
   // Final outcomes go into `done`. The errors of one attempt go into `failures`, and become final only if the request is not retried.
   const done = new Map<Q, A | ProtocolError>();
   for (let pending = [...requests], attempt = 1; ; attempt++) {
-    const leftMs = untilMs - clock.monotonicMs();
+    const elapsedMs = clock.monotonicMs() - startedMs;
     const failures = new Map<Q, ProtocolError>();
     await Promise.all(
       byLeader(cluster, pending, failures).map(async ({ node, batch }) => {
         using leadership = new LeadershipWatch(cluster, node, batch, signal);
-        const limits = { node, timeoutMs: Math.max(1, Math.min(leftMs, ATTEMPT_TIMEOUT_MS)), signal: leadership.signal };
+        const limits = {
+          node,
+          timeoutMs: Math.max(1, timeoutMs - elapsedMs),
+          silenceMs: Math.max(1, Math.min(retryMs - elapsedMs, ATTEMPT_SILENCE_MS)),
+          signal: leadership.signal,
+        };
         try {
           collectResponses(cluster, batch, await send(batch, limits), done, failures);
         } catch (error) {
@@ -62,7 +69,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
     pending = pending.filter((request) => !done.has(request));
     if (pending.length === 0) return inOrder(requests, done);
     const pauseMs = backoffMs(random, attempt, RETRY);
-    const isLastAttempt = clock.monotonicMs() + pauseMs >= untilMs;
+    const isLastAttempt = clock.monotonicMs() + pauseMs >= startedMs + retryMs;
     const isStorageRetryOver = clock.monotonicMs() - startedMs >= STORAGE_RETRY_MS;
     for (const request of pending) {
       const failure = failures.get(request);
@@ -72,7 +79,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
       if (topicError !== null) done.set(request, topicError);
       else if (failure !== undefined && isStorageRetryOver && failure.error === "KAFKA_STORAGE_ERROR") done.set(request, failure);
       else if (failure !== undefined && (isLastAttempt || !failure.retriable))
-        done.set(request, failure.retriable ? timeoutError(request, timeoutMs, failure) : failure);
+        done.set(request, failure.retriable ? timeoutError(request, retryMs, failure) : failure);
     }
     pending = pending.filter((request) => !done.has(request));
     if (pending.length === 0) return inOrder(requests, done);

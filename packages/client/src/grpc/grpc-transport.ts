@@ -9,6 +9,7 @@ import {
   type BrokerLink,
   type CallName,
   type CallOf,
+  type DialLimits,
   type FetchRequest,
   type ProduceChannel,
   timeoutForBroker,
@@ -23,7 +24,10 @@ interface GrpcTransportOptions {
   readonly security: Security;
 }
 
-/** Three gRPC streams to one broker: produce, fetch, and one for all other calls. */
+/**
+ * Three gRPC streams to one broker: produce, fetch, and one for all other calls. Each has a TCP connection of its own (a lane), so that
+ * heartbeats, commits and metadata do not wait behind records.
+ */
 export class GrpcTransport implements Transport {
   readonly produce: ProduceChannel;
   readonly calls: RequestStream<pb.CallResponse>;
@@ -77,10 +81,11 @@ export class GrpcTransport implements Transport {
 
   #stream<A extends { correlationId: number }>(service: string, decode: (frame: Uint8Array) => A): RequestStream<A> {
     const link = this.#link;
-    return new RequestStream({ ...link.streamOptions, dial: () => link.dial((signal) => this.#open(service, signal)), decode });
+    const dial = (onProgress: () => void): Promise<Session> => link.dial((limits) => this.#open(service, limits), onProgress);
+    return new RequestStream({ ...link.streamOptions, dial, decode });
   }
 
-  async #open(service: string, signal: AbortSignal): Promise<Session> {
+  async #open(service: string, { signal, onProgress }: DialLimits): Promise<Session> {
     const { host, clientId, security } = this.#options;
     const { nodeId, address } = this.#link;
     const attributes = {
@@ -93,7 +98,9 @@ export class GrpcTransport implements Transport {
     const session = await host.network.dial(address, service, {
       attributes,
       maxFrameBytes: MAX_FRAME_BYTES,
+      lane: service,
       signal,
+      onProgress,
       ...(security.tls === null ? {} : { tls: security.tls }),
     });
     try {

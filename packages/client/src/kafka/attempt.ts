@@ -22,18 +22,22 @@ export class KafkaAttempt {
   /** The broker that the call named, or any broker. */
   readonly broker: KafkaTransport;
   readonly #limits: AttemptLimits;
-  readonly #untilMs: number;
+  readonly #startedMs: number;
+  /** The monotonic time of the last response. */
+  #answeredMs: number;
 
   constructor(cluster: KafkaCluster, broker: KafkaTransport, limits: AttemptLimits) {
     this.cluster = cluster;
     this.broker = broker;
     this.#limits = limits;
-    this.#untilMs = cluster.host.clock.monotonicMs() + limits.timeoutMs;
+    this.#startedMs = cluster.host.clock.monotonicMs();
+    this.#answeredMs = this.#startedMs;
   }
 
-  /** The timeout and the signal for the next request. */
+  /** The limits for the next request. Brokers get only what is left of the timeout, but the client allows for the time of earlier responses. */
   get limits(): AttemptLimits {
-    return { ...this.#limits, timeoutMs: Math.max(1, this.#untilMs - this.cluster.host.clock.monotonicMs()) };
+    const timeoutMs = Math.max(1, this.#startedMs + this.#limits.timeoutMs - this.cluster.host.clock.monotonicMs());
+    return { ...this.#limits, timeoutMs, transferMs: Math.min(this.#answeredMs - this.#startedMs, this.#limits.timeoutMs) };
   }
 
   /** The value for the field `timeoutMs` of a request. */
@@ -46,7 +50,9 @@ export class KafkaAttempt {
   async request<W, R>(api: ClientApi<W, R>, body: Body<NoInfer<W>>, { to, lane = "calls", ...versions }: Route = {}): Promise<R> {
     const broker = to === undefined ? this.broker : this.#brokerOf("node" in to ? to.node : await this.coordinator(to));
     try {
-      return await broker.request(lane, api, body, { ...this.limits, ...versions, what: api.name });
+      const response = await broker.request(lane, api, body, { ...this.limits, ...versions, what: api.name });
+      this.#answeredMs = this.cluster.host.clock.monotonicMs();
+      return response;
     } catch (error) {
       if (error instanceof ConnectionError && to !== undefined && !("node" in to)) this.cluster.forgetCoordinator(to);
       throw error;
@@ -77,6 +83,7 @@ export class KafkaAttempt {
     const timeoutMs = Math.min(limits.timeoutMs, Math.max(traitsOf("kafka").minAttemptMs, limits.timeoutMs / 3));
     const options = { ...limits, timeoutMs, minVersion: 1, what: "FindCoordinator" };
     const response = await this.broker.request("calls", kafka.apis.findCoordinator, { key, keyType, coordinatorKeys: [key] }, options);
+    this.#answeredMs = this.cluster.host.clock.monotonicMs();
     // From version 4 on the response is a list.
     const { errorCode, errorMessage, nodeId, host, port } = response.coordinators[0] ?? response;
     this.check(errorCode, `Cannot find the coordinator of ${label} "${key}"`, { message: errorMessage });

@@ -60,7 +60,8 @@ class Questions {
     const { clock } = target.host;
     const startedMs = clock.monotonicMs();
     await this.#greet(target.address, HARMLESS_GREETING);
-    const halfMs = (SILENCE_MS + clock.monotonicMs() - startedMs) / 2;
+    const connectMs = clock.monotonicMs() - startedMs;
+    const halfMs = (SILENCE_MS + connectMs) / 2;
     if (await this.#hearsHttp2Within(halfMs)) return "grpc";
     for (const address of others) this.#greet(address, HARMLESS_GREETING).catch(() => {});
     if (await this.#hearsHttp2Within(halfMs)) return "grpc";
@@ -70,7 +71,7 @@ class Questions {
       if (!(error instanceof NetworkError) || isHttp2(error.reason) || target.signal.aborted) throw error;
       // A proxy that serves both versions of HTTP waits for the whole preface.
       const last = await this.#greet(target.address, HTTP2_PREFACE).catch(() => null);
-      if (last !== null && (await this.#hearsHttp2Within(LAST_SILENCE_MS, last))) return "grpc";
+      if (last !== null && (await this.#hearsHttp2Within(LAST_SILENCE_MS + connectMs, last))) return "grpc";
       throw error;
     }
   }
@@ -83,8 +84,10 @@ class Questions {
   /** Null if the TLS handshake has already shown whether the server speaks HTTP/2. */
   async #greet(address: Address, greeting: Uint8Array): Promise<DialledConnection | null> {
     const { signal } = this.#target;
+    // A connection to another address says nothing about this one.
+    const onProgress = address === this.#target.address ? this.#target.onProgress : () => {};
     try {
-      const connection = await dial({ ...this.#target, address }, { greeting, offerHttp2: true });
+      const connection = await dial({ ...this.#target, address, onProgress }, { greeting, offerHttp2: true });
       if (signal.aborted) connection.close();
       else onAbort(signal, () => connection.close());
       void connection.closed.then((reason) => isHttp2(reason) && this.#onHttp2());
@@ -99,11 +102,13 @@ class Questions {
 
   /** @param connection its end ends the wait too */
   async #hearsHttp2Within(waitMs: number, connection?: DialledConnection): Promise<boolean> {
-    const { host, signal } = this.#target;
+    const { host, signal, onProgress } = this.#target;
     const limit = deadline(host.clock, waitMs, "Waiting for HTTP/2", signal);
     const answers = [this.#grpc.then(() => true), ...(connection === undefined ? [] : [connection.closed.then(isHttp2)])];
     const heard = await abortable(Promise.race(answers), limit.signal).catch(() => false);
     limit.cancel();
+    // The wait was this client's choice, so it must not use up the time for the next step.
+    onProgress();
     return heard;
   }
 }

@@ -1,6 +1,6 @@
 import type { Address, Clock, Frame, Logger, Runtime } from "@ottla/runtime";
 import { assert, kafka, ProtocolError } from "@ottla/protocol";
-import type { RequestOptions } from "../transport/pending-requests.ts";
+import type { Progress, RequestOptions } from "../transport/pending-requests.ts";
 import { RequestStream } from "../transport/request-stream.ts";
 import type { Security } from "../transport/security.ts";
 import type { BrokerLink, Channel } from "../transport/transport.ts";
@@ -75,9 +75,10 @@ export class KafkaStream implements Channel {
     this.#producerIds = producerIds;
     this.#requests = new RequestStream({
       ...link.streamOptions,
-      dial: async () => {
-        const connection = await link.dial((signal) =>
-          openKafkaConnection({ host, logger, address, label, clientId, security, checkCluster, signal }),
+      dial: async (onProgress) => {
+        const connection = await link.dial(
+          (limits) => openKafkaConnection({ host, logger, address, label, clientId, security, checkCluster, ...limits }),
+          onProgress,
         );
         this.#usedMs = host.clock.monotonicMs();
         this.#versions = connection.versions;
@@ -92,12 +93,20 @@ export class KafkaStream implements Channel {
     return this.#requests.isOpen;
   }
 
+  get silentMs(): number {
+    return this.#requests.silentMs;
+  }
+
+  get hasPendingRequests(): boolean {
+    return this.#requests.hasPendingRequests;
+  }
+
   connect(): Promise<void> {
     return this.#requests.connect();
   }
 
-  overdueMs(nowMs: number, lastFrameMs: number): number | null {
-    return this.#requests.overdueMs(nowMs, lastFrameMs);
+  overdueMs(nowMs: number, progress: Progress): number | null {
+    return this.#requests.overdueMs(nowMs, progress);
   }
 
   /** @throws ConnectionError; ProtocolError UNSUPPORTED_VERSION, or CORRUPT_MESSAGE for a malformed response; or the signal's reason */
@@ -156,7 +165,7 @@ export class KafkaStream implements Channel {
   probeIfIdle(): Promise<void> | null {
     const nowMs = this.#clock.monotonicMs();
     // Behind a pending request, a probe could time out on a connection that works.
-    if (nowMs - this.#usedMs < PROBE_AFTER_IDLE_MS || this.overdueMs(nowMs, nowMs) !== null) return this.#probe;
+    if (nowMs - this.#usedMs < PROBE_AFTER_IDLE_MS || this.hasPendingRequests) return this.#probe;
     const onEnded = (): void => {
       this.#probe = null;
       this.#usedMs = this.#clock.monotonicMs();

@@ -1,7 +1,8 @@
-import { delay, messageOf } from "@ottla/runtime";
+import { AdaptiveWindow, delay, getOrCreate, messageOf } from "@ottla/runtime";
 import { errorName, errors, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import type { Cluster } from "../connection/cluster.ts";
+import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
+import type { CallValue } from "../transport/transport.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
 import type { Acknowledger } from "./outcomes.ts";
@@ -47,6 +48,11 @@ export class ShareFetcher {
   readonly nodes = new Set<number>();
   /** By node id, the epoch of the newest fetch. */
   readonly #epochs = new Map<number, number>();
+  /**
+   * By node id, how large a response may be. The broker locks records before it sends them, and heartbeats and renewals of locks wait behind
+   * the response, so it must cross the link in a small part of a lock's duration.
+   */
+  readonly #windows = new Map<number, AdaptiveWindow>();
   #assigned: readonly pb.TopicPartitions[] = [];
   #ended = false;
   #logsAgainMs = 0;
@@ -105,12 +111,13 @@ export class ShareFetcher {
   async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
     const { cluster, settings, memberId, acknowledger, freeCapacity, onFetch } = this.#options;
     const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
+    const window = getOrCreate(this.#windows, node, () => new AdaptiveWindow({ maxBytes: MAX_BYTES }));
     const value = {
       group: settings.group,
       memberId,
       maxWaitMs: WAIT_MS,
       maxRecords: Math.max(1, freeCapacity()),
-      maxBytes: MAX_BYTES,
+      maxBytes: window.limitBytes,
       partitions: requested,
     };
     this.nodes.add(node);
@@ -121,10 +128,7 @@ export class ShareFetcher {
     this.#epochs.set(node, epoch);
     try {
       if (this.#ended) return;
-      const timeoutMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
-      // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
-      const limits = { node, timeoutMs, attemptMs: timeoutMs, suspectAfterMs: timeoutMs, once: true };
-      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
+      const answer = await this.#call(node, value, window);
       const isRefused = await this.#handleResponse(node, epoch, partitions, answer);
       if (isRefused) await delay(cluster.host.clock, RETRY_MS);
     } catch (error) {
@@ -135,6 +139,25 @@ export class ShareFetcher {
       );
       cluster.metadata.requestRefresh();
       await delay(cluster.host.clock, RETRY_MS);
+    }
+  }
+
+  async #call(node: number, value: CallValue<"shareFetch">, window: AdaptiveWindow): Promise<pb.ShareFetchAnswer> {
+    const { cluster } = this.#options;
+    const { clock } = cluster.host;
+    const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
+    // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
+    const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true };
+    const transfer = window.begin(value.maxBytes, clock.monotonicMs());
+    let bytes = 0;
+    try {
+      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
+      bytes = answer.partitions.reduce((sum, { records }) => sum + records.length, 0);
+      return answer;
+    } finally {
+      // A response with much room left may have waited for its records, so its duration says nothing about the link.
+      if (bytes >= value.maxBytes / 4) window.complete(transfer, clock.monotonicMs(), bytes);
+      else window.abandon(transfer);
     }
   }
 

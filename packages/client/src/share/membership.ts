@@ -1,6 +1,6 @@
 import { backoffMs, delay, messageOf } from "@ottla/runtime";
 import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
-import type { Cluster } from "../connection/cluster.ts";
+import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
 import { needsExtensionsError } from "../transport/unsupported.ts";
 import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
@@ -8,8 +8,8 @@ import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
-const HEARTBEAT_TIMEOUT_MS = 5_000;
-const LEAVE_TIMEOUT_MS = 2_000;
+const HEARTBEAT_SILENCE_MS = 5_000;
+const LEAVE_SILENCE_MS = 2_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
 
 /** Keeps a consumer in its share group by sending heartbeats, and receives its assigned partitions. */
@@ -42,7 +42,7 @@ export class Membership {
     for (let failures = 0; !signal.aborted;) {
       let pauseMs: number;
       try {
-        const { memberEpoch, heartbeatIntervalMs, assignment } = await this.#heartbeat(this.#epoch, HEARTBEAT_TIMEOUT_MS);
+        const { memberEpoch, heartbeatIntervalMs, assignment } = await this.#heartbeat(this.#epoch, HEARTBEAT_SILENCE_MS);
         this.#epoch = memberEpoch;
         if (assignment !== undefined && !signal.aborted) onAssigned(assignment.topics);
         [failures, pauseMs] = [0, heartbeatIntervalMs];
@@ -60,7 +60,7 @@ export class Membership {
   async leave(): Promise<void> {
     const { logger } = this.#cluster;
     try {
-      await this.#heartbeat(LEAVE_EPOCH, LEAVE_TIMEOUT_MS);
+      await this.#heartbeat(LEAVE_EPOCH, LEAVE_SILENCE_MS);
     } catch (error) {
       logger.info(
         { group: this.#settings.group, error: messageOf(error) },
@@ -69,11 +69,11 @@ export class Membership {
     }
   }
 
-  #heartbeat(memberEpoch: number, timeoutMs: number): Promise<pb.ShareHeartbeatAnswer> {
+  #heartbeat(memberEpoch: number, silenceMs: number): Promise<pb.ShareHeartbeatAnswer> {
     const { group, names: topicNames } = this.#settings;
     // After a controller election, a member is known only from its heartbeats, so every heartbeat carries all fields.
     const value = { group, memberId: this.id, memberEpoch, rack: "", topics: [...topicNames], initialConfigs: this.#initialConfigs };
-    return this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { timeoutMs });
+    return this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, untilSilentFor(silenceMs));
   }
 
   #joinError(cause: ProtocolError): GroupError {

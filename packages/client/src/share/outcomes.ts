@@ -1,10 +1,10 @@
 import { delay, messageOf } from "@ottla/runtime";
 import { pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import type { Cluster } from "../connection/cluster.ts";
+import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { errorOfResponse } from "../response-error.ts";
 import type { HeldRecordId } from "./held-record.ts";
 
-/** The timeout of one ShareAcknowledge request. */
+/** How long one ShareAcknowledge request may wait while no bytes move. */
 const TIMEOUT_MS = 10_000;
 const RETRY_MS = 200;
 /** An upper bound of the size of one acknowledgement in a request, with its partition and its share of the other fields. */
@@ -153,7 +153,7 @@ export class Acknowledger {
     return this.#cluster.call(
       "shareAcknowledge",
       { case: "shareAcknowledge", value },
-      { node, timeoutMs: leaves ? RETRY_MS * 10 : TIMEOUT_MS, once: true },
+      { node, ...untilSilentFor(leaves ? RETRY_MS * 10 : TIMEOUT_MS), once: true },
     );
   }
 }

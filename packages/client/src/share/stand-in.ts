@@ -3,7 +3,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { MemberInfo } from "./lock-thread.ts";
 import { StartedRecords } from "./started-records.ts";
 
-const TIMEOUT_MS = 5_000;
+const SILENCE_MS = 5_000;
 
 /**
  * Sends the requests of the lock thread for one member of a share group. No method rejects: a failed renewal is followed by the next one,
@@ -44,6 +44,6 @@ export class StandIn {
 
   async #callAll(nodes: readonly number[], fields: Partial<pb.ShareAcknowledgeCall>): Promise<void> {
     const call = { case: "shareAcknowledge", value: pb.ShareAcknowledgeCall.create(fields) } as const;
-    await Promise.allSettled(nodes.map((node) => this.#cluster.call("shareAcknowledge", call, { node, timeoutMs: TIMEOUT_MS })));
+    await Promise.allSettled(nodes.map((node) => this.#cluster.call("shareAcknowledge", call, { node, silenceMs: SILENCE_MS })));
   }
 }

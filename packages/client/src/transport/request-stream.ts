@@ -1,20 +1,25 @@
-import { type Clock, type Frame, messageOf, type Session, type Timer } from "@ottla/runtime";
+import { type Clock, type Frame, messageOf, patienceLeftMs, type Session, type Timer, type Traffic } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { ClosedError, connectionError } from "../errors.ts";
-import { type RequestOptions, PendingRequests, type PendingRequest } from "./pending-requests.ts";
+import { type RequestOptions, PendingRequests, type PendingRequest, type Progress } from "./pending-requests.ts";
 
 /** More than a broker sends over gRPC: the largest batch (64 MiB) and the fields around it. */
 export const MAX_FRAME_BYTES = 68 * 1024 * 1024;
 
 /** A gRPC session, or a connection that carries Kafka's messages. */
-type Stream = Pick<Session, "send" | "frames" | "closed" | "close"> & Partial<Pick<Session, "attributes">>;
+type Stream = Pick<Session, "send" | "frames" | "closed" | "close" | "traffic"> & Partial<Pick<Session, "attributes">>;
 
 export interface RequestStreamOptions<A> {
   /** The name of the broker in error messages, such as `broker 1 (localhost:9093)`. */
   readonly broker: string;
   readonly clock: Clock;
-  /** @throws ConnectionError */
-  readonly dial: () => Promise<Stream>;
+  /** @param onProgress to be called after each step of connecting
+   * @throws ConnectionError */
+  readonly dial: (onProgress: () => void) => Promise<Stream>;
+  /** The round trip to the broker as far as it is known, for the time in which the stream is not open. */
+  readonly roundTripMs: () => number;
+  /** Called when the stream has been opened. */
+  readonly onOpen: (traffic: Traffic) => void;
   readonly decode: (frame: Uint8Array) => A;
   /** Called for each frame from the broker, before it is decoded. */
   readonly onFrame: () => void;
@@ -40,7 +45,8 @@ export class RequestStream<A extends { correlationId: number }> {
   #opening: Promise<void> | null = null;
   /** One function for all requests, so that none needs a closure of its own. */
   readonly #onTimeout = (id: number, request: PendingRequest<A>): void => this.#timedOut(id, request);
-  #lastFrameMs = Number.NEGATIVE_INFINITY;
+  /** The monotonic time of the last step of connecting. */
+  #connectStepMs = Number.NEGATIVE_INFINITY;
   #closed = false;
   /** The requests that wait for the end of a pause; null if there is none. */
   #pause: { readonly untilMs: number; readonly timer: Timer; readonly held: (() => void)[] } | null = null;
@@ -48,11 +54,20 @@ export class RequestStream<A extends { correlationId: number }> {
 
   constructor(options: RequestStreamOptions<A>) {
     this.#options = options;
-    this.#pending = new PendingRequests(options.clock);
+    this.#pending = new PendingRequests(options.clock, () => this.#session?.traffic ?? this.#connectProgress);
   }
 
   get isOpen(): boolean {
     return this.#session !== null;
+  }
+
+  /** The time since bytes last moved on the stream; Infinity while it is not open. */
+  get silentMs(): number {
+    return this.#session?.traffic.silentMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  get hasPendingRequests(): boolean {
+    return !this.#pending.isEmpty;
   }
 
   /**
@@ -66,10 +81,10 @@ export class RequestStream<A extends { correlationId: number }> {
   /**
    * Each request says how long the broker may be silent before it is suspected to be down. Returns the most by which that time is exceeded
    * for a pending request: negative if it is not exceeded yet, null without pending requests.
-   * @param lastFrameMs when the broker last sent a frame, on any of its streams
+   * @param progress that of all streams to the broker
    */
-  overdueMs(nowMs: number, lastFrameMs: number): number | null {
-    return this.#pending.overdueMs(nowMs, lastFrameMs);
+  overdueMs(nowMs: number, progress: Progress): number | null {
+    return this.#pending.overdueMs(nowMs, progress);
   }
 
   /** @throws ConnectionError */
@@ -151,10 +166,17 @@ export class RequestStream<A extends { correlationId: number }> {
     }
   }
 
+  get #connectProgress(): Progress & Pick<Traffic, "receivedBytes"> {
+    const { clock, roundTripMs } = this.#options;
+    return { silentMs: clock.monotonicMs() - this.#connectStepMs, roundTripMs: roundTripMs(), receivedBytes: 0 };
+  }
+
   async #connect(): Promise<void> {
-    const session = await this.#options.dial();
+    const { clock, dial, onOpen } = this.#options;
+    const session = await dial(() => (this.#connectStepMs = clock.monotonicMs()));
     if (this.#closed) return session.close();
     this.#session = session;
+    onOpen(session.traffic);
     this.#maxRequestBytes = Number(session.attributes?.["ottla-max-message-bytes"]) || Number.POSITIVE_INFINITY;
     void this.#read(session);
   }
@@ -164,10 +186,9 @@ export class RequestStream<A extends { correlationId: number }> {
     try {
       for await (const frame of session.frames) {
         hadFrames = true;
-        this.#lastFrameMs = this.#options.clock.monotonicMs();
         this.#options.onFrame();
         const answer = this.#options.decode(frame);
-        this.#pending.complete(answer.correlationId, answer);
+        this.#pending.complete(answer.correlationId, answer, frame.byteLength);
       }
       const reason = await session.closed;
       this.#onBroken(session, reason.message, { wasResponsive: hadFrames, code: reason.code });
@@ -214,8 +235,9 @@ export class RequestStream<A extends { correlationId: number }> {
     if (session === null) return this.#fail(id, connectionError(broker, `${what}: the stream to ${broker} broke again`, { sent: false }));
     try {
       const frame = encode(id);
-      this.#checkSize(what, frame);
-      request.sent = true;
+      const bytes = frame.reduce((sum, part) => sum + part.length, 0);
+      this.#checkSize(what, bytes);
+      this.#pending.onSent(request, bytes);
       // A failed write needs no handling here: the session then ends, which rejects all its requests.
       session.send(frame).then(onWritten, () => {});
     } catch (error) {
@@ -224,8 +246,7 @@ export class RequestStream<A extends { correlationId: number }> {
   }
 
   /** The broker would close the stream at a request that is too large, and so fail all other requests on it, again with each retry. */
-  #checkSize(what: string, frame: Frame): void {
-    const bytes = frame.reduce((sum, part) => sum + part.length, 0);
+  #checkSize(what: string, bytes: number): void {
     if (bytes <= this.#maxRequestBytes) return;
     throw new ProtocolError(
       "MESSAGE_TOO_LARGE",
@@ -237,7 +258,7 @@ export class RequestStream<A extends { correlationId: number }> {
   #timedOut(id: number, request: PendingRequest<A>): void {
     const { broker } = this.#options;
     const { what, timeoutMs } = request.options;
-    const silent = request.sent && !request.isThrottled && this.#lastFrameMs <= request.startedMs;
+    const silent = request.sent && !request.isThrottled && this.#hasStalledDuring(request);
     const problem = request.sent ? "got no answer from" : "could not be sent to";
     const when = request.isThrottled ? "in time: it throttles this client, which exceeds its quota" : `within ${Math.round(timeoutMs)} ms`;
     this.#pending.fail(
@@ -248,13 +269,22 @@ export class RequestStream<A extends { correlationId: number }> {
         error: "REQUEST_TIMED_OUT",
       }),
     );
-    // If no frame at all has arrived since the request began, the broker is probably frozen or cut off. Close the stream, so that the next
-    // request dials again: that either reaches the broker or may fail sooner than another timeout.
+    // The broker is probably frozen or cut off. Close the stream, so that the next request dials again: that either reaches the broker or
+    // may fail sooner than another timeout.
     if (silent && this.#session !== null) {
       const session = this.#session;
       session.close({ code: "REQUEST_TIMED_OUT", message: `no frame for ${Math.round(timeoutMs)} ms` });
       this.#onBroken(session, `it sent nothing for ${Math.round(timeoutMs)} ms`, { wasResponsive: false, lostResponses: true });
     }
+  }
+
+  /** The caller's deadline may end a request early. A stream is then kept if bytes have moved, or if no response could have arrived yet. */
+  #hasStalledDuring({ sinceMs, options }: PendingRequest<A>): boolean {
+    if (this.#session === null) return false;
+    const { traffic } = this.#session;
+    const waitedMs = this.#options.clock.monotonicMs() - sinceMs;
+    const hasMoved = traffic.silentMs < waitedMs;
+    return patienceLeftMs(traffic, hasMoved ? options.timeoutMs : 0, waitedMs) < 1;
   }
 
   #fail(id: number, error: unknown): void {

@@ -2,7 +2,10 @@
 import type { ErrorName } from "@ottla/protocol";
 import type { Protocol } from "./transport.ts";
 
-/** Most of Kafka's times are longer, because its cluster may be on another continent and answers a connection's requests in order. */
+/**
+ * The times limit silence, and a distant broker gets its round trips on top. Most of Kafka's are longer, because it answers a connection's
+ * requests in order and does not confirm bytes while they arrive.
+ */
 function columnOf(protocol: Protocol) {
   const by = <T>(row: Readonly<Record<Protocol, T>>): T => row[protocol];
   const grpcOnly = protocol === "grpc";
@@ -19,11 +22,11 @@ function columnOf(protocol: Protocol) {
     /** For an address without one. */
     defaultPort: by({ grpc: 9093, kafka: 9092 }),
 
-    /** For a connection, with TLS and authentication. Kafka needs up to eight round trips. */
+    /** For each step of connecting, such as the TLS handshake or a SASL round trip. */
     connectMs: by({ grpc: 3_000, kafka: 10_000 }),
-    /** If connecting takes longer, a call that any broker can answer goes to another one. The connection is still completed. */
+    /** If a step takes longer, a call that any broker can answer goes to another one. The connection is still completed. */
     connectAttemptMs: by({ grpc: 1_000, kafka: 3_000 }),
-    /** A broker that takes longer to accept a connection is suspected to be down. */
+    /** A broker that takes longer for a step of connecting is suspected to be down. */
     dialSuspectMs: by({ grpc: 500, kafka: 3_000 }),
     /** The least time for one attempt of a call. */
     minAttemptMs: by({ grpc: 0, kafka: 3_000 }),
@@ -60,7 +63,7 @@ function columnOf(protocol: Protocol) {
     hasMessageSizeLimit: grpcOnly,
     /** After a restart Kafka recognizes only a producer's last batch as a duplicate. */
     forgetsBatchesAtRestart: kafkaOnly,
-    /** How much longer than the broker's own timeout a produce request may take. */
+    /** How much longer than the broker's own timeout a produce request may wait while no bytes move. */
     produceSlackMs: by({ grpc: 1_000, kafka: 5_000 }),
     /** For one attempt to get a producer id. It is short, because an id that is assigned and never used does no harm. */
     producerIdAttemptMs: by({ grpc: 2_000, kafka: 5_000 }),
@@ -78,7 +81,7 @@ function columnOf(protocol: Protocol) {
     /** The offsets of a committed transaction are then still pending for a moment. */
     confirmsCommitBeforeMarkers: kafkaOnly,
 
-    /** How much longer than `maxWaitMs` a fetch may take. Kafka reads from remote storage within the request. */
+    /** How much longer than `maxWaitMs` a fetch may wait while no bytes move. Kafka reads from remote storage within the request. */
     fetchSlackMs: by({ grpc: 3_000, kafka: 30_000 }),
     /** Partitions that must be read from their leader then need a request without a rack. */
     hasOneRackPerFetch: kafkaOnly,

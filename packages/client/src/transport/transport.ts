@@ -50,7 +50,9 @@ export interface Transport {
   /** The channel on which {@link call} begins. */
   readonly calls: Channel;
   /** Every stream that may have a request in flight. */
-  readonly streams: Iterable<Pick<RequestStream<{ correlationId: number }>, "overdueMs" | "disconnectIfIdle" | "close">>;
+  readonly streams: Iterable<
+    Pick<RequestStream<{ correlationId: number }>, "silentMs" | "hasPendingRequests" | "overdueMs" | "disconnectIfIdle" | "close">
+  >;
   /** @param request called when the connection is open */
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse>;
   /** Makes one attempt. */
@@ -59,18 +61,30 @@ export interface Transport {
   describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]>;
 }
 
+/** The limits of one attempt to connect. */
+export interface DialLimits {
+  /** Ends the wait for the connection. It has no effect on a connection that is open. */
+  readonly signal: AbortSignal;
+  /** To be called after each step, such as the TLS handshake or a SASL round trip. It restarts the timeout. */
+  readonly onProgress: () => void;
+}
+
 /** What a transport gets from the `BrokerConnection` that owns it, so that all its streams share one backoff and one state of health. */
 export interface BrokerLink {
   /** Null for a bootstrap address. */
   readonly nodeId: number | null;
   readonly address: { readonly host: string; readonly port: number };
   readonly label: string;
-  readonly streamOptions: Pick<RequestStreamOptions<never>, "broker" | "clock" | "onFrame" | "onRequest" | "onBroken">;
+  readonly streamOptions: Pick<
+    RequestStreamOptions<never>,
+    "broker" | "clock" | "roundTripMs" | "onOpen" | "onFrame" | "onRequest" | "onBroken"
+  >;
   /** Whether the broker seems to be down. */
   readonly isSuspect: () => boolean;
-  /** Runs `open` after the backoff and within the timeout for connecting, and records its failure.
+  /** Runs `open` after the backoff, gives up when a step of it takes too long, and records its failure.
+   * @param onProgress called after each step
    * @throws ConnectionError */
-  dial<T>(open: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  dial<T>(open: (limits: DialLimits) => Promise<T>, onProgress: () => void): Promise<T>;
   /** @throws ConnectionError if the broker belongs to another cluster than those before it */
   readonly checkCluster: (clusterId: string) => void;
 }

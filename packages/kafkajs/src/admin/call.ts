@@ -17,7 +17,7 @@ type Outcome = { readonly errorCode: number; readonly errorMessage?: string | nu
 /** One call of the admin. All its steps use the same client, so that none opens another after `disconnect`. */
 export interface Call extends Connection {
   readonly session: Session;
-  readonly limits: { readonly timeoutMs: number; readonly attemptMs?: number; readonly node?: number };
+  readonly limits: { readonly timeoutMs: number; readonly silenceMs?: number; readonly attemptMs?: number; readonly node?: number };
 }
 
 /** Applies the option `timeout`. The client gives a broker nine tenths of the time of an attempt. */

@@ -21,7 +21,9 @@ export async function createTopics(call: Call, change: Given<"createTopics">): P
   if (waitForLeaders && !validateOnly && created.length > 0) {
     const brokers = await untilLed(call, created);
     // The program's next request may go to any broker. One that is down must not fail this call.
-    await Promise.allSettled(brokers.map((node) => untilLed({ ...call, limits: { node, timeoutMs: LAGGING_BROKER_MS } }, created)));
+    await Promise.allSettled(
+      brokers.map((node) => untilLed({ ...call, limits: { ...call.limits, node, silenceMs: LAGGING_BROKER_MS } }, created)),
+    );
   }
   return failures.length === 0;
 }

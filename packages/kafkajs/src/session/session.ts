@@ -149,11 +149,14 @@ export class Session<R extends Role = Role> {
     const failed = new Set<string>();
     // Many programs call `connect` before each send.
     if (!cluster.isConnected)
-      await cluster.connect(this.timeoutMs, undefined, (error) => {
-        const address = error instanceof ConnectionError ? error.broker : "";
-        // When an address fails again, all others have had their turn.
-        if (failed.has(address) && error.error !== "REQUEST_TIMED_OUT" && clock.monotonicMs() >= untilMs) throw error;
-        failed.add(address);
+      await cluster.connect({
+        timeoutMs: this.timeoutMs,
+        onRetry: (error) => {
+          const address = error instanceof ConnectionError ? error.broker : "";
+          // When an address fails again, all others have had their turn.
+          if (failed.has(address) && error.error !== "REQUEST_TIMED_OUT" && clock.monotonicMs() >= untilMs) throw error;
+          failed.add(address);
+        },
       });
     // New messages must not overtake those that the previous client still sends.
     await this.#closed;

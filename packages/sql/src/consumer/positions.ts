@@ -13,7 +13,7 @@ const CONCURRENCY = 16;
 /** How long a partition without a leader may hold up the others. */
 const LEADER_TIMEOUT_MS = 10_000;
 /** The same for a group without a coordinator. */
-const COMMIT_TIMEOUT_MS = 5_000;
+const COMMIT_SILENCE_MS = 5_000;
 
 /** A partition that reads from where the database says. */
 export interface Aligned {
@@ -83,7 +83,7 @@ export class Positions<Tx> {
   async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
     aligned.nextOffset = nextOffset;
     // Nobody else would tell the group, whose offset counts for a consumer without the database, and once the table is lost.
-    if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { timeoutMs: COMMIT_TIMEOUT_MS });
+    if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { silenceMs: COMMIT_SILENCE_MS });
   }
 
   #commit(...args: Parameters<ConsumerParts["commits"]["commitOffsets"]>): Promise<void> {

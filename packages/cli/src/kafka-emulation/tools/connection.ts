@@ -58,7 +58,7 @@ async function untilOneAnswers(
     const problems: string[] = [];
     for (const address of addresses) {
       // The reason why no Kafka listener responds at the address; null if one does.
-      const problem = await kafkaProblem(address, security, AbortSignal.any([signal, AbortSignal.timeout(5_000)]));
+      const problem = await kafkaProblem(address, security, { signal: AbortSignal.any([signal, AbortSignal.timeout(5_000)]) });
       if (problem === null) return;
       problems.push(problem);
     }

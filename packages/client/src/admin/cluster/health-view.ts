@@ -1,7 +1,7 @@
 import { CLUSTER_RESOURCE, type ErrorName, ProtocolError, resolveMinFreeBytes } from "@ottla/protocol";
 import { missingRight } from "../access/missing-right.ts";
 import type { Admin } from "../admin.ts";
-import type { CallOptions } from "../call-options.ts";
+import { type CallOptions, withMaxSilence } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BackupDescription, ClusterDescription, ClusterEvent, LogDirDescription, QuorumDescription } from "./api.ts";
@@ -39,10 +39,10 @@ export interface ClusterView {
 
 type Details = Omit<ClusterView, "cluster" | "isKafka">;
 
-/** A node or controller that does not answer in time is left out, because the status matters most while something is down. */
-const PART_TIMEOUT_MS = 3_000;
-/** A Kafka cluster is often far away, and a request may first need a connection with TLS and SASL. */
-const KAFKA_PART_TIMEOUT_MS = 10_000;
+/** A node or controller that is silent for this long is left out, because the status matters most while something is down. */
+const PART_SILENCE_MS = 3_000;
+/** Kafka may take seconds to authenticate a connection, or to describe the directories of a large broker. */
+const KAFKA_PART_SILENCE_MS = 10_000;
 /** Enough for several fencings of a broker, each with the elections and ISR changes that it causes. */
 const RECENT_EVENTS = 100;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
@@ -53,8 +53,8 @@ export async function fetchClusterView(admin: Admin, options: CallOptions): Prom
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
   const isKafka = cluster.metadataIndex < 0;
   const live = cluster.nodes.filter(({ broker, fenced }) => broker && !fenced).map(({ nodeId }) => nodeId);
-  const timeoutMs = Math.min(options.timeoutMs ?? Infinity, isKafka ? KAFKA_PART_TIMEOUT_MS : PART_TIMEOUT_MS);
-  const details = await (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, { ...options, timeoutMs });
+  const limits = withMaxSilence(options, isKafka ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
+  const details = await (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits);
   return { cluster, isKafka, ...details };
 }
 

@@ -1,9 +1,10 @@
 import { ProtocolError, type Uuid, uuidFromBytes, uuidFromText, uuidToBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { withMaxSilence } from "../call-options.ts";
 import type { Hindrance, Reassignment } from "./api.ts";
 
-/** A broker that does not answer in this time is treated as if it had reported no problem. */
-const TIMEOUT_MS = 2_000;
+/** A broker that is silent for this long is treated as if it had reported no problem. */
+const SILENCE_MS = 2_000;
 
 /** A partition that is being reassigned (a "move"). */
 export type MovingPartition = Omit<Reassignment, "hindered"> & { readonly topicId: string };
@@ -42,9 +43,8 @@ async function fetchReasons(
   const requested = moves.filter(({ adding }) => adding.includes(nodeId));
   const value = { partitions: requested.map(({ topicId, partition }) => ({ topicId: uuidToBytes(uuidFromText(topicId)), partition })) };
   try {
-    const timeoutMs = Math.min(limits.timeoutMs ?? TIMEOUT_MS, TIMEOUT_MS);
     const call = { case: "describeLogDirs", value } as const;
-    const { partitions } = await cluster.call("describeLogDirs", call, { ...limits, timeoutMs, node: nodeId });
+    const { partitions } = await cluster.call("describeLogDirs", call, { ...withMaxSilence(limits, SILENCE_MS), node: nodeId });
     return new Map(partitions.map(({ topicId, partition, hindered }) => [keyOf(uuidFromBytes(topicId), partition), hindered]));
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;

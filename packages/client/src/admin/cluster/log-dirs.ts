@@ -1,12 +1,11 @@
 import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { countdown, type RemainingLimits } from "../call-options.ts";
+import { countdown, type RemainingLimits, withMaxSilence } from "../call-options.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { ClusterDescription, LogDirDescription } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
 
-/** The timeout for one broker, which may have died without being fenced yet. */
-const BROKER_TIMEOUT_MS = 10_000;
+const BROKER_SILENCE_MS = 10_000;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 
 type NodeDirectory = pb.DescribeLogDirsAnswer & { readonly nodeId: number };
@@ -34,13 +33,9 @@ export async function describeLogDirs(
   }));
 }
 
-async function directoriesOfLive(
-  cluster: Cluster,
-  { nodes }: ClusterDescription,
-  { timeoutMs, signal }: RemainingLimits,
-): Promise<NodeDirectory[]> {
+async function directoriesOfLive(cluster: Cluster, { nodes }: ClusterDescription, remaining: RemainingLimits): Promise<NodeDirectory[]> {
   // The other half of the time is for finding the names of the topics.
-  const limits = { timeoutMs: Math.min(timeoutMs / 2, BROKER_TIMEOUT_MS), signal };
+  const limits = withMaxSilence({ ...remaining, timeoutMs: remaining.timeoutMs / 2 }, BROKER_SILENCE_MS);
   const live = nodes.filter(({ broker, fenced }) => broker && !fenced);
   const found = await Promise.all(
     live.map(async ({ nodeId }) => {

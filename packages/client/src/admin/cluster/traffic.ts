@@ -1,18 +1,17 @@
 import { murmur2, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
-import { countdown } from "../call-options.ts";
+import { countdown, withMaxSilence } from "../call-options.ts";
 import type { BrokerTraffic } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
 
-/** The timeout for one broker, which may have died without being fenced yet. */
-const BROKER_TIMEOUT_MS = 5_000;
+const BROKER_SILENCE_MS = 5_000;
 
 type LedPartition = Pick<pb.ListOffsetsCall["partitions"][number], "topicId" | "partition" | "leaderEpoch">;
 
 export async function describeTraffic(cluster: Cluster, limits: CallLimits): Promise<BrokerTraffic[]> {
   const remaining = countdown(cluster, limits);
-  const at = (node: number): CallLimits => ({ ...remaining(), timeoutMs: Math.min(remaining().timeoutMs, BROKER_TIMEOUT_MS), node });
+  const at = (node: number): CallLimits => ({ ...withMaxSilence(remaining(), BROKER_SILENCE_MS), node });
   if (!(await cluster.detectTraits(remaining())).hasExtensions) {
     const led = await partitionsByLeader(cluster, remaining());
     return await fromReachable([...led].map(([nodeId, partitions]) => trafficFromOffsets(cluster, nodeId, partitions, at(nodeId))));

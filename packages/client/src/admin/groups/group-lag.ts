@@ -6,10 +6,11 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
 import { findCaughtUp } from "./caught-up.ts";
+import { withMaxSilence } from "../call-options.ts";
 import { describeGroups } from "./groups.ts";
 
-/** The offsets of a partition whose leader does not answer in this time are shown as unknown. */
-const LEADER_TIMEOUT_MS = 5_000;
+/** The offsets of a partition whose leader is silent for this long are shown as unknown. */
+const LEADER_SILENCE_MS = 5_000;
 /** The most requests for committed offsets in flight at a time. */
 const GROUPS_AT_ONCE = 16;
 /** The isolation levels of `listOffsets`. */
@@ -78,7 +79,7 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
 
 /** Adds the end offset and the lag, in records and in time, to each position. */
 function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
-  const timeoutMs = Math.min(limits.timeoutMs ?? cluster.requestTimeoutMs, LEADER_TIMEOUT_MS);
+  const limitsOfLeaders = withMaxSilence(limits, LEADER_SILENCE_MS);
   // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
   return withTopics(cluster, "read the lag on", positions, limits, async (topics) => {
     const distinct = new Map(positions.map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]));
@@ -91,7 +92,7 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
         cluster,
         requests.map((request) => ({ ...request, timestamp })),
         READ_UNCOMMITTED,
-        { ...limits, timeoutMs },
+        limitsOfLeaders,
       );
       const offsets = new Map<string, number>();
       for (const [{ topic, partition }, answer] of answers)
@@ -129,11 +130,11 @@ function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean
     // With `ages` (the lag in time is wanted), run all lookups. Offset -1 means no unread record, timestamp -1 a record without a
     // timestamp. Without `ages`, only `caughtUp` is needed, and `findCaughtUp` finds that with fewer lookups.
     if (ages) {
-      for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, { ...limits, timeoutMs }))
+      for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, limitsOfLeaders))
         if (found instanceof ProtocolError) continue;
         else if (found.offset < 0) caughtUp.add(rowKey);
         else if (found.timestamp >= 0) agesMs.set(rowKey, Math.max(0, nowMs - found.timestamp));
-    } else for (const { rowKey } of await findCaughtUp(cluster, unread, { ...limits, timeoutMs })) caughtUp.add(rowKey);
+    } else for (const { rowKey } of await findCaughtUp(cluster, unread, limitsOfLeaders)) caughtUp.add(rowKey);
     return rows.map(({ owner, ...row }) => {
       const lag = caughtUp.has(keyOf(row)) ? 0 : row.lag;
       return { ...row, lag, lagMs: lag === 0 ? 0 : (agesMs.get(keyOf(row)) ?? null), owner };

@@ -2,10 +2,11 @@ import { limits as protocolLimits } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { OptionError } from "../../errors.ts";
 import { olderBrokerCannot } from "../results.ts";
+import { withMaxSilence } from "../call-options.ts";
 import type { LagHistory } from "./api.ts";
 
 /** A broker that has just died must not delay the history that the others have. */
-const BROKER_TIMEOUT_MS = 3_000;
+const BROKER_SILENCE_MS = 3_000;
 
 /** Asks each broker that keeps the history, and takes the longest of each group, because a broker forgets its own when it restarts. */
 export async function fetchLagHistory(
@@ -19,14 +20,14 @@ export async function fetchLagHistory(
   const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
   const { brokers } = await cluster.call("metadata", { case: "metadata", value }, limits);
   const nodes = brokers.map(({ nodeId }) => nodeId).sort((one, other) => one - other);
-  const timeoutMs = Math.min(limits.timeoutMs ?? BROKER_TIMEOUT_MS, BROKER_TIMEOUT_MS);
+  const limitsOfBroker = withMaxSilence(limits, BROKER_SILENCE_MS);
   const call = { groups: [...groups], sinceMs };
   const results = await Promise.allSettled(
     nodes
       .slice(0, protocolLimits.lagHistoryBrokers)
       .map((node) =>
         cluster
-          .call("groupLagHistory", { case: "groupLagHistory", value: call }, { ...limits, timeoutMs, node, once: true })
+          .call("groupLagHistory", { case: "groupLagHistory", value: call }, { ...limitsOfBroker, node, once: true })
           .catch(olderBrokerCannot(cluster, "report the history of a group's lag")),
       ),
   );

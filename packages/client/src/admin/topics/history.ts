@@ -34,7 +34,7 @@ function fetchAfter(cluster: Cluster, history: PartitionHistory, limits: CallLim
     const topic = resolvedTopic(topics, history.topic);
     const send = async (
       _: unknown,
-      { node = -1, timeoutMs = cluster.requestTimeoutMs, signal }: CallLimits,
+      { node = -1, timeoutMs = cluster.requestTimeoutMs, silenceMs = timeoutMs, signal }: CallLimits,
     ): Promise<pb.FetchedPartition[]> => {
       const connection = cluster.connection(node);
       if (connection === undefined) throw new ProtocolError("LEADER_NOT_AVAILABLE", `The address of broker ${node} is not known`);
@@ -43,7 +43,8 @@ function fetchAfter(cluster: Cluster, history: PartitionHistory, limits: CallLim
         pb.FetchPartition.create({ topicId: topic.idBytes, partition, fetchOffset, maxBytes: 1, leaderEpoch, lastEpoch }),
       ];
       const request = pb.FetchRequest.create({ maxBytes: 1, partitions });
-      const response = await connection.transport.fetch(() => request, { what: "fetch", timeoutMs, signal });
+      const untilMs = cluster.host.clock.monotonicMs() + timeoutMs;
+      const response = await connection.transport.fetch(() => request, { what: "fetch", timeoutMs: silenceMs, untilMs, signal });
       if (response.errorCode !== 0) throw errorOfResponse(response);
       return response.partitions;
     };

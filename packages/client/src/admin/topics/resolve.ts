@@ -1,5 +1,5 @@
 import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import { createChildSignal } from "@ottla/runtime";
+import { createChildSignal, patienceLeftMs } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { Failure } from "../../errors.ts";
@@ -23,13 +23,19 @@ export async function withTopics<T>(
 ): Promise<T> {
   const names = [...new Set(wanted.map(({ topic }) => checkedName(topic)))];
   const unwatchers: (() => void)[] = [];
-  const { timeoutMs = cluster.requestTimeoutMs } = limits;
+  const { timeoutMs = cluster.requestTimeoutMs, silenceMs = timeoutMs } = limits;
+  const { clock } = cluster.host;
+  const startedMs = clock.monotonicMs();
   using child = createChildSignal(limits.signal);
   const { signal } = child;
   const limit = new AbortController();
-  const timer = cluster.host.clock.after(timeoutMs, () =>
-    limit.abort(new ProtocolError("REQUEST_TIMED_OUT", `no broker returned its metadata within ${timeoutMs} ms`)),
-  );
+  const onTimer = (): void => {
+    const waitedMs = clock.monotonicMs() - startedMs;
+    const leftMs = Math.min(timeoutMs - waitedMs, patienceLeftMs(cluster.progress, silenceMs, waitedMs));
+    if (leftMs >= 1) return void (timer = clock.after(leftMs, onTimer));
+    limit.abort(new ProtocolError("REQUEST_TIMED_OUT", `no broker returned its metadata within ${Math.min(timeoutMs, silenceMs)} ms`));
+  };
+  let timer = clock.after(Math.min(timeoutMs, silenceMs), onTimer);
   const timeoutOrAbort = signal === undefined ? limit.signal : AbortSignal.any([limit.signal, signal]);
   try {
     const topics = new Map<string, TopicInfo>();

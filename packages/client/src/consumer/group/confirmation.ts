@@ -1,15 +1,18 @@
 import type { Clock } from "@ottla/runtime";
+import type { Cluster } from "../../connection/cluster.ts";
 
 /** After this number of heartbeat intervals without an answer, the group may have given the partitions of the member to others. */
 const MAX_UNCONFIRMED_INTERVALS = 3;
 
 /** When the group last confirmed a membership: the send time of the last request that succeeded. */
 export class Confirmation {
+  readonly #cluster: Cluster;
   readonly #clock: Clock;
   #last = { monotonicMs: Number.NEGATIVE_INFINITY, wallMs: 0 };
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#clock = cluster.host.clock;
   }
 
   /** Called before a request is sent.
@@ -27,6 +30,8 @@ export class Confirmation {
 
   /** Also looks at the wall clock, because only that goes on while a machine sleeps. */
   isDoubtful(intervalMs: number): boolean {
-    return Math.max(this.ageMs, this.#clock.wallMs() - this.#last.wallMs) > MAX_UNCONFIRMED_INTERVALS * intervalMs;
+    // A confirmation is a round trip old when it arrives, so with a shorter limit a distant member would never have one.
+    const limitMs = Math.max(MAX_UNCONFIRMED_INTERVALS * intervalMs, this.#cluster.withRoundTrips(0));
+    return Math.max(this.ageMs, this.#clock.wallMs() - this.#last.wallMs) > limitMs;
   }
 }

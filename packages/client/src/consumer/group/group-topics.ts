@@ -1,6 +1,6 @@
 import { abortable, backoffMs, delay } from "@ottla/runtime";
-import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
-import type { Cluster } from "../../connection/cluster.ts";
+import { uuidFromBytes, type pb, ProtocolError, uuidToText, type Uuid } from "@ottla/protocol";
+import { type CallLimits, type Cluster, untilSilentFor } from "../../connection/cluster.ts";
 import type { Isolation } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import { offsetsAt } from "../locate.ts";
@@ -31,7 +31,7 @@ export class GroupTopics {
     const value = { group, partitions: [] };
     const { offsets } = await this.#cluster.call("fetchOffsets", { case: "fetchOffsets", value }, { signal });
     this.#lastCommitMs = offsets.reduce((last, { commitTimeMs }) => Math.max(last, commitTimeMs), 0);
-    const topics = await this.#request({ names: [...names], allTopics: pattern !== "" }, signal);
+    const topics = await this.#request({ names: [...names], allTopics: pattern !== "" }, { signal });
     this.#partitionCountsAtJoin = new Map(topics.map(({ topicId, partitions }) => [uuidFromBytes(topicId), partitions.length]));
   }
 
@@ -52,23 +52,28 @@ export class GroupTopics {
 
   /** Returns the metadata of a topic. Retries until a broker knows it, because a new topic may be known only to the controllers.
    * @throws ProtocolError when no broker answers in time; the signal's reason */
-  async find(topicId: Uint8Array, signal: AbortSignal): Promise<TopicInfo> {
+  async find(topicId: Uint8Array, withinMs: number, signal: AbortSignal): Promise<TopicInfo> {
     const { metadata, host } = this.#cluster;
     const id = uuidFromBytes(topicId);
+    // An attempt that has begun takes as long as the link needs.
+    const retryUntilMs = host.clock.monotonicMs() + withinMs;
     for (let attempt = 1; ; attempt++) {
       const known = metadata.topicById(id);
       if (known !== undefined) {
         if (!this.#watched.has(id)) this.#watched.set(id, metadata.watch(known.name));
         return known;
       }
-      const [named] = await this.#request({ topicIds: [topicId] }, signal);
+      const [named] = await this.#request({ topicIds: [topicId] }, { ...untilSilentFor(withinMs), signal });
       if (named !== undefined) {
         this.#watched.get(id)?.();
         this.#watched.set(id, metadata.watch(named.name));
         await abortable(metadata.refresh(), signal);
         if (metadata.topicById(id) !== undefined) continue;
       }
-      await delay(host.clock, backoffMs(host.random, attempt, RETRY), signal);
+      const pauseMs = backoffMs(host.random, attempt, RETRY);
+      if (host.clock.monotonicMs() + pauseMs >= retryUntilMs)
+        throw new ProtocolError("UNKNOWN_TOPIC_ID", `Cannot find the assigned topic with id ${uuidToText(id)} within ${withinMs} ms`);
+      await delay(host.clock, pauseMs, signal);
     }
   }
 
@@ -81,9 +86,9 @@ export class GroupTopics {
     }
   }
 
-  async #request(call: Partial<pb.MetadataCall>, signal: AbortSignal): Promise<pb.TopicMetadata[]> {
+  async #request(call: Partial<pb.MetadataCall>, limits: CallLimits): Promise<pb.TopicMetadata[]> {
     const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false, ...call };
-    const { topics } = await this.#cluster.call("metadata", { case: "metadata", value }, { signal });
+    const { topics } = await this.#cluster.call("metadata", { case: "metadata", value }, limits);
     return topics.filter(({ errorCode }) => errorCode === 0);
   }
 }

@@ -122,7 +122,7 @@ export class Handover {
       limit.cancel();
     }
     // The program is ending: it does not wait long for brokers that are down.
-    await this.#release(this.#held.all, signal, LAST_COMMIT_TIMEOUT_MS);
+    await this.#release(this.#held.all, signal, cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS));
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -192,7 +192,7 @@ export class Handover {
     // Finds the partitions whose records are all new to the group, such as those that were added to a topic after the consumer joined.
     const findNew = (some: readonly Partition[]) => this.#topics.findNewPartitions(some, this.#options.settings.isolation, signal);
     const starting = startPartitions({ ...this.#options, signal, findNewPartitions: findNew }, added);
-    const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding where partitions begin", signal);
+    const limit = deadline(cluster.host.clock, cluster.withRoundTrips(MAX_START_DELAY_MS), "Finding where partitions begin", signal);
     // Stop waiting at the deadline. `starting` goes on in the background for the partitions whose start offset is not known yet.
     await abortable(starting, limit.signal).catch(() => {});
     limit.cancel();
@@ -207,23 +207,18 @@ export class Handover {
    * A topic that is not found in time is left out, and the next step tries it again.
    * @throws the error of a lookup if no topic was found */
   async #find(unstarted: readonly HeldPartition[], signal: AbortSignal): Promise<Map<HeldPartition, Partition>> {
-    const { cluster, group } = this.#options;
+    const { group } = this.#options;
     const found = new Map<HeldPartition, Partition>();
-    const limit = deadline(cluster.host.clock, MAX_START_DELAY_MS, "Finding the topics of the group", signal);
     const find = async (id: Uuid): Promise<void> => {
       const held = unstarted.filter((one) => one.id === id);
       const [first] = held;
       if (first === undefined) return;
-      const info = await this.#topics.find(first.topicId, limit.signal);
+      const info = await this.#topics.find(first.topicId, MAX_START_DELAY_MS, signal);
       for (const one of held) found.set(one, new Partition(info, one.number, group.codecs.get(info.name) ?? null));
     };
-    try {
-      await Promise.all([...new Set(unstarted.map(({ id }) => id))].map(find));
-    } catch (error) {
-      if (found.size === 0) throw error;
-    } finally {
-      limit.cancel();
-    }
+    const lookups = await Promise.allSettled([...new Set(unstarted.map(({ id }) => id))].map(find));
+    const failed = lookups.find((lookup) => lookup.status === "rejected");
+    if (failed !== undefined && found.size === 0) throw failed.reason;
     return found;
   }
 

@@ -1,5 +1,6 @@
 import { abortable, backoffMs, delay } from "@ottla/runtime";
 import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } from "@ottla/protocol";
+import { untilSilentFor } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
 import type { Traits } from "../../transport/traits.ts";
 import type { Committer } from "../commits.ts";
@@ -13,7 +14,7 @@ const RETRY = { firstMs: 50, maxMs: 1_000 };
 /** Over gRPC the broker waits up to this long for a new assignment. A longer wait could delay the broker's shutdown. */
 const MAX_WAIT_MS = 5_000;
 const MIN_INTERVAL_MS = 100;
-const LEAVE_TIMEOUT_MS = 5_000;
+const LEAVE_SILENCE_MS = 5_000;
 /** How long a member retries joining while a former process still holds its instance id. Longer than the default session timeout. */
 const INSTANCE_WAIT_MS = 60_000;
 const INSTANCE_RETRY_MS = 1_000;
@@ -52,7 +53,7 @@ export class HeartbeatMember implements Member {
   constructor(options: MemberOptions) {
     this.#options = options;
     this.#requests = new HeartbeatRequests(options.settings);
-    this.#confirmation = new Confirmation(options.cluster.host.clock);
+    this.#confirmation = new Confirmation(options.cluster);
   }
 
   async confirmMembership(): Promise<void> {
@@ -115,7 +116,7 @@ export class HeartbeatMember implements Member {
     if (this.#heartbeats === null) return;
     this.stop();
     try {
-      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.id), { timeoutMs: LEAVE_TIMEOUT_MS });
+      await this.#options.cluster.call("consumerHeartbeat", this.#requests.leaveRequest(this.id), { silenceMs: LEAVE_SILENCE_MS });
     } catch (error) {
       if (!(error instanceof ProtocolError) || !removedErrors.has(error.error)) throw error;
     }
@@ -149,7 +150,7 @@ export class HeartbeatMember implements Member {
       const waitMs = isUrgent || !this.#traits.holdsHeartbeats ? 0 : Math.min(this.#intervalMs, MAX_WAIT_MS);
       try {
         const hasChanged = await this.#sendHeartbeat(isFull, waitMs, signal);
-        await this.afterHeartbeat({ signal, timeoutMs: this.#traits.heartbeatSlackMs });
+        await this.afterHeartbeat({ signal, silenceMs: this.#traits.heartbeatSlackMs });
         this.#options.settings.dropIn?.onHeartbeat(this.#epoch);
         isFull = false;
         failures = 0;
@@ -200,7 +201,7 @@ export class HeartbeatMember implements Member {
     const attemptMs = waitMs + this.#traits.heartbeatSlackMs;
     // `once` turns retries off, because the next attempt needs a new request. A broker that is silent for `suspectAfterMs` is suspected to
     // be down.
-    const limits = { timeoutMs: attemptMs, attemptMs, suspectAfterMs: waitMs + SUSPECT_AFTER_MS, once: true, signal };
+    const limits = { ...untilSilentFor(attemptMs), attemptMs, suspectAfterMs: waitMs + SUSPECT_AFTER_MS, once: true, signal };
     const { memberEpoch, heartbeatIntervalMs, assignment } = await cluster.call("consumerHeartbeat", request, limits);
     signal.throwIfAborted();
     this.failure = null;

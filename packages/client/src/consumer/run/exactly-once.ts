@@ -72,7 +72,7 @@ export class ExactlyOnceRun {
     if (signals.some(({ aborted }) => aborted)) end();
     try {
       // Only the start has a timeout: later the run waits for brokers without limit.
-      await client.cluster.connect(client.cluster.requestTimeoutMs, signal).catch((error: unknown) => {
+      await client.cluster.connect({ signal }).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
       // A former process with this id may have left a transaction open, whose offsets are still pending. An empty transaction fences that

@@ -1,4 +1,4 @@
-import { deadline, NetworkError } from "@ottla/runtime";
+import { NetworkError, stallDeadline } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import { noTlsError, tlsRequiredError } from "../../transport/connect-errors.ts";
 import { dial, negotiate, type Target } from "./dial.ts";
@@ -67,9 +67,13 @@ async function speaksTls(target: Target): Promise<boolean> {
 
 /** A listener may accept both ways, and have closed the first connection only because its broker was restarting. */
 async function closesAgain(target: Target): Promise<boolean> {
-  const limit = deadline(target.host.clock, CLOSES_WITHIN_MS, "Connecting again", target.signal);
+  const limit = stallDeadline(target.host.clock, CLOSES_WITHIN_MS, "Connecting again", target.signal);
+  const onProgress = (): void => {
+    limit.onProgress();
+    target.onProgress();
+  };
   try {
-    (await negotiate({ ...target, signal: limit.signal })).close();
+    (await negotiate({ ...target, signal: limit.signal, onProgress })).close();
     return false;
   } catch (error) {
     return isClosedByPeer(error) || (error instanceof NetworkError && error.reason.code === "NO_TLS");

@@ -1,5 +1,6 @@
 import { type Address, type DialledConnection, type DialTls, type FramedDialOptions, NetworkError, type Runtime } from "@ottla/runtime";
 import { errors, kafka, ProtocolError, version } from "@ottla/protocol";
+import type { DialLimits } from "../../transport/transport.ts";
 import { ApiVersions } from "./api-versions.ts";
 import { OwnRequests } from "./own-requests.ts";
 
@@ -8,15 +9,13 @@ const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 /** An ApiVersions response has a few hundred bytes. */
 const MAX_FIRST_FRAME_BYTES = 65_536;
 
-export interface Target {
+export interface Target extends DialLimits {
   readonly host: Runtime;
   readonly address: Address;
   /** Names the broker in error texts. */
   readonly label: string;
   readonly clientId: string;
   readonly tls: DialTls | null;
-  /** Ends the wait for the connection. It has no effect on a connection that is open. */
-  readonly signal: AbortSignal;
 }
 
 /** A connection on which ApiVersions has been answered. */
@@ -31,12 +30,12 @@ export type ForeignCode = "HTTP2" | "HTTP1" | "TLS_REQUIRED" | "NOT_KAFKA";
 
 /** Opens a connection that ends with a {@link ForeignCode} if the peer's first bytes are not a Kafka response. */
 export function dial(
-  { host, address, label, tls, signal }: Target,
+  { host, address, label, tls, signal, onProgress }: Target,
   extras: Pick<FramedDialOptions, "greeting" | "offerHttp2"> = {},
 ): Promise<DialledConnection> {
   if (host.network.dialFramed === undefined)
     throw new ProtocolError("UNSUPPORTED_PROTOCOL", `Cannot use Kafka's protocol with ${label}: host.network has no method dialFramed`);
-  const options = { maxFrameBytes: MAX_FRAME_BYTES, signal, recognizeForeign, ...extras };
+  const options = { maxFrameBytes: MAX_FRAME_BYTES, signal, onProgress, recognizeForeign, ...extras };
   return host.network.dialFramed(address, tls === null ? options : { ...options, tls });
 }
 

@@ -1,5 +1,6 @@
 import { type DialledConnection, NetworkError, onAbort } from "@ottla/runtime";
 import { kafka } from "@ottla/protocol";
+import type { DialLimits } from "../../transport/transport.ts";
 
 /** The requests of the connection layer go out one at a time, so one id is enough. All other requests have ids above 0. */
 const OWN_CORRELATION_ID = -1;
@@ -14,18 +15,20 @@ export class OwnRequests {
   readonly #connection: Pick<DialledConnection, "send" | "closed">;
   readonly #clientId: string;
   readonly #signal: AbortSignal;
+  readonly #onProgress: () => void;
   readonly #nextResponse: () => Promise<Uint8Array | undefined>;
 
   /** @param nextResponse resolves to undefined once the connection has ended */
   constructor(
     connection: Pick<DialledConnection, "send" | "closed">,
     nextResponse: () => Promise<Uint8Array | undefined>,
-    { clientId, signal }: { readonly clientId: string; readonly signal: AbortSignal },
+    { clientId, signal, onProgress }: DialLimits & { readonly clientId: string },
   ) {
     this.#connection = connection;
     this.#nextResponse = nextResponse;
     this.#clientId = clientId;
     this.#signal = signal;
+    this.#onProgress = onProgress;
   }
 
   /** @throws NetworkError, MalformedFrame */
@@ -42,6 +45,7 @@ export class OwnRequests {
     const frame = await this.wait(api.name, response);
     if (frame === undefined) throw new NetworkError(await this.wait(api.name, this.#connection.closed));
     if (!isOwnResponse(frame)) throw new kafka.MalformedFrame(`the response to ${api.name} has another correlation id`);
+    this.#onProgress();
     return frame;
   }
 

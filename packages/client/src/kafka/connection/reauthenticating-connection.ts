@@ -1,6 +1,5 @@
 import {
   type Address,
-  deadline,
   delay,
   type DialledConnection,
   type Frame,
@@ -9,6 +8,7 @@ import {
   NetworkError,
   type Reason,
   type Runtime,
+  stallDeadline,
 } from "@ottla/runtime";
 import type { Sasl } from "../../transport/sasl-options.ts";
 import type { ApiVersions } from "./api-versions.ts";
@@ -20,7 +20,8 @@ import { authenticate, type SaslSession } from "./sasl.ts";
 const RENEW_AFTER_PERCENT = { min: 70, spread: 10 };
 /** Kafka refuses a re-authentication within one second of the previous one. */
 const MIN_INTERVAL_MS = 1_100;
-const TIMEOUT_MS = 30_000;
+/** The exchange fails after this long without progress. It may wait much longer behind responses that are still arriving. */
+const MAX_SILENCE_MS = 30_000;
 
 export interface ReauthenticationOptions {
   readonly host: Runtime;
@@ -99,9 +100,10 @@ export class ReauthenticatingConnection implements DialledConnection {
   async #renew(): Promise<void> {
     const { host, label, clientId, versions, mechanism } = this.#options;
     const { clock } = host;
-    const limit = deadline(clock, TIMEOUT_MS, "Re-authentication", this.#ended.signal);
+    const limit = stallDeadline(clock, MAX_SILENCE_MS, "Re-authentication", this.#ended.signal);
+    limit.watch(this.traffic);
     const nextResponse = (): Promise<Uint8Array | undefined> => new Promise((resolve) => (this.#onOwnResponse = resolve));
-    const own = new OwnRequests(this.#inner, nextResponse, { clientId, signal: limit.signal });
+    const own = new OwnRequests(this.#inner, nextResponse, { clientId, signal: limit.signal, onProgress: () => limit.onProgress() });
     try {
       const tooEarlyMs = this.#renewedMs + MIN_INTERVAL_MS - clock.monotonicMs();
       if (tooEarlyMs > 0) await delay(clock, tooEarlyMs, limit.signal);

@@ -63,7 +63,7 @@ export class ClassicMember implements Member {
     this.#assignors = assignors;
     this.#requests = new ClassicRequests(cluster, settings);
     this.#topics = new SubscribedTopics(cluster, settings);
-    this.#confirmation = new Confirmation(cluster.host.clock);
+    this.#confirmation = new Confirmation(cluster);
     this.lateCommits = new LateCommits({ cluster, group: settings.group, rebalance: () => this.#rebalanceInTransaction() });
     this.#intervalMs = Math.min(settings.dropIn?.heartbeatIntervalMs ?? MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
   }
@@ -312,7 +312,7 @@ export class ClassicMember implements Member {
       await this.#requests.heartbeat(this.#generation, signal);
       confirm();
       this.#options.settings.dropIn?.onHeartbeat(this.#generation);
-      if (settled !== null) await this.afterHeartbeat({ signal, timeoutMs: Math.ceil(this.#options.settings.sessionTimeoutMs / 3) });
+      if (settled !== null) await this.afterHeartbeat({ signal, silenceMs: Math.ceil(this.#options.settings.sessionTimeoutMs / 3) });
     } catch (error) {
       if (nameOf(error) === "REBALANCE_IN_PROGRESS") confirm();
       failure = error;

@@ -1,5 +1,5 @@
 import { errorName, kafka } from "@ottla/protocol";
-import type { Cluster } from "../../../connection/cluster.ts";
+import { type Cluster, untilSilentFor } from "../../../connection/cluster.ts";
 import type { TopicPartition } from "../../../records.ts";
 import type { GroupSettings } from "../settings.ts";
 import type { KafkaAttempt } from "../../../kafka/attempt.ts";
@@ -9,7 +9,7 @@ import { fromNamed, toNamed, type JoinedMember } from "./group-leader.ts";
 const PROTOCOL_TYPE = "consumer";
 /** The time for a response, on top of the time for which the coordinator may wait for other members. */
 const RESPONSE_TIMEOUT_MS = 10_000;
-const LEAVE_TIMEOUT_MS = 5_000;
+const LEAVE_SILENCE_MS = 5_000;
 /** The first versions with an instance id. */
 const STATIC_VERSION = { joinGroup: 5, leaveGroup: 3 };
 
@@ -109,7 +109,7 @@ export class ClassicRequests {
       const { errorCode } = await attempt.request(kafka.apis.leaveGroup, request, { to: this.#to, lane: "group", minVersion });
       if (errorName(errorCode) !== "UNKNOWN_MEMBER_ID") this.#check(attempt, errorCode, "LeaveGroup");
     };
-    await this.#cluster.callKafka("LeaveGroup", send, { timeoutMs: LEAVE_TIMEOUT_MS });
+    await this.#cluster.callKafka("LeaveGroup", send, { silenceMs: LEAVE_SILENCE_MS });
   }
 
   get #ids(): { groupId: string; memberId: string; groupInstanceId: string | null } {
@@ -118,7 +118,7 @@ export class ClassicRequests {
 
   async #once<T>(name: string, timeoutMs: number, signal: AbortSignal, send: (attempt: KafkaAttempt) => Promise<T>): Promise<T> {
     const result = await this.#cluster.callKafka(name, send, {
-      timeoutMs,
+      ...untilSilentFor(timeoutMs),
       attemptMs: timeoutMs,
       suspectAfterMs: timeoutMs,
       once: true,
