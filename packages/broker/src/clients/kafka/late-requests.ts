@@ -4,8 +4,8 @@ import type { OffsetLease } from "../../operations/groups/group-offsets.ts";
 import type { ClientConnection } from "../client-connection.ts";
 
 /**
- * How long a doubtful request waits for its connection to close. A client closes a connection that it abandons, and TCP delivers that right
- * behind the request, or one retransmission later.
+ * How long a request that may be late waits for its connection to close. A client closes a connection that it abandons, and TCP delivers
+ * that right behind the request, or one retransmission later.
  */
 const CLOSE_WAIT_MS = 500;
 /** A client whose offsets were rejected this often in a row aborts instead of retrying, and an abort ends its lease. */
