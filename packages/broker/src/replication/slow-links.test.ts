@@ -61,9 +61,23 @@ describe("replication over slow links", { tags: "slow" }, () => {
     expect(cluster.record()).toMatchObject({ isr: [1, 2, 3], partitionEpoch: 0 });
   });
 
+  test("followers stay in the ISR while a producer resends the batches that have timed out", async () => {
+    const cluster = await linked(edge);
+    const send = (): Produced[] =>
+      [0, 1, 2, 3, 4].map((sequence) =>
+        produce(cluster.partition(1), "v", { valueBytes: 1_000_000, timeoutMs: 3_000, producerId: 7, sequence }),
+      );
+    for (let attempt = 0; attempt < 14; attempt++) {
+      send();
+      await cluster.clock.advance(4_000);
+    }
+    await acknowledgedMs(cluster, send());
+    expect(cluster.record().partitionEpoch).toBe(0);
+  });
+
   test.each([
     ["producers with acks=1 outrun them", { acks: 1 }],
-    ["producers with acks=all have timed out", { timeoutMs: 5_000 }],
+    ["producers with acks=all have given up", { timeoutMs: 3_000 }],
   ])("followers leave the ISR when %s", async (_, options) => {
     const cluster = await linked(edge);
     burst(cluster, 25, options);

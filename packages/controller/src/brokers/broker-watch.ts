@@ -12,10 +12,12 @@ import { Liveness } from "./liveness.ts";
 /** After a controller election, a broker whose process still accepts connections has this long to open a session with the new leader. */
 const RECONNECT_GRACE_MS = 1000;
 /**
- * A distant broker gets this many round trips more to open a session: it must learn where to connect, complete the handshakes of TCP, TLS
+ * After an election, a distant broker gets this many round trips more: it must learn where to connect, complete the handshakes of TCP, TLS
  * and gRPC, and send a heartbeat.
  */
-const RECONNECT_ROUND_TRIPS = 6;
+const ROUND_TRIPS_AFTER_ELECTION = 6;
+/** A distant broker whose session has ended needs fewer, because it also has the rest of its session timeout. */
+const ROUND_TRIPS_AFTER_SESSION = 3;
 /** A message may arrive this long after the process that sent it has exited. */
 const MAX_DELIVERY_MS = 200;
 /** The delay before fencing is retried when its records could not be appended, as with a full disk. */
@@ -75,7 +77,7 @@ export class BrokerWatch {
       if (fenced) continue;
       this.#liveSinceMs.set(nodeId, nowMs);
       this.#liveness.expectSession(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
-      this.#awaitSession(nodeId, brokerEpoch);
+      this.#awaitSession(nodeId, brokerEpoch, ROUND_TRIPS_AFTER_ELECTION);
     }
   }
 
@@ -122,7 +124,7 @@ export class BrokerWatch {
     // The bytes of an incomplete message have counted as heartbeats too.
     const sinceMessageMs = this.#host.clock.monotonicMs() - (this.#lastMessageMs.get(session) ?? Infinity);
     this.#liveness.extend(lost.nodeId, Math.max(0, sinceMessageMs - session.traffic.silentMs));
-    this.#awaitSession(lost.nodeId, lost.brokerEpoch);
+    this.#awaitSession(lost.nodeId, lost.brokerEpoch, ROUND_TRIPS_AFTER_SESSION);
   }
 
   /**
@@ -166,16 +168,16 @@ export class BrokerWatch {
   }
 
   /**
-   * Gives a broker without a session the time that its link needs to open one. Fences it at once if its process accepts no connections,
+   * Gives a broker without a session some round trips more to open one. Fences it at once if its process accepts no connections,
    * instead of waiting for the session timeout.
    */
-  #awaitSession(nodeId: number, brokerEpoch: number): void {
+  #awaitSession(nodeId: number, brokerEpoch: number, roundTripCount: number): void {
     const { signal } = this.#probes;
     const { clock } = this.#host;
     const startedMs = clock.monotonicMs();
     const knownMs = this.#roundTrips.ms(nodeId);
     const assumedMs = knownMs ?? this.#roundTrips.longestMs(this.#state.voters);
-    this.#liveness.extend(nodeId, RECONNECT_ROUND_TRIPS * assumedMs);
+    this.#liveness.extend(nodeId, roundTripCount * assumedMs);
     // "NODE" is the listener at which the other nodes of the cluster reach the broker.
     const address = this.#state.brokers.get(nodeId)?.endpoints.find(({ listener }) => listener === "NODE");
     const fenceAsDead = (): void => {
@@ -190,7 +192,7 @@ export class BrokerWatch {
       // For a broker that this controller has never heard from, the time that the probe took is the only measure of its link.
       const probedMs = clock.monotonicMs() - startedMs;
       if (knownMs === null && !signal.aborted && probedMs < leftMs && !this.isConnected(nodeId))
-        this.#liveness.extend(nodeId, RECONNECT_ROUND_TRIPS * Math.max(0, probedMs - assumedMs));
+        this.#liveness.extend(nodeId, roundTripCount * Math.max(0, probedMs - assumedMs));
     });
   }
 

@@ -35,7 +35,14 @@ interface ClientNetworkOptions {
   readonly ownServices: readonly Service[];
   /** The attributes with which this broker identifies itself to other nodes. */
   attributes(): Attributes;
-  dialNode(address: Address, nodeId: number, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  dialNode(
+    address: Address,
+    nodeId: number,
+    service: string,
+    attributes: Attributes,
+    signal: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<Session>;
   /** The user for whom the requests are relayed. */
   readonly client: RelayedClient;
   /** Whether the client's authentication is no longer valid, because its token has expired or its user was deleted. */
@@ -60,13 +67,14 @@ export class ClientNetwork implements Network {
 
   /** Dials the broker that the attribute `ottla-node-id` names, by default this one.
    * @param _address ignored: it is the broker's address for clients, but brokers reach each other at `node.listeners` */
-  async dial(_address: Address, clientService: string, { attributes, signal }: DialOptions): Promise<Session> {
+  async dial(_address: Address, clientService: string, options: DialOptions): Promise<Session> {
+    const { attributes } = options;
     const { nodeId, client, hasEnded } = this.#options;
     if (hasEnded()) throw sessionRejection("SASL_AUTHENTICATION_FAILED", "its token has expired, or its user was deleted");
     const service = relayedServices[clientService];
     if (service === undefined) throw new NetworkError({ kind: "refused", message: `Brokers do not relay ${clientService}` });
     const broker = attributes["ottla-node-id"] === undefined ? nodeId : Number(attributes["ottla-node-id"]);
-    const session = await (broker === nodeId ? this.#dialOwn(service, client) : this.#dialOther(broker, service, client, signal));
+    const session = await (broker === nodeId ? this.#dialOwn(service, client) : this.#dialOther(broker, service, client, options));
     this.#sessions.add(session);
     void session.closed.then(() => this.#sessions.delete(session));
     return session;
@@ -99,7 +107,7 @@ export class ClientNetwork implements Network {
     return dialWithin(service, relayedAttributes(client), { dialling: client.peer, accepting: `node ${nodeId}` }, clock);
   }
 
-  async #dialOther(broker: number, service: string, client: RelayedClient, signal: AbortSignal): Promise<Session> {
+  async #dialOther(broker: number, service: string, client: RelayedClient, { signal, onProgress }: DialOptions): Promise<Session> {
     const { image, dialNode, attributes } = this.#options;
     const endpoint = image.brokers.get(broker)?.endpoints.find(({ listener }) => listener === "NODE");
     if (endpoint === undefined)
@@ -108,7 +116,7 @@ export class ClientNetwork implements Network {
         message: `Broker ${broker} has registered no address for other nodes (node.listeners)`,
       });
     try {
-      return await dialNode(endpoint, broker, service, { ...attributes(), ...relayedAttributes(client) }, signal);
+      return await dialNode(endpoint, broker, service, { ...attributes(), ...relayedAttributes(client) }, signal, onProgress);
     } catch (error) {
       if (!(error instanceof NetworkError) || error.reason.code !== "UNSUPPORTED_ENDPOINT_TYPE") throw error;
       // UNSUPPORTED_ENDPOINT_TYPE means that the other broker does not know the service.

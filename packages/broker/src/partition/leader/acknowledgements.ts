@@ -1,3 +1,4 @@
+import type { Clock } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import type { Timeouts } from "../../timeouts.ts";
 import { CommitQueue, type ProduceWaiter } from "./commit-queue.ts";
@@ -10,6 +11,7 @@ const ACKNOWLEDGED: Promise<ProtocolError | null> = Promise.resolve(null);
  * until then.
  */
 export class Acknowledgements {
+  readonly #clock: Clock;
   readonly #timeouts: Timeouts;
   readonly #partitionName: () => string;
   /** Returns an error while too few replicas are in sync, otherwise null. */
@@ -22,16 +24,16 @@ export class Acknowledgements {
   /** The batches with acks=1 or 0 that this replica has not yet stored as durably as the flush policy requires. */
   readonly #awaitingLeader = new CommitQueue();
 
-  constructor(timeouts: Timeouts, partitionName: () => string, tooFewInSyncError: () => ProtocolError | null) {
+  constructor(clock: Clock, timeouts: Timeouts, partitionName: () => string, tooFewInSyncError: () => ProtocolError | null) {
+    this.#clock = clock;
     this.#timeouts = timeouts;
     this.#partitionName = partitionName;
     this.#tooFewInSyncError = tooFewInSyncError;
   }
 
-  /** Whether there are uncommitted batches with acks=-1, and the oldest of them has not timed out. */
-  get isCommitAwaited(): boolean {
-    const waiter = this.#awaitingCommit.oldestWaiter;
-    return waiter !== null && waiter.timer !== null;
+  /** Until when a producer has waited for the oldest uncommitted batch with acks=-1: Infinity while it waits, -Infinity without one. */
+  get commitAwaitedUntilMs(): number {
+    return this.#awaitingCommit.oldestAwaitedUntilMs;
   }
 
   /** Waits for the acknowledgement of a batch that was just appended. Resolves with null on success, otherwise with the error. */
@@ -89,7 +91,7 @@ export class Acknowledgements {
    */
   #waiter(resolve: (error: ProtocolError | null) => void, endOffset: number, acks: number, timeoutMs: number): ProduceWaiter {
     const expire = (): void => {
-      waiter.timer = null;
+      waiter.expiredAtMs = this.#clock.monotonicMs();
       resolve(
         (acks === -1 ? this.#tooFewInSyncError() : null) ??
           new ProtocolError(

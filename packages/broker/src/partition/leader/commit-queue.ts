@@ -4,8 +4,10 @@ import type { ProtocolError } from "@ottla/protocol";
 /** A producer that waits for a batch. Settled once: with null when the batch is acknowledged, with an error when its outcome is unknown. */
 export interface ProduceWaiter {
   settle(error: ProtocolError | null): void;
-  /** The timeout of the wait; cancelled when the waiter is settled, and null once it has expired. */
+  /** The timeout of the wait; cancelled when the waiter is settled. */
   timer: Timer | null;
+  /** When the wait timed out; missing until then. */
+  expiredAtMs?: number;
 }
 
 /**
@@ -49,10 +51,16 @@ export class CommitQueue {
     return this.#entries.length - this.#head;
   }
 
-  /** The producer of the oldest batch that has one, even if it has timed out. */
-  get oldestWaiter(): ProduceWaiter | null {
+  /**
+   * When the producer of the oldest batch that has one last stopped waiting for it, counting resends. Infinity while it waits, and
+   * -Infinity if there is no such batch.
+   */
+  get oldestAwaitedUntilMs(): number {
     // The entries before `#head` have no waiters.
-    return this.#entries.find(({ waiter }) => waiter !== null)?.waiter ?? null;
+    const oldest = this.#entries.find(({ waiter }) => waiter !== null);
+    if (oldest === undefined) return -Infinity;
+    const waits = [oldest, ...this.#resends.filter(({ endOffset }) => endOffset <= oldest.endOffset)];
+    return waits.reduce((untilMs, { waiter }) => Math.max(untilMs, waiter?.expiredAtMs ?? Infinity), -Infinity);
   }
 
   /** Removes the batches below `offset` and settles the producers that wait for them.

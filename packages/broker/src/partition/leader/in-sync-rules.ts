@@ -23,11 +23,11 @@ export class InSyncRules {
   readonly #startOffset: number;
   /** When the leader's epoch began. */
   readonly #startedMs: number;
-  readonly #isCommitAwaited: () => boolean;
+  readonly #commitAwaitedUntilMs: () => number;
 
-  /** @param isCommitAwaited whether there are uncommitted batches with acks=all, and the oldest of them has not timed out */
-  constructor(replica: Replica, startOffset: number, isCommitAwaited: () => boolean) {
-    this.#isCommitAwaited = isCommitAwaited;
+  /** @param commitAwaitedUntilMs until when a producer has waited for the oldest uncommitted batch with acks=all */
+  constructor(replica: Replica, startOffset: number, commitAwaitedUntilMs: () => number) {
+    this.#commitAwaitedUntilMs = commitAwaitedUntilMs;
     this.#replica = replica;
     this.#startOffset = startOffset;
     this.#startedMs = replica.environment.clock.monotonicMs();
@@ -99,7 +99,8 @@ export class InSyncRules {
     const { lagMaxMs } = this.#replica.environment;
     if (!isAttached || link === null || nowMs - link.acknowledgedAtMs > lagMaxMs) return false;
     const keepsUp = lagBehindFastest.ms(nowMs) <= lagMaxMs;
-    if (keepsUp && this.#isCommitAwaited()) return true;
+    // A producer whose request has timed out needs some time to resend the batch.
+    if (keepsUp && nowMs - this.#commitAwaitedUntilMs() <= lagMaxMs) return true;
     return lag.ms(nowMs) <= lagMaxMs + (keepsUp ? largeBatchMs : Math.min(largeBatchMs, lagMaxMs));
   }
 

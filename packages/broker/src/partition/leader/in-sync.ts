@@ -44,11 +44,11 @@ export class InSync {
   #ended = false;
 
   /** @param startOffset the offset at which this leader epoch begins
-   * @param isCommitAwaited as in {@link InSyncRules} */
-  constructor(replica: Replica, record: pb.PartitionRecord, startOffset: number, isCommitAwaited: () => boolean) {
+   * @param commitAwaitedUntilMs as in {@link InSyncRules} */
+  constructor(replica: Replica, record: pb.PartitionRecord, startOffset: number, commitAwaitedUntilMs: () => number) {
     this.#replica = replica;
     this.#record = record;
-    this.#rules = new InSyncRules(replica, startOffset, isCommitAwaited);
+    this.#rules = new InSyncRules(replica, startOffset, commitAwaitedUntilMs);
     this.#maximal = record.isr;
   }
 

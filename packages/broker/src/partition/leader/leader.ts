@@ -89,11 +89,12 @@ export class Leader {
     replica.clampHighWatermark();
     this.startOffset = this.#announcedEnd = replica.log.endOffset;
     this.#announcedStart = replica.log.startOffset;
-    this.inSync = new InSync(replica, record, this.startOffset, () => this.#acknowledgements.isCommitAwaited);
+    this.inSync = new InSync(replica, record, this.startOffset, () => this.#acknowledgements.commitAwaitedUntilMs);
     this.deletions = new RecordDeletions(replica, this.inSync, () => this.#announceWatermarks());
     this.inheritedTransactions = new InheritedTransactions(replica.environment.timeouts, replica.producers);
     replica.metrics.recordElection();
     this.#acknowledgements = new Acknowledgements(
+      replica.environment.clock,
       replica.environment.timeouts,
       () => replica.name,
       () => (this.#hasTooFewInSync ? this.#tooFewAfterAppend() : null),

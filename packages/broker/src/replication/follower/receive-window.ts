@@ -4,6 +4,8 @@ import type { Follower } from "../../partition/follower/follower.ts";
 const UNWRITTEN_MAX_BYTES = 8 << 20;
 /** From this size on, a frame suggests that the leader has more to send. */
 const BULK_FRAME_BYTES = 64 << 10;
+/** A leader from this round trip on measures its link by the acknowledgements, so none is held back to save a message. */
+const DISTANT_ROUND_TRIP_MS = 5;
 
 /**
  * Flow control for the data from one leader. The follower acknowledges data frames only while its disk keeps up, and the leader sends only
@@ -14,20 +16,21 @@ export class ReceiveWindow {
   readonly #writing = new Set<Follower>();
   #framesReceived = 0;
   #framesAcknowledged = 0;
-  #lastFrameBytes = 0;
+  #isLastFrameUrgent = false;
 
   /** Whether the leader may be waiting for a report before it sends more. After a single small frame it still has room for another. */
   get leaderMayBeBlocked(): boolean {
-    return this.#framesReceived - this.#framesAcknowledged > 1 || this.#lastFrameBytes >= BULK_FRAME_BYTES;
+    return this.#framesReceived - this.#framesAcknowledged > 1 || this.#isLastFrameUrgent;
   }
 
   /** Call this when a replication session with the leader begins: frames are counted per session. */
   beginSession(): void {
-    this.#framesReceived = this.#framesAcknowledged = this.#lastFrameBytes = 0;
+    this.#framesReceived = this.#framesAcknowledged = 0;
+    this.#isLastFrameUrgent = false;
   }
 
-  frameReceived(bytes: number): void {
-    this.#lastFrameBytes = bytes;
+  frameReceived(bytes: number, roundTripMs: number): void {
+    this.#isLastFrameUrgent = bytes >= BULK_FRAME_BYTES || roundTripMs >= DISTANT_ROUND_TRIP_MS;
     this.#framesReceived++;
   }
 
