@@ -68,7 +68,7 @@ export class BrokerConnection {
   /** The monotonic time of the last attempt to connect. */
   triedMs = Number.NEGATIVE_INFINITY;
   /**
-   * The monotonic time at which connecting last advanced. A step that an earlier attempt has also reached, without a response since, does
+   * The monotonic time at which connecting last advanced. A step that another attempt has already reached, without a response since, does
    * not count: a frozen broker's machine accepts one connection after the other.
    */
   advancedMs = Number.NEGATIVE_INFINITY;
@@ -93,7 +93,7 @@ export class BrokerConnection {
   #lostResponses = false;
   #diallingSinceMs: number | null = null;
   /** The most steps that an attempt to connect has completed since the last frame. */
-  #repeatedSteps = 0;
+  #furthestStep = 0;
   /** That of the newest stream, even if it has ended. */
   #traffic: Traffic | null = null;
   /** The monotonic time at which the reconnect backoff ends. */
@@ -126,7 +126,13 @@ export class BrokerConnection {
       (limits) => detectProtocol({ host, address, label, tls: security.tls, ...limits }, others),
       () => {},
       connectMs,
-    ).finally(() => (this.#detection = null));
+    )
+      .then((protocol) => {
+        // The address has responded, so all steps of the connection that follows are new.
+        this.#furthestStep = 0;
+        return protocol;
+      })
+      .finally(() => (this.#detection = null));
     return this.#detection;
   }
 
@@ -141,7 +147,9 @@ export class BrokerConnection {
 
   /** The broker is silent while no bytes move on any of its streams, and connecting does not advance. */
   get progress(): Progress {
-    let silentMs = this.#options.host.clock.monotonicMs() - Math.max(this.heardMs, this.advancedMs);
+    // The first step is the TCP connection, which the operating system accepts for a frozen broker too.
+    const advancedMs = this.#furthestStep > 1 ? this.advancedMs : Number.NEGATIVE_INFINITY;
+    let silentMs = this.#options.host.clock.monotonicMs() - Math.max(this.heardMs, advancedMs);
     for (const stream of this.#transport?.streams ?? []) silentMs = Math.min(silentMs, stream.silentMs);
     return { silentMs, roundTripMs: this.roundTripMs };
   }
@@ -201,7 +209,7 @@ export class BrokerConnection {
           this.failure = null;
           this.#lostResponses = false;
           this.#failures = 0;
-          this.#repeatedSteps = 0;
+          this.#furthestStep = 0;
           this.#options.onFrame();
         },
         onBroken: (hadFrames, lostResponses) => {
@@ -229,7 +237,7 @@ export class BrokerConnection {
       onProgress: (): void => {
         firstStep.cancel();
         stall.onProgress();
-        if (++steps > this.#repeatedSteps) this.advancedMs = clock.monotonicMs();
+        this.#onConnectStep(++steps);
         onStep();
       },
     };
@@ -237,15 +245,22 @@ export class BrokerConnection {
     this.#diallingSinceMs ??= this.triedMs;
     this.#options.onRequest();
     try {
-      return await open(limits);
+      const opened = await open(limits);
+      limits.onProgress();
+      return opened;
     } catch (cause) {
       throw cause instanceof ConnectionError ? cause : this.#recordFailure(await this.#failureOf(cause, limits));
     } finally {
       this.#diallingSinceMs = null;
-      this.#repeatedSteps = Math.max(this.#repeatedSteps, steps);
       firstStep.cancel();
       stall.cancel();
     }
+  }
+
+  #onConnectStep(step: number): void {
+    if (step <= this.#furthestStep) return;
+    this.#furthestStep = step;
+    this.advancedMs = this.#options.host.clock.monotonicMs();
   }
 
   async #failureOf(cause: unknown, limits: DialLimits): Promise<ConnectionError> {

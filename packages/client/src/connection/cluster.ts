@@ -244,8 +244,11 @@ export class Cluster {
     const untilMs = startedMs + timeoutMs;
     // Only the first connection restarts `silenceMs`. A broker that accepts connections and never responds must not prolong the call.
     let connectedMs: number | null = null;
-    const timeLeftMs = (): number =>
-      Math.min(untilMs, (connectedMs ?? Math.max(startedMs, this.#connections.advancedMs)) + silenceMs) - clock.monotonicMs();
+    const timeLeftMs = (): number => {
+      const giveUpMs =
+        connectedMs === null ? Math.max(startedMs, this.#connections.advancedMs) + this.withRoundTrips(silenceMs) : connectedMs + silenceMs;
+      return Math.min(untilMs, giveUpMs) - clock.monotonicMs();
+    };
     let failure: ProtocolError | null = null;
     let nextAttemptMs = attemptMs;
     for (let attempt = 1; ; attempt++) {
