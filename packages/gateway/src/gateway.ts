@@ -213,7 +213,13 @@ export class Gateway {
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
     this.#requireWritable("Writing records");
-    const { written, failure } = await writeRecords({ client, thread: this.#thread }, topic, request, query, signal);
+    const { written, failure } = await writeRecords(
+      { client, thread: this.#thread, clock: this.#options.host.clock },
+      topic,
+      request,
+      query,
+      signal,
+    );
     this.#answers?.clear();
     if (failure === null) reply(response, 200, written);
     else fail(response, failure, written);

@@ -1,8 +1,13 @@
 import type { OutgoingRecord } from "@ottla/client";
+import { AdaptiveWindow, type Clock, type Transfer } from "@ottla/host";
 
 /** Reading the input pauses while this many records or bytes are sent and not yet acknowledged. */
 const MAX_RECORDS = 20_000;
 const MAX_BYTES = 64 * 1024 * 1024;
+/** This much may always be in flight. It crosses the slowest supported link in about ten seconds. */
+const MIN_BYTES = 1024 * 1024;
+/** Beyond that, reading pauses once the records in flight may take this long, which is well within a delivery timeout. */
+const MAX_TRANSFER_MS = 10_000;
 /** The memory that a header takes besides its text. */
 const HEADER_BYTES = 200;
 
@@ -15,36 +20,45 @@ function memoryOf({ key, value, headers }: OutgoingRecord): number {
   return bytes;
 }
 
-/** Counts unacknowledged records, so that a fast input does not fill the memory. */
+/** Counts unacknowledged records, so that a fast input neither fills the memory nor expires in the buffer behind a slow link. */
 export class InFlight {
+  readonly #clock: Clock;
+  readonly #window = new AdaptiveWindow({ maxBytes: MAX_BYTES });
   #records = 0;
-  #bytes = 0;
   #wake = (): void => {};
 
-  /** @returns the bytes to pass to `settle` */
-  add(record: OutgoingRecord): number {
-    const bytes = memoryOf(record);
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @returns the value to pass to `settle` */
+  add(record: OutgoingRecord): Transfer {
     this.#records += 1;
-    this.#bytes += bytes;
-    return bytes;
+    return this.#window.begin(memoryOf(record), this.#clock.monotonicMs());
   }
 
   /** Called when a record was acknowledged or has failed. */
-  settle(bytes: number): void {
+  settle(transfer: Transfer): void {
     this.#records -= 1;
-    this.#bytes -= bytes;
+    this.#window.complete(transfer, this.#clock.monotonicMs());
     this.#wake();
   }
 
   /** Resolves once another record may be sent.
    * @param inputs how many inputs of this process share the limits */
   async waitForRoom(inputs = 1): Promise<void> {
-    while (this.#records >= MAX_RECORDS / inputs || this.#bytes >= MAX_BYTES / inputs) await this.#settled();
+    while (this.#isFull(inputs)) await this.#settled();
   }
 
   /** Resolves once every record is acknowledged or has failed. */
   async waitUntilEmpty(): Promise<void> {
     while (this.#records > 0) await this.#settled();
+  }
+
+  #isFull(inputs: number): boolean {
+    const bytes = this.#window.inFlightBytes;
+    if (this.#records >= MAX_RECORDS / inputs || bytes >= MAX_BYTES / inputs) return true;
+    return bytes >= MIN_BYTES && this.#window.transferMs(bytes) >= MAX_TRANSFER_MS;
   }
 
   #settled(): Promise<void> {

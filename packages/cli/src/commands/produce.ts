@@ -1,4 +1,5 @@
 import type { Ottla, OutgoingRecord, ProduceError, Producer, RecordMetadata } from "@ottla/client";
+import { nodeClock } from "@ottla/host";
 import { Command, Option } from "commander";
 import { InputError, UsageError } from "../exit-codes.ts";
 import {
@@ -218,7 +219,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
   const retention = new RetentionWarning(ottla, topic, terminal);
   // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
   const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
-  const inFlight = new InFlight();
+  const inFlight = new InFlight(nodeClock);
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
   // Aborts at the first failure to read or send a record, with that error as its reason.
@@ -250,7 +251,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
       if (pause !== null) await pause;
       await inFlight.waitForRoom();
       if (signal.aborted || failed.signal.aborted) break;
-      const memory = inFlight.add(record);
+      const transfer = inFlight.add(record);
       unsent.sent(input);
       void producer
         .send(topic, record)
@@ -262,7 +263,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
           stall.end("failed");
           failed.abort(error);
         })
-        .finally(() => inFlight.settle(memory));
+        .finally(() => inFlight.settle(transfer));
     }
   } catch (error) {
     failed.abort(error);

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import type { ProduceError, RecordMetadata } from "@ottla/client";
+import type { Clock } from "@ottla/host";
 import {
   GrowingBuffer,
   InFlight,
@@ -61,7 +62,7 @@ export interface WriteOutcome {
  * may write to the topic.
  */
 export async function writeRecords(
-  { client, thread }: { readonly client: ConnectedClient; readonly thread: ReadingThread },
+  { client, thread, clock }: { readonly client: ConnectedClient; readonly thread: ReadingThread; readonly clock: Clock },
   topic: string,
   request: IncomingMessage,
   query: URLSearchParams,
@@ -90,7 +91,7 @@ export async function writeRecords(
   const written = new WrittenOffsets();
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
-  const inFlight = new InFlight();
+  const inFlight = new InFlight(clock);
   // Aborts with the first error, whether from the input or from a send. That stops the reading; records that are in flight are still
   // awaited.
   const failed = new AbortController();
@@ -105,7 +106,7 @@ export async function writeRecords(
       if (isDryRun) continue;
       await inFlight.waitForRoom(bodyMemory.requests);
       if (failed.signal.aborted || signal.aborted) break;
-      const size = inFlight.add(record);
+      const transfer = inFlight.add(record);
       unsent.sent(input);
       void producer
         .send(topic, record, { signal })
@@ -116,7 +117,7 @@ export async function writeRecords(
             failed.abort(error);
           },
         )
-        .finally(() => inFlight.settle(size));
+        .finally(() => inFlight.settle(transfer));
     }
     // The loop also ends without an error when the request is aborted, which must not count as success.
     signal.throwIfAborted();
