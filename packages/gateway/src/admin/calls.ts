@@ -1,4 +1,4 @@
-import { deadline, type Clock, type Network, NetworkError } from "@ottla/host";
+import { type Clock, type Network, NetworkError, stallDeadline } from "@ottla/host";
 import { answerToJson, callFromJson, errorName, pb, ProtocolError, services } from "@ottla/protocol";
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -22,14 +22,15 @@ export async function callByName(
   { node, signal }: CallOptions,
 ): Promise<unknown> {
   const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs: DEFAULT_TIMEOUT_MS, call: callFromJson(name, json) });
-  // The broker enforces the timeout in the request. This longer deadline covers a broker that has died.
-  const limit = deadline(clock, DEFAULT_TIMEOUT_MS + 5000, name, signal);
+  // The broker enforces the timeout in the request. This longer limit on silence covers a broker that has died.
+  const limit = stallDeadline(clock, DEFAULT_TIMEOUT_MS + 5000, name, signal);
   try {
     // Attributes are the headers of the session. "1-1" is the range of protocol versions that the gateway speaks: from 1 to 1.
     const attributes = { "ottla-protocol": "1-1", ...(node === null ? {} : { "ottla-node-id": String(node) }) };
     // The network ignores this address. It finds the broker by `ottla-node-id`, and without that attribute uses the local broker.
     const address = { host: "localhost", port: 9093 };
     const session = await network.dial(address, services.call, { attributes, maxFrameBytes: MAX_FRAME_BYTES, signal: limit.signal });
+    limit.watch(session.traffic);
     const end = (): void => session.close();
     limit.signal.addEventListener("abort", end, { once: true });
     try {

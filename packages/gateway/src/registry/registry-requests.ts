@@ -1,7 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { type Clock, deadline } from "@ottla/host";
+import { type Clock, stallDeadline } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { BodyBudget } from "../http/body-budget.ts";
 import { readJsonBody } from "../http/body.ts";
@@ -12,8 +12,11 @@ import { failureOf } from "../http/reply.ts";
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
 /** Room for the largest schema, escaped or in base64. */
 const MAX_BODY_BYTES = 4 << 20;
-const BODY_TIMEOUT_MS = 30_000;
-const LIST_TIMEOUT_MS = 60_000;
+/** The time for each {@link PROGRESS_BYTES} of a body. A slow link gets a large body through, and a client that sends a byte now and then does not. */
+const BODY_STALL_MS = 30_000;
+const PROGRESS_BYTES = 64 << 10;
+/** The time for the client to take each piece of a list. */
+const LIST_STALL_MS = 60_000;
 const PIECE_CHARACTERS = 64 << 10;
 const MAX_REQUESTS = 200;
 /** These are posted, but change nothing: a lookup and a compatibility check. */
@@ -75,9 +78,11 @@ export class RegistryRequests {
   /** A list can hold all schemas, so its text is made only as fast as the client reads it. */
   async #sendList(received: RegistryRequest, status: number, items: readonly unknown[]): Promise<void> {
     const { response } = received;
-    const timer = this.#clock.after(LIST_TIMEOUT_MS, () => void response.destroy());
+    const limit = stallDeadline(this.#clock, LIST_STALL_MS, "Reading the list");
+    limit.signal.addEventListener("abort", () => response.destroy());
+    response.on("drain", limit.onProgress);
     writeHead(received, status);
-    await pipeline(Readable.from(piecesOf(items), { highWaterMark: 1 }), response).finally(() => timer.cancel());
+    await pipeline(Readable.from(piecesOf(items), { highWaterMark: 1 }), response).finally(() => limit.cancel());
   }
 
   async #answer(received: RegistryRequest, signal: AbortSignal): Promise<RegistryResponse> {
@@ -88,11 +93,21 @@ export class RegistryRequests {
       return failure(403, 40301, "Changing the registry is rejected: the HTTP API of this node is read-only (http.api.read.only)");
     if (method !== "POST" && method !== "PUT") return caller.registry(method, path, undefined, signal);
     using memory = this.#budget.open();
-    const limit = deadline(this.#clock, BODY_TIMEOUT_MS, "Sending the request", signal);
-    const body = await readJsonBody(request, limit.signal, memory, MAX_BODY_BYTES)
+    const limit = stallDeadline(this.#clock, BODY_STALL_MS, "Sending the request", signal);
+    const reading = readJsonBody(request, limit.signal, memory, MAX_BODY_BYTES);
+    let uncountedBytes = 0;
+    request.on("data", ({ length }: Buffer) => {
+      uncountedBytes += length;
+      if (uncountedBytes < PROGRESS_BYTES) return;
+      uncountedBytes = 0;
+      limit.onProgress();
+    });
+    const body = await reading
       .catch((cause: unknown) => {
         if (!limit.signal.aborted) throw cause;
-        throw new ProtocolError("REQUEST_TIMED_OUT", `The body of the request did not arrive within ${BODY_TIMEOUT_MS} ms`, { cause });
+        throw new ProtocolError("REQUEST_TIMED_OUT", `Less than ${PROGRESS_BYTES} bytes of the request arrived in ${BODY_STALL_MS} ms`, {
+          cause,
+        });
       })
       .finally(() => limit.cancel());
     return await caller.registry(method, path, body, signal);

@@ -1,7 +1,7 @@
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { OptionError, type SchemaRegistryOptions } from "@ottla/client";
-import { abortable, messageOf, withPemLines } from "@ottla/runtime";
+import { abortable, messageOf, nodeClock, stallDeadline, withPemLines } from "@ottla/runtime";
 import { SchemaRegistryError } from "./errors.ts";
 
 /** One request of a registry's HTTP API. */
@@ -25,7 +25,8 @@ export interface RegistryResponse {
 export type RegistryTransport = (request: RegistryRequest, signal: AbortSignal | undefined) => Promise<RegistryResponse>;
 
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
-const TIMEOUT_MS = 30_000;
+/** A request fails after this long without a part of its response. A large response may take longer as a whole. */
+const MAX_SILENCE_MS = 30_000;
 const MAX_RESPONSE_BYTES = 64 << 20;
 /** Node.js's codes for failures that another attempt would meet too. */
 const LASTING_FAILURE = /CERT|SELF_SIGNED|UNABLE_TO_|^ERR_(SSL|OSSL|INVALID)|^EPROTO$|^HPE_/;
@@ -93,10 +94,9 @@ async function exchange(
   { method, path, body }: RegistryRequest,
   signal: AbortSignal | undefined,
 ): Promise<RegistryResponse> {
-  const timeout = AbortSignal.timeout(TIMEOUT_MS);
-  const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
+  const limit = stallDeadline(nodeClock, MAX_SILENCE_MS, "The request", signal);
   try {
-    const token = typeof options.token === "function" ? await abortable(Promise.resolve(options.token()), either) : options.token;
+    const token = typeof options.token === "function" ? await abortable(Promise.resolve(options.token()), limit.signal) : options.token;
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const send = url.protocol === "https:" ? httpsRequest : httpRequest;
       const { ca, crl, cert, key, passphrase } = options.tls ?? {};
@@ -115,21 +115,27 @@ async function exchange(
         ...(crl !== undefined && { crl: withPemLines(Buffer.from(crl).toString()) }),
         ...(passphrase !== undefined && { passphrase }),
         ...(cert !== undefined && { cert: Buffer.from(cert), key: Buffer.from(key ?? cert) }),
-        signal: either,
+        signal: limit.signal,
       });
       sent.once("response", resolve).on("error", reject).end(body);
     });
-    return { status: response.statusCode ?? 0, body: await readBody(response, url), retryAfterMs: retryAfterMs(response) };
+    return {
+      status: response.statusCode ?? 0,
+      body: await readBody(response, url, limit.onProgress),
+      retryAfterMs: retryAfterMs(response),
+    };
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof SchemaRegistryError) throw cause;
     const code = (cause as NodeJS.ErrnoException | null)?.code ?? "";
     // The error for a name with several addresses has no message.
-    const reason = timeout.aborted ? `no response within ${TIMEOUT_MS} ms` : messageOf(cause) || code;
+    const reason = limit.signal.aborted ? `no response within ${MAX_SILENCE_MS} ms` : messageOf(cause) || code;
     throw new SchemaRegistryError(`Cannot reach the schema registry at ${shown(url)}: ${reason}`, {
       retriable: !LASTING_FAILURE.test(code),
       cause,
     });
+  } finally {
+    limit.cancel();
   }
 }
 
@@ -140,10 +146,11 @@ function retryAfterMs({ headers }: IncomingMessage): number | undefined {
   return Number.isNaN(ms) ? undefined : Math.max(0, ms);
 }
 
-async function readBody(response: IncomingMessage, url: URL): Promise<string> {
+async function readBody(response: IncomingMessage, url: URL, onProgress: () => void): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
+    onProgress();
     bytes += chunk.length;
     if (bytes > MAX_RESPONSE_BYTES)
       throw new SchemaRegistryError(`The schema registry at ${shown(url)} sends a response of more than ${MAX_RESPONSE_BYTES} bytes`, {
