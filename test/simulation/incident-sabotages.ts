@@ -24,7 +24,11 @@ export const incidentSabotages = {
   ],
   /** B15: a transaction whose outcome is lost is aborted without an operator. */
   "abort-unknown-outcomes": [
-    { file: "packages/broker/src/transactions/lost-markers.ts", intact: '? "given up" : "in doubt"', broken: '? "given up" : "given up"' },
+    {
+      file: "packages/broker/src/transactions/lost-markers.ts",
+      intact: '? "presumed aborted" : "in doubt"',
+      broken: '? "presumed aborted" : "presumed aborted"',
+    },
   ],
   /** B16: the check of the store finds no missing records. */
   "overlook-lost-objects": [{ file: "packages/remote/src/audit.ts", intact: "await checkAll(manifest.log.extents);", broken: "" }],

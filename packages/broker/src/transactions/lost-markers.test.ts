@@ -12,7 +12,7 @@ const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
 const following = { leader: 2, epoch: 3, topicId: new Uint8Array(16) };
 
 /** A new leader that finds a transaction open in its log, and controllers that say how it ended.
- * @param answer what they do when they are asked for the n-th time */
+ * @param answer gives the controllers' reply to the leader's n-th request */
 async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.TransactionState>): Promise<Rig> {
   const rig = await openRig();
   await beginTransaction(rig, 1);
@@ -31,7 +31,7 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
   return rig;
 }
 
-test("a missing end marker is written, also if the controllers can tell the outcome only after an upgrade", async () => {
+test("a new leader keeps asking controllers that lack the command, and writes the missing end marker once they are upgraded", async () => {
   const rig = await newLeader(async (_, n) => {
     if (n < 3) throw new ProtocolError("UNSUPPORTED_VERSION", "This controller does not know the command");
     return COMMITTED;
@@ -41,7 +41,7 @@ test("a missing end marker is written, also if the controllers can tell the outc
   expect([rig.partition.lastStableOffset, rig.partition.producers.abortedWithin(0, 2)]).toEqual([2, []]);
 });
 
-test("a batch that a producer writes while the controllers are asked does not become part of its last transaction", async () => {
+test("if a producer appends a batch while the leader waits for the controllers, the leader does not apply their outdated reply", async () => {
   const rig = await newLeader(async ({ partition, host }, n) => {
     if (n > 1) return ONGOING;
     const batch = batchOf(host, { producerId: transactional.producerId, sequence: 1, isTransactional: true });
@@ -71,7 +71,7 @@ function skip({ partition, run }: Rig, from: number, until: number, accepted = t
 }
 
 /** Elects the replica in epoch 4, after batches of epoch 3.
- * @param latest the number of the producer's transaction that is open for the controllers; the one before it was committed */
+ * @param latest the number of the producer's open transaction according to the controllers, who report the previous one as committed */
 async function elect(rig: Rig, latest: number, { isClean = true, doubtfulProducerIds = [] as number[] } = {}) {
   rig.partition.lead(recordOf({ leaderEpoch: 4, completeSinceEpoch: isClean ? 3 : 4 }));
   await rig.host.clock.runUntil(() => rig.partition.leader !== null);
@@ -106,7 +106,7 @@ async function secondTransaction(): Promise<[leader: Rig, follower: Rig]> {
 
 /** Each returns a replica in which transaction 2 is open. */
 const withoutNumber: Record<string, () => Promise<Rig>> = {
-  async "began in the middle of it"() {
+  async "started from a snapshot in the middle of the transaction"() {
     const [leader, follower] = await secondTransaction();
     await endTransaction(leader, 2, false);
     const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
@@ -114,7 +114,7 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
     await replicate(leader, follower, 3);
     return follower;
   },
-  async "began with the producer's first batch, after the marker of a transaction without records"() {
+  async "starts at the producer's first batch, and lacks the marker before that batch"() {
     const [leader, follower] = [await openRig(), await openRig()];
     await produceFirstBatch(leader, 2);
     await follower.run(follower.partition.requireLeader().replica.log.resetTo(1));
@@ -131,14 +131,14 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
 };
 
 describe.each(Object.entries(withoutNumber))("a replica that cannot tell a transaction's number, because it %s", (_, replica) => {
-  test("lets it commit after a clean election", async () => {
+  test("keeps the transaction open after a clean election, so that it can commit", async () => {
     const rig = await replica();
     expect(await elect(rig, 2)).toEqual({ state: "open", errors: [] });
     await endTransaction(rig, 2, true);
     expect([rig.partition.lastStableOffset, rig.partition.producers.abortedWithin(2, 9)]).toEqual([rig.partition.log.endOffset, []]);
   });
 
-  test("does not take it for a later one after an unclean election", async () => {
+  test("puts the transaction in doubt after an unclean election, instead of taking it for the producer's latest", async () => {
     expect(await elect(await replica(), 3, { isClean: false })).toEqual({
       state: "in doubt",
       errors: [expect.stringContaining("in doubt")],
@@ -151,7 +151,7 @@ describe.each([true, false])("a transaction whose number the log shows (clean el
     [0, "open"],
     [1, "committed"],
     [2, "in doubt"],
-  ])("and after which %i have begun is %s", async (later, state) => {
+  ])("when its producer has begun %i more transactions, a new leader treats it as %s", async (later, state) => {
     const [first, [second]] = [await openRig(), await secondTransaction()];
     await beginTransaction(first, 1);
     const expected = { state, errors: later === 0 ? [] : [expect.stringContaining(state)] };
@@ -162,7 +162,7 @@ describe.each([true, false])("a transaction whose number the log shows (clean el
 test.each([
   ["is in the log", false],
   ["is deleted", true],
-])("a transaction does not get the outcome of one in a gap that %s", async (_, isDeleted) => {
+])("a transaction is in doubt after an unclean election if its producer's previous marker was in a gap that %s", async (_, isDeleted) => {
   const [leader, follower] = await secondTransaction();
   await endTransaction(leader, 2, true);
   await beginTransaction(leader, 3);
@@ -179,29 +179,29 @@ test("a transaction keeps its number when the previous marker is deleted", async
   expect(await elect(rig, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
 });
 
-test("a transaction without a number goes on if all its records are deleted", async () => {
+test("a transaction whose number is unknown stays open after a clean election, even if all its records are deleted", async () => {
   const rig = await withoutNumber["had forgotten the idle producer"]!();
   await rig.run(rig.partition.requireLeader().replica.log.deleteRecordsTo(3));
   expect(await elect(rig, 2)).toEqual({ state: "open", errors: [] });
 });
 
-test("a gap after a transaction without a number may have its marker, even if the election was clean", async () => {
+test("a transaction whose number is unknown is in doubt if a gap follows it, even after a clean election", async () => {
   const rig = await withoutNumber["had forgotten the idle producer"]!();
   await skip(rig, 3, 4);
   expect(await elect(rig, 3)).toMatchObject({ state: "in doubt" });
 });
 
 test.each([
-  ["are given up", true, "committed"],
-  ["may come back", false, "in doubt"],
-])("a transaction whose marker lies in offsets that %s", async (_, accepted, state) => {
+  ["gets its recorded outcome once the gap is given up", true, "committed"],
+  ["is in doubt while the gap may still be repaired", false, "in doubt"],
+])("a transaction whose marker lies in a gap %s", async (_, accepted, state) => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   await skip(rig, 1, 3, accepted);
   expect(await elect(rig, 2)).toMatchObject({ state });
 });
 
-test("no marker of its producer is written or confirmed while damaged offsets follow a transaction in doubt", async () => {
+test("while damaged offsets follow a transaction in doubt, the leader rejects both resolving it and its producer's next marker", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   await skip(rig, 1, 3, false);
@@ -212,7 +212,7 @@ test("no marker of its producer is written or confirmed while damaged offsets fo
   expect(rig.partition.log.endOffset).toBe(3);
 });
 
-test("a doubt ends when the damaged offsets are repaired", async () => {
+test("a transaction in doubt gets its outcome once the damaged offsets after it are repaired", async () => {
   const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
   await cluster.createTopic([{ replicas: [1, 2] }], { "min.insync.replicas": "1" });
   await writeTo(nodeOf(cluster, 1), "s1 - - - - -");
@@ -234,7 +234,7 @@ test("a doubt ends when the damaged offsets are repaired", async () => {
   expect([partition.producers.openSince(1), partition.producers.abortedWithin(0, 9)]).toEqual([-1, []]);
 });
 
-test("a follower that had forgotten a producer without records learns its number again", async () => {
+test("a follower that has forgotten a producer learns the transaction number from the marker before the producer's first batch", async () => {
   const [leader, follower] = [await openRig(), await openRig()];
   await endTransaction(leader, 1, false);
   await replicate(leader, follower, 1);
@@ -244,14 +244,14 @@ test("a follower that had forgotten a producer without records learns its number
   expect(await elect(follower, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
 });
 
-test("a gap puts a transaction in doubt at a low metadata.version too", async () => {
+test("below metadata.version 16, a gap after an unproven transaction puts it in doubt", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   await skip(rig, 1, 2);
   expect(await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] })).toMatchObject({ state: "in doubt" });
 });
 
-test("a transaction that a low metadata.version cannot tell from a later one is reported", async () => {
+test("below metadata.version 16, the leader logs an error when it takes an unproven transaction for its producer's latest", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
@@ -260,7 +260,7 @@ test("a transaction that a low metadata.version cannot tell from a later one is 
 
 test.each([
   ["is aborted after an unclean election", [], "aborted"],
-  ["is in doubt if the election may have been another partition's", [transactional.producerId], "in doubt"],
+  ["is in doubt if the unclean election may have been in another partition", [transactional.producerId], "in doubt"],
 ])("in a topic that allows unclean elections, an unproven transaction %s", async (_, doubtfulProducerIds, state) => {
   const rig = await withoutNumber["had forgotten the idle producer"]!();
   Object.assign(rig.partition.requireLeader().replica.settings, { uncleanLeaderElectionEnable: true });

@@ -13,8 +13,8 @@ const COMMIT_WITHIN_MS = 10_000;
 
 const { ONGOING, COMMITTED } = pb.TransactionState;
 
-/** "given up": unknown, and aborted rather than left in doubt. */
-type Outcome = "ongoing" | "committed" | "aborted" | "given up" | "in doubt";
+/** "presumed aborted": the real outcome is unknown, but the leader aborts the transaction instead of leaving it in doubt. */
+type Outcome = "ongoing" | "committed" | "aborted" | "presumed aborted" | "in doubt";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -39,7 +39,9 @@ export class LostMarkers {
   /**
    * Writes the missing end markers of a new leader's log. Until the controllers have answered, producers with an open transaction in the
    * log are blocked. Their next batch may belong to a new transaction, so it must not be appended before the missing marker.
-   * Call this again when the log has recovered from a failure, which may have cost it these markers, or was repaired, which may end a doubt.
+   *
+   * Call this again when the log has recovered from a failure, because it may have lost these markers again. Also call it when damaged
+   * offsets were repaired, because that may show the outcome of a transaction in doubt.
    */
   async writeMissing(leader: Leader): Promise<void> {
     if (leader.inheritedTransactions.isAwaitingReply || this.#openTransactions(leader).length === 0) return;
@@ -90,14 +92,14 @@ export class LostMarkers {
     const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
     assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
-    const [unknown, doubtful] = [new Set(reply.unknownIndexes), new Set(reply.doubtfulProducerIds)];
+    const [unknown, withoutUncleanEvent] = [new Set(reply.unknownIndexes), new Set(reply.doubtfulProducerIds)];
     const outcomes = new Map<string, Outcome>();
     for (const [at, each] of transactions.entries()) {
       const { producerId, firstOffset } = each;
-      const isDoubtful = doubtful.has(producerId);
-      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: unknown.has(at), isDoubtful });
+      const hasNoUncleanEvent = withoutUncleanEvent.has(producerId);
+      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: unknown.has(at), hasNoUncleanEvent });
       outcomes.set(keyOf(each), outcome);
-      if (isDoubtful && outcome === "ongoing")
+      if (hasNoUncleanEvent && outcome === "ongoing")
         logger.error(
           { partition: replica.name, producerId, firstOffset },
           `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
@@ -106,7 +108,7 @@ export class LostMarkers {
     return outcomes;
   }
 
-  /** The transactions that a leader has found open in its log; none when it no longer leads. */
+  /** The transactions from earlier leader epochs that are open in the leader's log; none when the broker no longer leads. */
   #openTransactions(leader: Leader): OpenTransaction[] {
     const { topicId, index, producers } = leader.replica;
     const isLeading = this.#options.partitions.get(topicId, index)?.leader === leader;
@@ -128,7 +130,8 @@ export class LostMarkers {
     }
     const committed = outcome === "committed";
     void leader.endTransaction({ ...open, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-    const result = `it is ${committed ? "committed" : "aborted"} here${outcome === "given up" ? ", although its outcome is unknown" : ""}`;
+    const caveat = outcome === "presumed aborted" ? ", although its outcome is unknown" : "";
+    const result = `it is ${committed ? "committed" : "aborted"} here${caveat}`;
     logger.error(
       about,
       `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
@@ -140,28 +143,35 @@ export class LostMarkers {
 interface Answer {
   readonly state: pb.TransactionState | undefined;
   readonly isUnknown: boolean;
-  /** Only below metadata.version 16: they found no unclean election of this partition. They know nothing of gaps. */
-  readonly isDoubtful: boolean;
+  /**
+   * Set only below metadata.version 16. The controllers cannot prove which transaction this is, but the cluster's events show no unclean
+   * election of this partition. The controllers know nothing of gaps, so the leader must check for those itself.
+   */
+  readonly hasNoUncleanEvent: boolean;
 }
 
-function outcomeOf(leader: Leader, open: OpenTransaction, { state, isUnknown, isDoubtful }: Answer): Outcome {
+function outcomeOf(leader: Leader, open: OpenTransaction, { state, isUnknown, hasNoUncleanEvent }: Answer): Outcome {
   const { log, settings, producers } = leader.replica;
-  const showsNoLoss = isDoubtful && !log.hasGapWithin(open.firstOffset, log.endOffset);
-  const isKnown = !isUnknown && (!isDoubtful || showsNoLoss);
+  const showsNoLoss = hasNoUncleanEvent && !log.hasGapWithin(open.firstOffset, log.endOffset);
+  const isKnown = !isUnknown && (!hasNoUncleanEvent || showsNoLoss);
   if (state === ONGOING && (isKnown || isLogCompleteFor(leader, open) || isDeleted(leader, open))) return "ongoing";
-  // The damaged offsets may come back with the producer's next transaction, which a marker at the log's end would then decide.
+  // Damaged offsets may be repaired later, and hold the producer's next transaction. A marker at the log's end would then end that one.
   if (producers.unseenGapAfter(open.lastOffset) !== undefined) return "in doubt";
   if (isKnown) return state === COMMITTED ? "committed" : "aborted";
-  // A topic with unclean elections gives up committed records to stay available, but not for what may be another partition's election.
-  return isDeleted(leader, open) || (settings.uncleanLeaderElectionEnable && !showsNoLoss) ? "given up" : "in doubt";
+  // A topic that allows unclean elections prefers availability to committed records, so its transaction is aborted. The exception is a
+  // partition that shows no loss itself, because the unclean election that the controllers remember may have been in another partition.
+  return isDeleted(leader, open) || (settings.uncleanLeaderElectionEnable && !showsNoLoss) ? "presumed aborted" : "in doubt";
 }
 
-/** The outcome of such a transaction changes no record. */
+/** Whether all records of the transaction are below the log's start. Its outcome then makes no difference to consumers. */
 function isDeleted({ replica }: Leader, { lastOffset }: OpenTransaction): boolean {
   return lastOffset !== -1 && lastOffset < replica.startOffset;
 }
 
-/** An outcome holds only for the batches that the log had. A later one may belong to the producer's next transaction. */
+/**
+ * The key includes the last offset, because the controllers' reply holds only for the batches that the log had when the leader asked. A
+ * batch that was appended since may belong to the producer's next transaction.
+ */
 function keyOf({ producerId, lastOffset }: OpenTransaction): string {
   return `${producerId} ${lastOffset}`;
 }

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { beginTransaction, NODE, openRig, recordOf, topicId, transactional } from "../partition/partition.test.kit.ts";
 import { MarkerWriter } from "./marker-writer.ts";
 
-test("markers are confirmed to each new leader of the controllers until the metadata say that the transaction has ended", async () => {
+test("a broker confirms a marker again after each controller election, until the metadata shows that the transaction has ended", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   const image = new ClusterImage();

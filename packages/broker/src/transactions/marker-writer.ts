@@ -31,7 +31,7 @@ export class MarkerWriter {
   #toConfirm: pb.ConfirmedMarker[] = [];
   #confirming: Timer | null = null;
   #closed = false;
-  /** The Raft term of the newest controller leader that this broker knows. */
+  /** The Raft term of the newest active controller that this broker knows. */
   #term = 0;
 
   constructor(options: MarkerWriterOptions) {
@@ -50,7 +50,7 @@ export class MarkerWriter {
   }
 
   /**
-   * Writes and confirms all pending markers again when the controllers have a new leader, because the former leader may have received
+   * Writes and confirms all pending markers again after a controller election, because the previous active controller may have received
    * confirmations without replicating them.
    */
   onControllerElected(term: number): void {
@@ -165,7 +165,7 @@ export class MarkerWriter {
     this.#options.confirm(markers).then(
       () => {
         for (const marker of markers) this.#busy.delete(keyOf(marker));
-        // The confirmation may have gone to the former controller leader, which may not have replicated it.
+        // The confirmation may have gone to the previous active controller, which may not have replicated it.
         if (term !== this.#term) for (const { producerId } of markers) this.#write(producerId);
       },
       () => {

@@ -5,8 +5,8 @@ import { joinTransaction } from "./join-transaction.ts";
 export type LeaseCheck = Pick<pb.CommitTopicOffsetsReply, "lease" | "isStale">;
 
 /**
- * Decides whether a commit of offsets may come from a connection that the producer has abandoned (T4). Such a commit is rejected, and its
- * connection gets the lease, so that a client that is still there succeeds when it retries.
+ * Checks that a commit of offsets comes over the connection that holds the lease (ADR 0029). Any other connection may be one that the
+ * producer has abandoned, so its commit is rejected. That connection gets the lease, so a client that still uses it succeeds on a retry.
  * @throws the errors of {@link joinTransaction}; ProtocolError INVALID_TXN_STATE if the group is in no open transaction
  */
 export function checkLease(context: Context, { transaction: producer, group, lease }: pb.CommitTopicOffsetsCommand): LeaseCheck {
@@ -14,13 +14,14 @@ export function checkLease(context: Context, { transaction: producer, group, lea
   if (!producer) return { lease: 0, isStale: false };
   const { transactionalId, producerId } = producer;
   if (lease === undefined) {
-    // The producer may have moved to a broker of an earlier version, and left the connection that holds the lease.
+    // A broker of an earlier version sends no lease. The producer may have moved to that broker, and abandoned the lease's connection.
     offsetLeases.revoke(producerId, group);
     return { lease: 0, isStale: false };
   }
   const { number } = joinTransaction(context, { producer, partitions: [], group, onlyCheck: true, expectedNumber: 0 });
   if (offsetLeases.isCurrent(producerId, group, lease)) return { lease: 0, isStale: false };
-  // The first offsets of an epoch's first transaction can neither belong to an earlier transaction nor replace newer offsets.
+  // The group's first commit in the first transaction of an epoch needs no lease. It cannot belong to an earlier transaction, and there
+  // are no newer offsets that it could replace.
   const isFirst = number === 1 && ![...entry.state.pendingOffsets.of(transactionalId)].some(({ offset }) => offset.group === group);
   return { lease: offsetLeases.grant(producerId, group, entry.random), isStale: !isFirst };
 }

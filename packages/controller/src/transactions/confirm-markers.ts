@@ -17,8 +17,7 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
   for (const [record, partitions] of confirmed) {
     const confirmedSoFar = endingTransactions.addConfirmations(record, partitions);
     const unconfirmed = PartitionSet.of(record.partitions).filter((topic, partition) => !confirmedSoFar.has(topic, partition));
-    // With `tellsNextLeader` the broker repeats its confirmations to the next leader of the controllers, so partial progress need not be
-    // written.
+    // With `tellsNextLeader` the broker repeats its confirmations after a controller election, so partial progress need not be written.
     if (unconfirmed.size === 0 || !tellsNextLeader) writeProgress(context, record, unconfirmed);
   }
   return {};

@@ -28,14 +28,15 @@ export function endTransaction(context: Context, command: pb.EndTransactionComma
   const record = isRepeated ? existing : transactionOf(context, producer);
   if (record.state === ONGOING) {
     if (isStaleNumber(record, expectedNumber)) return { ...replyFor(record), isStale: true };
-    // A producer that aborts may have given up on a commit of offsets without sending it again over another connection.
+    // A producer that aborts may have abandoned a commit of offsets without retrying it. If that commit arrives late, it must fail.
     if (!commit) for (const group of record.groups) context.offsetLeases.revoke(record.producerId, group);
     const ended = endTransactionOf(entry, record, { commit, raiseEpoch });
     if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
     return replyFor(ended);
   }
-  // No transaction is open. A request in the current epoch then concerns a transaction that only the producer knows of: none of it has
-  // arrived, or a restore from a backup has lost it. The recorded outcome is that of an earlier one.
+  // No transaction is open. If every end raises the epoch, a request in the current epoch cannot mean the previous transaction, whose
+  // outcome is recorded. It means a transaction that only the producer knows of: none of its batches has arrived, or a restore from a
+  // backup has lost it.
   if (raiseEpoch && !isRepeated) {
     if (!commit) return abortEmptyTransaction(context, record);
     throw new ProtocolError(

@@ -9,8 +9,8 @@ interface Confirmed {
 }
 
 /**
- * Collects, by producer, the partitions that have confirmed their transaction marker. This is kept only in the leading controller's memory:
- * after a leader change, brokers confirm again. Once all partitions have confirmed, one log entry records that. The broker whose client is
+ * Collects, by producer, the partitions that have confirmed their transaction marker. This is kept only in the active controller's memory:
+ * after an election, brokers confirm again. Once all partitions have confirmed, one log entry records that. The broker whose client is
  * waiting is notified before that entry commits, because the outcome itself was committed earlier.
  */
 export class EndingTransactions {

@@ -14,7 +14,7 @@ function outcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProduc
   return typeof reply === "string" ? reply : reply.outcomes[0];
 }
 
-/** As a leader of this build takes the reply, which tells an abort from an unknown outcome. */
+/** Like `outcome`, but returns "unknown" if the reply marks the outcome as unproven. */
 function provenOutcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProducer, lastEnded: number): unknown {
   const transactions = [{ producerId, producerEpoch, lastEnded }];
   const reply = rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions });
@@ -30,7 +30,7 @@ function beginIn(rig: Rig, producerEpoch: number): pb.TransactionalProducer {
   return producer;
 }
 
-/** A whole transaction in partition 0.
+/** Runs a whole transaction in partition 0.
  * @returns the producer for the next one */
 function transact(rig: Rig, producer: pb.TransactionalProducer, commit: boolean, raiseEpoch: boolean): pb.TransactionalProducer {
   rig.join(producer, 0);
@@ -40,8 +40,8 @@ function transact(rig: Rig, producer: pb.TransactionalProducer, commit: boolean,
   return next;
 }
 
-describe("how a transaction ended that a partition finds open in its log", () => {
-  test.each([true, false])("is known until the producer has ended the next one and goes on (epoch raised: %s)", (raiseEpoch) => {
+describe("the outcome of a transaction that a leader finds open in its log", () => {
+  test.each([true, false])("is known until the producer begins the second transaction after it (epoch raised: %s)", (raiseEpoch) => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 0, 1);
@@ -62,7 +62,7 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect(outcome(rig, producer)).toBe(ABORTED);
   });
 
-  test("is not the outcome of the producer's next one, also while the partition is to be told of that", () => {
+  test("is not taken from the producer's next transaction, whether that is open or its marker is pending", () => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 0);
@@ -74,7 +74,7 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect([outcome(rig, producer), outcome(rig, producer, 1)]).toEqual([ABORTED, ONGOING]);
   });
 
-  test("is not the outcome of one in a later epoch, while the partition is to be told of that", () => {
+  test("is not taken from a transaction of a later epoch whose marker is pending", () => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 0);
@@ -86,7 +86,7 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
   });
 
-  test("is not the outcome of one that the producer's next instance commits", () => {
+  test("is not taken from a transaction that a new producer with the same transactional id commits", () => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 0);
@@ -102,7 +102,7 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     [true, 0],
     [false, 0],
     [true, 32_766],
-  ])("is not the abort that fences its producer in a later one (committed: %s, epoch %i)", (committed, producerEpoch) => {
+  ])("is not taken from an operator's abort of the producer's next transaction (committed: %s, epoch %i)", (committed, producerEpoch) => {
     const rig = new Rig();
     const producer = beginIn(rig, producerEpoch);
     for (const commit of [false, committed]) {
@@ -117,27 +117,30 @@ describe("how a transaction ended that a partition finds open in its log", () =>
   });
 
   test.each([
-    { level: 14, commit: false, isDoubtful: true },
-    { level: 14, commit: true, isDoubtful: false },
-    { level: 15, commit: false, isDoubtful: false },
-  ])("is in doubt only if a pending abort lacks its number (level $level, commit: $commit)", ({ level, commit, isDoubtful }) => {
-    const rig = new Rig({}, level);
-    const producer = rig.begin();
-    const { producerId, producerEpoch } = producer;
-    rig.join(producer, 0, 1);
-    rig.end(producer, commit, true);
-    rig.confirm(producer, 1);
-    const ask = (partition: number): unknown =>
-      rig.ask("findOutcomes", {
-        topicId: rig.decisions.topicId("t"),
-        partition,
-        transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
-      });
-    expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isDoubtful ? [producerId] : [], unknownIndexes: [] });
-    expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [], unknownIndexes: isDoubtful ? [0] : [] });
-  });
+    { level: 14, commit: false, isUnproven: true },
+    { level: 14, commit: true, isUnproven: false },
+    { level: 15, commit: false, isUnproven: false },
+  ])(
+    "is unproven only if the pending marker is an abort without a transaction number (level $level, commit: $commit)",
+    ({ level, commit, isUnproven }) => {
+      const rig = new Rig({}, level);
+      const producer = rig.begin();
+      const { producerId, producerEpoch } = producer;
+      rig.join(producer, 0, 1);
+      rig.end(producer, commit, true);
+      rig.confirm(producer, 1);
+      const ask = (partition: number): unknown =>
+        rig.ask("findOutcomes", {
+          topicId: rig.decisions.topicId("t"),
+          partition,
+          transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
+        });
+      expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isUnproven ? [producerId] : [], unknownIndexes: [] });
+      expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [], unknownIndexes: isUnproven ? [0] : [] });
+    },
+  );
 
-  test("is that of the one which was open during the upgrade: its partitions may lack the ends of others", () => {
+  test("is ONGOING despite a lower number in the log, if the latest transaction began before the upgrade to numbered markers", () => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 1);
@@ -150,7 +153,7 @@ describe("how a transaction ended that a partition finds open in its log", () =>
     expect(outcome(rig, producer)).toBe(ONGOING);
   });
 
-  test("is an abort where it was aborted, where nothing is known of the producer, and where an earlier one may be meant", () => {
+  test("is ABORTED if it was aborted, even after a later commit, and if the producer is unknown", () => {
     const rig = new Rig();
     const producer = rig.begin();
     for (const commit of [false, true]) {
@@ -171,7 +174,7 @@ test("a commit that raised the epoch is still known when the next transaction ha
   expect([outcome(rig, producer), outcome(rig, producer, UNKNOWN_TRANSACTION_NUMBER)]).toEqual([COMMITTED, COMMITTED]);
 });
 
-test("so is one that used up the epochs of its producer id, while the next transaction is open", () => {
+test("a commit that used up the epochs of its producer id is still known while the next transaction is open", () => {
   const rig = new Rig();
   const producer = beginIn(rig, 32_766);
   const next = transact(rig, producer, true, true);
@@ -195,7 +198,7 @@ test.each([
   { commits: [false, true], opensIn: null, expected: ABORTED },
   { commits: [false, true, true], opensIn: null, expected: ABORTED },
 ])(
-  "a transaction without a number is committed if all that it can be were ($commits, next in $opensIn)",
+  "a transaction whose number is unknown counts as committed only if every transaction that it could be was committed ($commits, next in $opensIn)",
   ({ commits, opensIn, expected }) => {
     const rig = new Rig();
     const producer = rig.begin();
@@ -205,7 +208,7 @@ test.each([
   },
 );
 
-test("a pending marker decides which record counts, even if another producer names the same former id", () => {
+test("the transactional id is found through the pending marker, even if another id has claimed the same previous producer id", () => {
   const rig = new Rig();
   const producer = beginIn(rig, 32_766);
   transact(rig, producer, true, false);
@@ -215,20 +218,23 @@ test("a pending marker decides which record counts, even if another producer nam
   expect(outcome(rig, producer)).toBe(COMMITTED);
 });
 
-test.each([true, false])("a commit under a former id stays known if another producer names that id (named first: %s)", (isNamedFirst) => {
-  const rig = new Rig();
-  const producer = beginIn(rig, 32_766);
-  const early = isNamedFirst ? rig.begin("other", producer) : undefined;
-  transact(rig, producer, true, true);
-  const other = early ?? rig.begin("other", producer);
-  expect(outcome(rig, producer)).toBe(COMMITTED);
-  rig.join(other, 0);
-  expect(outcome(rig, producer)).toBe(COMMITTED);
-  rig.end(other, false);
-  expect(outcome(rig, producer)).toBe(COMMITTED);
-});
+test.each([true, false])(
+  "a commit under a previous producer id stays known if another transactional id claims that id (claimed first: %s)",
+  (isNamedFirst) => {
+    const rig = new Rig();
+    const producer = beginIn(rig, 32_766);
+    const early = isNamedFirst ? rig.begin("other", producer) : undefined;
+    transact(rig, producer, true, true);
+    const other = early ?? rig.begin("other", producer);
+    expect(outcome(rig, producer)).toBe(COMMITTED);
+    rig.join(other, 0);
+    expect(outcome(rig, producer)).toBe(COMMITTED);
+    rig.end(other, false);
+    expect(outcome(rig, producer)).toBe(COMMITTED);
+  },
+);
 
-test("below metadata.version 5, a transaction that may be an earlier one than the ongoing one is in doubt", () => {
+test("below metadata.version 5, ONGOING is unproven if the log's open transaction may be an earlier one", () => {
   const rig = new Rig({}, 4);
   const producer = transact(rig, rig.begin(), false, false);
   rig.join(producer, 0);
@@ -291,22 +297,25 @@ test.each([
   { level: 15, begun: 2, reply: { doubtfulProducerIds: [expect.any(Number)], unknownIndexes: [] } },
   { level: 16, begun: 2, reply: { doubtfulProducerIds: [], unknownIndexes: [0] } },
   { level: 16, begun: 1, reply: { doubtfulProducerIds: [], unknownIndexes: [] } },
-])("only an epoch's first transaction is proven to be one without a number (level $level, begun: $begun)", ({ level, begun, reply }) => {
-  const rig = new Rig({}, level);
-  const producer = rig.begin();
-  const { decisions } = rig;
-  const [partition] = decisions.partitions("t");
-  decisions.entry((entry) => void changePartition(entry, decisions.environment, partition!, { addingRate: 1 }));
-  if (begun > 1) transact(rig, producer, true, false);
-  rig.join(producer, 0);
-  const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
-  expect(rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions })).toEqual({
-    outcomes: [ONGOING],
-    ...reply,
-  });
-});
+])(
+  "if the log lacks the number, ONGOING is proven only for an epoch's first transaction (level $level, begun: $begun)",
+  ({ level, begun, reply }) => {
+    const rig = new Rig({}, level);
+    const producer = rig.begin();
+    const { decisions } = rig;
+    const [partition] = decisions.partitions("t");
+    decisions.entry((entry) => void changePartition(entry, decisions.environment, partition!, { addingRate: 1 }));
+    if (begun > 1) transact(rig, producer, true, false);
+    rig.join(producer, 0);
+    const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
+    expect(rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions })).toEqual({
+      outcomes: [ONGOING],
+      ...reply,
+    });
+  },
+);
 
-test("a transaction that is later than the controllers' latest, because they have lost entries, is not taken for that", () => {
+test("if the controllers have lost entries, a transaction with a higher number than their latest has an unknown outcome", () => {
   const rig = new Rig();
   const producer = transact(rig, rig.begin(), true, false);
   rig.join(producer, 0);
@@ -335,13 +344,16 @@ describe("below metadata.version 16, when the event history has overflowed", () 
     return { decisions, partition, write, ask, reminders };
   }
 
-  test.each([true, false])("a transaction without a number is in doubt only after an unclean election (unclean: %s)", (isUnclean) => {
-    const { ask, reminders } = secondTransaction({ isUnclean });
-    expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [], doubtfulProducerIds: [expect.any(Number)] });
-    expect(reminders()).toBe(isUnclean ? 1 : 0);
-  });
+  test.each([true, false])(
+    "a transaction without a number is reported as unknown only after an unclean election (unclean: %s)",
+    (isUnclean) => {
+      const { ask, reminders } = secondTransaction({ isUnclean });
+      expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [], doubtfulProducerIds: [expect.any(Number)] });
+      expect(reminders()).toBe(isUnclean ? 1 : 0);
+    },
+  );
 
-  test("an unclean election is remembered beyond the upgrade, until the partition's record has it", () => {
+  test("the events keep a reminder of an unclean election after the upgrade, until the partition's record has completeSinceEpoch", () => {
     const { decisions, partition, write, reminders } = secondTransaction({ isUnclean: true });
     decisions.entry((entry) => entry.write({ case: "feature", value: { name: "metadata.version", level: 16 } }));
     write("isr", 1_000);
@@ -352,7 +364,7 @@ describe("below metadata.version 16, when the event history has overflowed", () 
   });
 });
 
-test("an unknown outcome stays doubtful while only a forgotten election can explain it", () => {
+test("once an unclean election has left the event history, the reply for an unknown outcome also lists its producer", () => {
   const rig = new Rig({}, 15);
   const producer = transact(rig, transact(rig, transact(rig, rig.begin(), true, false), true, false), true, false);
   const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];

@@ -10,7 +10,11 @@ const { NO_TRANSACTION, ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
 
 /**
  * Returns the outcomes of transactions that are still open in a partition's log. The partition's leader asks when its log may have lost
- * their markers.
+ * their markers. ONGOING also stands for a transaction that is decided, but whose marker the partition has not confirmed yet.
+ *
+ * An outcome is *unproven* if the controllers have forgotten it, or cannot tell which of the producer's transactions is meant. The reply
+ * then has ABORTED or ONGOING, and marks it in `unknownIndexes` or `doubtfulProducerIds`. The leader decides whether that puts the
+ * transaction in doubt ("Lost markers" in ADR 0012).
  */
 export function findOutcomes({ entry }: Context, { topicId, partition, transactions }: pb.FindOutcomesCommand): pb.FindOutcomesReply {
   const includesPartition = (partitions: readonly pb.TopicPartitions[]): boolean =>
@@ -26,14 +30,15 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
     const latest = record && latestTransaction(record, pending);
     const isOngoing = record?.state === ONGOING && isSameEpoch(record, open);
-    // The marker of a later epoch's transaction must not decide this one.
+    // A pending marker that belongs to a later producer epoch says nothing about the transaction that is open in the log.
     const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
     // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
     // transaction.
     const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
     const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
     const number = open.lastEnded + 1;
-    // The open transaction can also be later than the latest, if the controllers have lost entries.
+    // Whether the numbers show that the log's open transaction is not the latest one that the controllers know. It is usually an earlier
+    // one, but can be a later one if the controllers have lost log entries.
     const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
     if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
       if (latestNumber === 1 || latestNumber === number) return ONGOING;
@@ -44,7 +49,8 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
     const committed = record && latest && wasCommitted(record, latest, open);
     if (committed === undefined) {
       unknownIndexes.push(index);
-      // An earlier leader may have put it in doubt for a forgotten election alone, and then left out its marker.
+      // A previous leader may have put the transaction in doubt only because some partition's unclean election has left the event history,
+      // and so skipped its marker. This partition may have lost nothing, so the leader must not presume an abort for that reason.
       if (mayBeForgotten) doubtfulProducerIds.push(producerId);
     }
     return committed === true ? COMMITTED : ABORTED;
@@ -53,15 +59,16 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
 }
 
 /**
- * Whether to report an unproven transaction as such. From metadata.version 16 on, its leader knows whether the log is complete. Below that,
- * every failover could put a live transaction in doubt, so this needs an unclean election among the cluster's events.
+ * Whether to report an unproven transaction as unknown, and so leave the decision to the partition's leader. From metadata.version 16 on,
+ * the leader can tell from `completeSinceEpoch` whether its log may have lost a marker. Below that it cannot, and every failover could put
+ * a live transaction in doubt. So the transaction is then reported only if the cluster's events show an unclean election of the partition.
  */
 function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
   const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
   return record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record);
 }
 
-/** A marker with the number 0 has raised the epoch. */
+/** The producer epoch of the transaction that a marker ends. A marker with the number 0 carries the raised epoch, which is one higher. */
 function epochOfTransaction({ producerEpoch, number }: pb.MarkersRecord): number {
   return number === 0 ? producerEpoch - 1 : producerEpoch;
 }
@@ -71,8 +78,9 @@ function isSameEpoch(one: Omit<NumberedTransaction, "number">, other: pb.OpenTra
 }
 
 /**
- * Whether the logs had the number of the previous transaction when the latest began. That holds from the metadata.version at which
- * `formerState` is set. At lower versions, `lastEnded` also lags when the partition merely took no part in some transactions.
+ * Whether leaders wrote the previous transaction's marker before the first batch of the latest one, so that a log's `lastEnded` is exact.
+ * They do from the metadata.version at which `formerState` is set. At lower versions, `lastEnded` is also too low in a partition that
+ * merely took no part in some transactions.
  */
 function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
   return record?.formerState !== NO_TRANSACTION;
@@ -82,8 +90,9 @@ function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
 function wasCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean | undefined {
   const ended = endedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
   if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return ended.find(({ number }) => number === open.lastEnded + 1)?.committed;
-  // Without a number it can be any transaction of its epoch, except an ongoing one, which does not include the partition. They must all be
-  // known and agree. An earlier epoch is known only if it had one transaction.
+  // Without a number, the log's open transaction can be any ended transaction of its epoch. It is not the ongoing one, or the caller would
+  // have found the partition there. So the outcomes of all those transactions must be known and equal. For an earlier epoch, the record
+  // can show that only if the epoch had a single transaction.
   const endedInLatestEpoch = record.state === ONGOING ? latest.number - 1 : latest.number;
   const candidates = isSameEpoch(latest, open) ? endedInLatestEpoch : 1;
   const committed = ended[0]?.committed;

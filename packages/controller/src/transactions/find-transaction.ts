@@ -48,7 +48,7 @@ export function currentNumber({ state, number }: pb.TransactionRecord): number {
   return state === ONGOING ? number : number + 1;
 }
 
-/** Whether a request may be meant for an earlier transaction than the current one (T4).
+/** Whether a request may be meant for an earlier transaction than the current one (ADR 0029).
  * @param expectedNumber 0 if the producer's epoch tells its transactions apart, or the broker runs an earlier version */
 export function isStaleNumber(record: pb.TransactionRecord, expectedNumber: number): boolean {
   return expectedNumber !== 0 && expectedNumber !== currentNumber(record);

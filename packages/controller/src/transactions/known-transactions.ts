@@ -1,6 +1,8 @@
 // What the record of a transactional id tells about past transactions: at most the outcomes of the latest two.
-// Only with transactions v2 does a producer go on in a raised epoch without initializing again, and a client that changes to v2 first takes
-// a new epoch (KIP-890). So such an epoch, and one that a commit has ended, had one transaction.
+//
+// The record does not say how many transactions an earlier epoch had, but in two cases it must have had exactly one: if a commit raised
+// the epoch, or if the producer continued in the raised epoch without InitProducerId. Both happen only with transactions v2, where every
+// transaction has its own epoch. A client that changes from v1 to v2 first takes a new epoch (KIP-890).
 
 import { pb } from "@ottla/protocol";
 import { isLatestCommitted } from "../state/transactions.ts";
@@ -15,7 +17,7 @@ export interface EndedTransaction extends NumberedTransaction {
 
 /** The transaction that `record.state` describes.
  * @param pending its marker, while partitions have yet to confirm it
- * @returns undefined if there is none, or an abort has raised the epoch and its number is gone */
+ * @returns undefined if there is none, or if an abort has raised the epoch and the transaction's number is no longer stored */
 export function latestTransaction(record: pb.TransactionRecord, pending: pb.MarkersRecord | undefined): NumberedTransaction | undefined {
   if (record.number > 0) return record;
   const number = pending?.fencedNumber ?? (isLatestCommitted(record) ? 1 : undefined);
@@ -33,7 +35,7 @@ export function endedTransactions(record: pb.TransactionRecord, latest: Numbered
   ];
 }
 
-/** The transaction before `latest`, given that the producer has not initialized between them. */
+/** The transaction before `latest`, provided that the producer did not call InitProducerId between the two. */
 function previousTransaction(record: pb.TransactionRecord, latest: NumberedTransaction): NumberedTransaction | undefined {
   const { producerId, producerEpoch, number } = latest;
   if (number > 1) return { producerId, producerEpoch, number: number - 1 };

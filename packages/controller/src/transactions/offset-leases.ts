@@ -3,10 +3,11 @@ import { BoundedMap, type Random } from "@ottla/host";
 const LEASES_MAX = 100_000;
 
 /**
- * For each producer and group, the lease of the one connection that may commit offsets with transactions v1 (T4). TxnOffsetCommit goes to
- * the group's coordinator, over a connection that does not see transactions begin and end, so their numbers cannot protect it.
+ * For each producer and group, the lease of the one connection that may commit offsets with transactions v1 (ADR 0029). Transaction
+ * numbers cannot detect a late TxnOffsetCommit, because it goes to the group's coordinator, over a connection that does not see
+ * transactions begin and end.
  *
- * Leases are kept only in the leading controller's memory. Forgetting one is safe, and costs its producer one retry.
+ * Leases are kept only in the active controller's memory. Forgetting one is safe, and costs its producer one retry.
  */
 export class OffsetLeases {
   readonly #leases = new BoundedMap<string, number>(LEASES_MAX);
@@ -15,7 +16,7 @@ export class OffsetLeases {
     return this.#leases.get(keyOf(producerId, group)) === lease;
   }
 
-  /** Replaces the current lease. The new one is random, so that a lease from an earlier leader does not match, and never 0. */
+  /** Replaces the current lease. The new one is random, so that no lease from before an election matches it. 0 means no lease. */
   grant(producerId: number, group: string, random: Random): number {
     const lease = 1 + random.below(2 ** 32 - 1);
     this.#leases.set(keyOf(producerId, group), lease);

@@ -5,7 +5,7 @@ type Kind = NonNullable<pb.Command["command"]["case"]>;
 type CommandOf<K extends Kind> = Extract<pb.Command["command"], { case: K }>["value"];
 type ReplyOf<K extends Kind> = Extract<pb.CommandReply["reply"], { case: K }>["value"];
 
-/** A cluster with topic `t` of three partitions, and short ways to say what producers do. */
+/** A cluster with topic `t` of three partitions, and helpers that send the commands of transactional producers. */
 export class Rig {
   readonly decisions: Decisions;
 
@@ -52,12 +52,12 @@ export class Rig {
     return [found?.offset ?? Number.NaN, found?.pending ?? false];
   }
 
-  /** The partitions that are still to be told of the producer's last transaction. */
+  /** The pending marker of the producer's last transaction, with the partitions that have not confirmed it yet. */
   owed({ producerId }: pb.TransactionalProducer): pb.MarkersRecord | undefined {
     return this.decisions.state.markers.get(producerId);
   }
 
-  /** Confirms what is owed for a producer, or only one partition of it. */
+  /** Confirms the producer's pending marker for all its partitions, or only for the partition `only`. */
   confirm(producer: pb.TransactionalProducer, only?: number, tellsNextLeader = false): void {
     const marker = this.owed(producer);
     if (!marker) throw new Error("nothing is owed");

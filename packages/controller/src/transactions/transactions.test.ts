@@ -5,7 +5,7 @@ import { Rig } from "./transactions.test.kit.ts";
 
 const { ONGOING, COMMITTING, ABORTING, COMMITTED, ABORTED } = pb.TransactionState;
 
-test("a transaction is over once all of its partitions have confirmed the outcome, and the next one has an epoch of its own", () => {
+test("a transaction completes once all its partitions have confirmed the marker, and the next one has a new epoch", () => {
   const rig = new Rig();
   const producer = rig.begin();
   expect([rig.join(producer, 0), rig.join(producer, 2)]).toEqual([1, 1]);
@@ -21,7 +21,7 @@ test("a transaction is over once all of its partitions have confirmed the outcom
   expect(rig.join(next, 0)).toBe(1);
 });
 
-test("the controllers write nothing before all partitions have confirmed the outcome, and then tell the broker whose client waits at once", () => {
+test("the controllers log no confirmations until all partitions have confirmed, and then notify the waiting broker immediately", () => {
   const rig = new Rig();
   const { decisions } = rig;
   const producer = rig.begin();
@@ -31,7 +31,7 @@ test("the controllers write nothing before all partitions have confirmed the out
   expect([decisions.entries.at(-1)?.records, decisions.endedProducers]).toEqual([[], []]);
   rig.confirm(producer, 1, true);
   expect([rig.stateOf("tx"), rig.owed(producer), decisions.endedProducers]).toEqual([COMMITTED, undefined, [[1, producer.producerId]]]);
-  // The next leader of the controllers does not know what the former one was told.
+  // A new active controller does not know which partitions have confirmed to the previous one.
   rig.join(next, 0, 1);
   rig.end(next, true);
   rig.confirm(next, 0, true);
@@ -42,7 +42,7 @@ test("the controllers write nothing before all partitions have confirmed the out
   expect(rig.stateOf("tx")).toBe(COMMITTED);
 });
 
-test("without an epoch of their own, transactions are told apart by their number", () => {
+test("with transactions v1, the epoch stays the same and each transaction gets the next number", () => {
   const rig = new Rig();
   const producer = rig.begin();
   for (const number of [1, 2]) {
@@ -54,7 +54,7 @@ test("without an epoch of their own, transactions are told apart by their number
   expect([rig.end(producer, true, false), rig.end(producer, false, false)]).toEqual([producer, "INVALID_TXN_STATE"]);
 });
 
-test("an instance that begins with the same id fences the former one, and aborts what that left open", () => {
+test("a new producer with the same transactional id fences the previous producer, and aborts its open transaction", () => {
   const rig = new Rig();
   const former = rig.begin();
   rig.join(former, 1);
@@ -68,19 +68,19 @@ test("an instance that begins with the same id fences the former one, and aborts
   expect(rig.join(successor, 0)).toBe(1);
 });
 
-test("a producer that begins anew after an error goes on, but not when another one has taken over", () => {
+test("a producer that calls InitProducerId again gets the next epoch, unless another producer has taken over its transactional id", () => {
   const rig = new Rig();
   const first = rig.begin();
   const second = rig.begin("tx", first);
   expect(second.producerEpoch).toBe(1);
-  // It did not get the answer.
+  // The response was lost, so the producer repeats the request.
   expect(rig.begin("tx", first)).toEqual(second);
   const other = rig.begin();
   expect(() => rig.begin("tx", second)).toThrow("PRODUCER_FENCED");
   expect(rig.join(other, 0)).toBe(1);
 });
 
-test("a producer that missed the answer to the end of its transaction may repeat the request, also after its epoch was raised", () => {
+test("a producer may repeat EndTxn after a lost response, although the first request has raised its epoch", () => {
   const rig = new Rig();
   const producer = rig.begin();
   rig.join(producer, 0);
@@ -100,7 +100,7 @@ test("a commit in an epoch without a transaction is rejected, although the previ
   expect([rig.stateOf("tx"), rig.end(next, true)]).toEqual([COMMITTED, "INVALID_TXN_STATE"]);
 });
 
-test("a producer that cannot learn its next epoch is fenced when its transaction was aborted for it", () => {
+test("after an operator's abort, a producer's own abort is fenced with transactions v1, and gets the next epoch with v2", () => {
   const rig = new Rig();
   const producer = rig.begin();
   rig.commitOffset(1, producer);
@@ -118,7 +118,7 @@ test("a late request to end a transaction does not end the next one", () => {
   expect([rig.end(producer, true), rig.stateOf("tx")]).toEqual(["PRODUCER_FENCED", ONGOING]);
 });
 
-test("an abort raises the epoch although nothing has arrived: a batch that comes late must not count in the next transaction", () => {
+test("an abort before any batch has arrived still raises the epoch, so that a late batch cannot join the next transaction", () => {
   const rig = new Rig();
   let producer = rig.begin();
   for (const commit of [null, true, false]) {
@@ -132,7 +132,7 @@ test("an abort raises the epoch although nothing has arrived: a batch that comes
   }
 });
 
-test("offsets count once their transaction is committed", () => {
+test("offsets in a transaction take effect when it commits, and are dropped when it aborts", () => {
   const rig = new Rig();
   let producer = rig.begin();
   rig.commitOffset(1);
@@ -171,7 +171,7 @@ test("an offset that is deleted does not come back with a transaction that is co
   expect(rig.committedOffset).toEqual([-1, false]);
 });
 
-test("a group that has committed nothing but in an open transaction can be deleted, and does not come back with its end", () => {
+test("a group whose only offsets are in an open transaction can be deleted, and the commit does not bring them back", () => {
   const rig = new Rig();
   let producer = rig.begin();
   const offsets = { group: "g", partitions: [{ topicId: rig.decisions.topicId("t"), partition: 0 }] };
@@ -194,7 +194,7 @@ test("a transaction does not wait for the partitions of a deleted topic", () => 
   expect([...rig.decisions.state.pendingOffsets.all()]).toEqual([]);
 });
 
-test("a transaction that lasts too long is aborted, and its producer fenced; an id that nobody uses is forgotten", () => {
+test("a transaction that times out is aborted and its producer fenced, and an unused transactional id expires", () => {
   const rig = new Rig();
   const producer = rig.begin();
   rig.join(producer, 0);
@@ -211,7 +211,7 @@ test("a transaction that lasts too long is aborted, and its producer fenced; an 
   expect([rig.stateOf("tx"), rig.join(producer, 0)]).toEqual([undefined, "INVALID_PRODUCER_ID_MAPPING"]);
 });
 
-test("beyond the limit of transactional ids the one that was idle for longest is forgotten, and never one with an open transaction", () => {
+test("at the limit of transactional ids, the longest idle id is evicted, but never an id with an open transaction", () => {
   const rig = new Rig({ transactionalIdMaxCount: 2 });
   const open = rig.begin("open");
   rig.join(open, 0);
@@ -225,7 +225,7 @@ test("beyond the limit of transactional ids the one that was idle for longest is
   expect(rig.ask("initProducer", { transactionalId: "4", timeoutMs: 1000, former: undefined })).toBe("POLICY_VIOLATION");
 });
 
-test("once its epochs are used up, a producer goes on with another id", () => {
+test("once its epochs are used up, a producer continues with a new producer id", () => {
   const rig = new Rig();
   let producer = rig.begin();
   const known = rig.decisions.state.transactions.get("tx");
@@ -236,13 +236,13 @@ test("once its epochs are used up, a producer goes on with another id", () => {
   const next = rig.end(producer, true);
   expect(next).toMatchObject({ producerEpoch: 0 });
   expect(next).not.toMatchObject({ producerId: producer.producerId });
-  // The marker fences what may still come under the last epoch.
+  // The marker fences late batches with the previous id and its last epoch.
   expect(rig.owed(producer)).toMatchObject({ producerId: producer.producerId, producerEpoch: 32_767 });
   rig.confirm(producer);
   expect(rig.join(next as pb.TransactionalProducer, 0)).toBe(1);
 });
 
-test("impossible requests are refused and change nothing", () => {
+test("invalid requests are rejected and change nothing", () => {
   const rig = new Rig();
   const init = (transactionalId: string, timeoutMs: number) => rig.ask("initProducer", { transactionalId, timeoutMs, former: undefined });
   expect([init("", 1000), init("x".repeat(1001), 1000)]).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
@@ -276,7 +276,7 @@ test("impossible requests are refused and change nothing", () => {
   ]);
 });
 
-test("unfinished transactions can be listed alone, because a cluster may know more ids than fit into an answer", () => {
+test("unfinished transactions can be listed without the others, because all transactional ids may not fit into one response", () => {
   const rig = new Rig();
   const [open, ending, over] = ["open", "ending", "over", "unused"].map((id) => rig.begin(id));
   if (!open || !ending || !over) throw new Error("four producers");
