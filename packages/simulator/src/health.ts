@@ -68,11 +68,6 @@ export class Health {
     return allControllersRun && this.healthy && this.#allAreVotersExcept(NO_NODE) && this.mayLoseData(nodeId);
   }
 
-  /** The limit of a wait on the links of this cluster. */
-  limitMs(fastLimitMs: number): number {
-    return fastLimitMs + ROUND_TRIPS_PER_WAIT * this.#cluster.roundTripMs;
-  }
-
   /** Waits until `reached` returns true.
    * @param invariant the id of the invariant that sets the limit, such as L11 (docs/internals/invariants.md)
    * @param fastLimitMs the limit on fast links
@@ -87,7 +82,7 @@ export class Health {
     reached: () => boolean,
     missing: string | (() => string) = "the cluster has not recovered",
   ): Promise<number> {
-    const limitMs = this.limitMs(fastLimitMs);
+    const limitMs = fastLimitMs + ROUND_TRIPS_PER_WAIT * this.#cluster.roundTripMs;
     const beganMs = this.#clock.monotonicMs();
     while (!reached()) {
       if (this.#clock.monotonicMs() - beganMs > limitMs)

@@ -22,6 +22,9 @@ export interface LinkScenario {
   readonly store: SlowLink | null;
 }
 
+/** Enough for a failover with its election and new connections, or for a transaction. */
+const ROUND_TRIPS_PER_LIMIT = 15;
+
 const fastLinks: LinkScenario = { clients: null, nodes: null, store: null };
 
 /**
@@ -49,4 +52,12 @@ export function drawSlowLink(random: Random, choice: Exclude<LinkChoice, "fast">
 
 export function hasSlowLinks({ clients, nodes, store }: LinkScenario): boolean {
   return clients !== null || nodes !== null || store !== null;
+}
+
+/**
+ * Extends the limit of a recovery, or a timeout that a simulated program chooses, for slow links.
+ * @param roundTripMs that of the cluster, which is 0 on fast links
+ */
+export function limitOnLinksMs(fastLimitMs: number, roundTripMs: number): number {
+  return fastLimitMs + ROUND_TRIPS_PER_LIMIT * roundTripMs;
 }

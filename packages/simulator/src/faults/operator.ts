@@ -2,6 +2,7 @@ import { Ottla } from "@ottla/client";
 import { type Clock, delay, messageOf, type SeededRandom, silentLogger } from "@ottla/host";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../cluster/cluster.ts";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 
 export interface OperatorContext {
   readonly cluster: Cluster;
@@ -48,10 +49,10 @@ export class Operator {
       const { random, topic, partitions, groups } = this.#context;
       const partition = random.below(partitions);
       const committed = await Promise.all(
-        groups.map((group) => ottla.admin().fetchGroupOffsets(group, [{ topic, partition }], { timeoutMs: CALL_TIMEOUT_MS })),
+        groups.map((group) => ottla.admin().fetchGroupOffsets(group, [{ topic, partition }], { timeoutMs: this.#callTimeoutMs })),
       );
       const before = Math.min(...committed.map(([found]) => found?.offset ?? 0)) - random.below(50);
-      if (before > 0) await ottla.admin().deleteRecords([{ topic, partition, before }], { timeoutMs: CALL_TIMEOUT_MS });
+      if (before > 0) await ottla.admin().deleteRecords([{ topic, partition, before }], { timeoutMs: this.#callTimeoutMs });
     });
   }
 
@@ -59,7 +60,7 @@ export class Operator {
   changeFlushPolicy(policy: string): Promise<void> {
     return this.#perform(`change the flush policy to ${policy}`, async (ottla) => {
       const { topic, note } = this.#context;
-      await ottla.admin().alterConfigs([{ resource: { topic }, set: { "flush.policy": policy } }], { timeoutMs: CALL_TIMEOUT_MS });
+      await ottla.admin().alterConfigs([{ resource: { topic }, set: { "flush.policy": policy } }], { timeoutMs: this.#callTimeoutMs });
       note(`the flush policy is ${policy}`);
     });
   }
@@ -69,11 +70,14 @@ export class Operator {
     const name = `passing-${(this.#topicsCreated += 1)}`;
     return this.#perform("create and delete a topic", async (ottla) => {
       const { clock } = this.#context;
-      await this.#retry(() => ottla.admin().createTopic({ name, partitions: 2 }, { timeoutMs: CALL_TIMEOUT_MS }), "TOPIC_ALREADY_EXISTS");
+      await this.#retry(
+        () => ottla.admin().createTopic({ name, partitions: 2 }, { timeoutMs: this.#callTimeoutMs }),
+        "TOPIC_ALREADY_EXISTS",
+      );
       const producer = ottla.producer({ lingerMs: 2, deliveryTimeoutMs: 10_000 });
       for (let count = 0; count < 10; count += 1) void producer.send(name, { value: `${count}` }).catch(() => {});
       await delay(clock, forMs);
-      await this.#retry(() => ottla.admin().deleteTopics([name], { timeoutMs: CALL_TIMEOUT_MS }), "UNKNOWN_TOPIC_OR_PARTITION");
+      await this.#retry(() => ottla.admin().deleteTopics([name], { timeoutMs: this.#callTimeoutMs }), "UNKNOWN_TOPIC_OR_PARTITION");
       await producer.close();
     });
   }
@@ -88,12 +92,12 @@ export class Operator {
     return this.#perform(`remove and re-add voter ${node}`, async (ottla) => {
       this.#removingVoter = true;
       try {
-        await this.#retry(() => ottla.admin().removeVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "VOTER_NOT_FOUND");
+        await this.#retry(() => ottla.admin().removeVoter(node, { timeoutMs: this.#callTimeoutMs }), "VOTER_NOT_FOUND");
       } finally {
         this.#removingVoter = false;
       }
       await delay(this.#context.clock, forMs);
-      await this.#retry(() => ottla.admin().addVoter(node, { timeoutMs: CALL_TIMEOUT_MS }), "DUPLICATE_VOTER");
+      await this.#retry(() => ottla.admin().addVoter(node, { timeoutMs: this.#callTimeoutMs }), "DUPLICATE_VOTER");
     });
   }
 
@@ -116,7 +120,7 @@ export class Operator {
       for (let count = 0; count < 4 * MAX_ATTEMPTS && replicasLeft !== 0; count += 1) {
         replicasLeft = await ottla
           .admin()
-          .drainBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS })
+          .drainBroker(spare.nodeId, { timeoutMs: this.#callTimeoutMs })
           .then(
             (progress) => progress.replicasLeft,
             () => -1,
@@ -126,7 +130,7 @@ export class Operator {
       this.#context.note(`node ${spare.nodeId} has ${replicasLeft} replicas left`);
       if (replicasLeft !== 0) return;
       await spare.stop();
-      await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: CALL_TIMEOUT_MS }), "BROKER_ID_NOT_REGISTERED");
+      await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: this.#callTimeoutMs }), "BROKER_ID_NOT_REGISTERED");
     });
   }
 
@@ -137,7 +141,7 @@ export class Operator {
   async electUnclean(): Promise<void> {
     while (this.#busy) await delay(this.#context.clock, 500);
     await this.#perform("elect leaders that may lack records", async (ottla) => {
-      const elected = await ottla.admin().electLeaders([], { unclean: true, timeoutMs: CALL_TIMEOUT_MS });
+      const elected = await ottla.admin().electLeaders([], { unclean: true, timeoutMs: this.#callTimeoutMs });
       this.#context.note(
         `the operator forced an unclean election in ${elected.length} partitions, giving up records that only a lost node has`,
       );
@@ -166,7 +170,11 @@ export class Operator {
       [others[at], others[other]] = [others[other] ?? 0, others[at] ?? 0];
     }
     const replicas = [...(first === undefined ? [] : [first]), ...others].slice(0, Math.min(3, others.length));
-    await ottla.admin().reassignPartitions([{ topic, partition: random.below(partitions), replicas }], { timeoutMs: CALL_TIMEOUT_MS });
+    await ottla.admin().reassignPartitions([{ topic, partition: random.below(partitions), replicas }], { timeoutMs: this.#callTimeoutMs });
+  }
+
+  get #callTimeoutMs(): number {
+    return limitOnLinksMs(CALL_TIMEOUT_MS, this.#context.cluster.roundTripMs);
   }
 
   async #perform(what: string, act: (ottla: Ottla) => Promise<void>): Promise<void> {
@@ -174,7 +182,7 @@ export class Operator {
     const [host] = cluster.clients;
     if (this.#busy || host === undefined) return;
     this.#busy = true;
-    const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: CALL_TIMEOUT_MS };
+    const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: this.#callTimeoutMs };
     const ottla = new Ottla({ host, ...cluster.grpcAccess, ...clientOptions });
     try {
       await act(ottla);

@@ -27,7 +27,11 @@ export class Archivist extends RestartingProgram {
 
   protected async work(ottla: Ottla): Promise<void> {
     const { host, random, name } = this.options;
-    await using producer = ottla.producer({ transactionalId: name, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS, lingerMs: 2 });
+    await using producer = ottla.producer({
+      transactionalId: name,
+      transactionTimeoutMs: this.onLinksMs(TRANSACTION_TIMEOUT_MS),
+      lingerMs: 2,
+    });
     const deliberateAbort = new Error("the transaction is aborted on purpose");
     while (!this.stopping.aborted) {
       const value = `${(this.#transactions += 1)}`.padEnd(20 + random.below(400), ".");

@@ -28,7 +28,11 @@ export class JobSender extends RestartingProgram {
 
   protected async work(ottla: Ottla): Promise<void> {
     const { host, random, name, topic } = this.options;
-    await using producer = ottla.producer({ transactionalId: name, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS, lingerMs: 2 });
+    await using producer = ottla.producer({
+      transactionalId: name,
+      transactionTimeoutMs: this.onLinksMs(TRANSACTION_TIMEOUT_MS),
+      lingerMs: 2,
+    });
     const deliberateAbort = new Error("the transaction is aborted on purpose");
     while (!this.stopping.aborted) {
       const value = random.below(4) === 0 ? ABORTED_JOB_VALUE : "committed";

@@ -1,6 +1,7 @@
 import type { Ottla } from "@ottla/client";
 import type { DialledConnection } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import { SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
 import { withLateRequests } from "../faults/late-requests.ts";
 import type { Scenario } from "../scenario.ts";
@@ -24,6 +25,7 @@ export function transactionTimeoutMsOf(scenario: Scenario): number {
 }
 
 interface ProcessorOptions extends RestartingProgramOptions {
+  /** On fast links. */
   readonly transactionTimeoutMs: number;
 }
 
@@ -81,7 +83,7 @@ export class Processor extends RestartingProgram<ProcessorOptions> {
  */
 async function processAll(
   ottla: Ottla,
-  { topic, member, transactionTimeoutMs }: ProcessorOptions,
+  { topic, member, transactionTimeoutMs, roundTripMs }: ProcessorOptions,
   signal?: AbortSignal,
   afterEach?: () => Promise<void>,
 ): Promise<void> {
@@ -89,7 +91,7 @@ async function processAll(
   await using consumer = ottla.consumer({ group: PROCESSOR_GROUP, topics: [topic], offsetReset: "earliest", ...member, ...end });
   await skippingDamage(consumer, topic, () =>
     consumer.runExactlyOnce({
-      transactionTimeoutMs,
+      transactionTimeoutMs: limitOnLinksMs(transactionTimeoutMs, roundTripMs),
       async eachRecord({ partition, offset, leaderEpoch }, tx) {
         void tx.send(RESULTS_TOPIC, { value: `${partition}-${offset}-${leaderEpoch}`, partition });
         await afterEach?.();

@@ -47,7 +47,7 @@ export class ProducerV1 extends RestartingProgram<Options> {
 
   protected async work(ottla: Ottla): Promise<void> {
     try {
-      const producer = await this.#coordinator.call((connection) => connection.initProducerId(ID, TRANSACTION_TIMEOUT_MS));
+      const producer = await this.#coordinator.call((connection) => connection.initProducerId(ID, this.onLinksMs(TRANSACTION_TIMEOUT_MS)));
       for (let sequence = 0; !this.stopping.aborted; sequence++) {
         const offset = await this.#transact(producer, sequence);
         await this.#pause();

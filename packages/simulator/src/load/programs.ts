@@ -111,6 +111,7 @@ export function createWorkers({ cluster, random, trace, topic, scenario, invaria
       trace,
       topic,
       access: cluster.access,
+      roundTripMs: cluster.roundTripMs,
       random: new SeededRandom(random.below(2 ** 32)),
       member: memberOptions(scenario),
       rack: rackFor(scenario, at),
@@ -140,6 +141,7 @@ export function createShareConsumers({ cluster, random, trace, topic, scenario, 
       trace,
       topic,
       access: cluster.access,
+      roundTripMs: cluster.roundTripMs,
       random: new SeededRandom(random.below(2 ** 32)),
       keepsOrder: scenario.sharersKeepOrder,
       // Called when the member begins to process a record of the jobs topic.
@@ -164,7 +166,14 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
   const identity = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
-  return new JobSender({ ...identity, trace, topic: JOBS_TOPIC, access: cluster.access, cutOff: () => {} });
+  return new JobSender({
+    ...identity,
+    trace,
+    topic: JOBS_TOPIC,
+    access: cluster.access,
+    roundTripMs: cluster.roundTripMs,
+    cutOff: () => {},
+  });
 }
 
 /** Creates the producer with transactions v1, on the machine of the first program. */
@@ -173,7 +182,15 @@ export function createProducerV1({ cluster, random, trace, topic, scenario }: Pr
   if (host === undefined) throw new Error("Cannot run a producer without a client machine");
   const identity = { name: "producer-v1", host, random: new SeededRandom(random.below(2 ** 32)) };
   const brokers = { hostNames: cluster.allMachines.map(({ hostName }) => hostName), hasSasl: scenario.kafka?.saslSessionMs !== undefined };
-  return new ProducerV1({ ...identity, ...brokers, trace, topic, access: cluster.grpcAccess, cutOff: () => {} });
+  return new ProducerV1({
+    ...identity,
+    ...brokers,
+    trace,
+    topic,
+    access: cluster.grpcAccess,
+    roundTripMs: cluster.roundTripMs,
+    cutOff: () => {},
+  });
 }
 
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */
@@ -188,6 +205,7 @@ export function createProcessors({ cluster, random, trace, topic, scenario }: Pr
       trace,
       topic,
       access: cluster.access,
+      roundTripMs: cluster.roundTripMs,
       member: memberOptions(scenario),
       transactionTimeoutMs,
       // A commit has to outlast the session too.

@@ -1,6 +1,7 @@
 import { Ottla } from "@ottla/client";
 import { delay, type Host, messageOf, type Random } from "@ottla/host";
 import type { ClusterAccess } from "../cluster/cluster.ts";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import type { Trace } from "../trace.ts";
 
 /** The options with which a consumer chooses the protocol of its group. */
@@ -13,8 +14,10 @@ export interface RestartingProgramOptions {
   readonly name: string;
   readonly host: Host;
   readonly access: ClusterAccess;
+  /** That of the cluster. The short timeouts that the program chooses grow with it. */
+  readonly roundTripMs: number;
   readonly member?: MemberOptions;
-  /** 10 s by default. */
+  /** On fast links; 10 s by default. */
   readonly requestTimeoutMs?: number;
   readonly random: Random;
   readonly trace: Trace;
@@ -65,13 +68,24 @@ export abstract class RestartingProgram<Options extends RestartingProgramOptions
     return this.#stop.signal;
   }
 
+  /** Extends a timeout for the links of the cluster. */
+  protected onLinksMs(fastTimeoutMs: number): number {
+    return limitOnLinksMs(fastTimeoutMs, this.options.roundTripMs);
+  }
+
   /** Does the program's work until the program is stopped.
    * @param leavesAtMs a random time on the monotonic clock. A program that is a group member returns then, and so leaves its group */
   protected abstract work(ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void>;
 
   protected async connect(clientId: string, use: (ottla: Ottla) => Promise<void>): Promise<void> {
     const { host, access, trace, requestTimeoutMs = 10_000 } = this.options;
-    await using ottla = new Ottla({ host, ...access, clientId, logger: trace.logger(clientId), requestTimeoutMs });
+    await using ottla = new Ottla({
+      host,
+      ...access,
+      clientId,
+      logger: trace.logger(clientId),
+      requestTimeoutMs: this.onLinksMs(requestTimeoutMs),
+    });
     await use(ottla);
   }
 

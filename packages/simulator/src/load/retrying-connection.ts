@@ -1,6 +1,7 @@
 import { delay, type DialledConnection, type Host, NetworkError, type Random } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import { KAFKA_PORT, login } from "../cluster/settings.ts";
 import type { MachineNetwork } from "../machine/machine-network.ts";
 
@@ -11,6 +12,7 @@ export interface RetryingConnectionOptions {
   readonly host: Host & { readonly network: MachineNetwork };
   readonly random: Random;
   readonly hostNames: readonly string[];
+  readonly roundTripMs: number;
   readonly hasSasl: boolean;
   withFaults(connection: DialledConnection): DialledConnection;
 }
@@ -18,17 +20,19 @@ export interface RetryingConnectionOptions {
 /** Retries requests as Java's client does. After a timeout or an error of the broker it abandons the connection, and tries any broker. */
 export class RetryingConnection {
   readonly #options: RetryingConnectionOptions;
+  readonly #timeoutMs: number;
   #connection: TransactionsV1Connection | null = null;
 
   constructor(options: RetryingConnectionOptions) {
     this.#options = options;
+    this.#timeoutMs = limitOnLinksMs(REQUEST_TIMEOUT_MS, options.roundTripMs);
   }
 
   /** @throws ProtocolError that is not retriable */
   async call<T>(request: (connection: TransactionsV1Connection) => Promise<T>): Promise<T> {
     const { clock } = this.#options.host;
     for (; ; await delay(clock, BACKOFF_MS)) {
-      const timer = clock.after(REQUEST_TIMEOUT_MS, () => this.close());
+      const timer = clock.after(this.#timeoutMs, () => this.close());
       try {
         return await request(this.#connection ?? (await this.#connect()));
       } catch (error) {
@@ -50,7 +54,7 @@ export class RetryingConnection {
     const { host, random, hostNames, hasSasl, withFaults } = this.#options;
     const address = { host: hostNames[random.below(hostNames.length)] ?? "", port: KAFKA_PORT };
     const dialling = new AbortController();
-    const timer = host.clock.after(REQUEST_TIMEOUT_MS / 2, () =>
+    const timer = host.clock.after(this.#timeoutMs / 2, () =>
       dialling.abort(new NetworkError({ kind: "timeout", message: "no response" })),
     );
     const dialled = await host.network

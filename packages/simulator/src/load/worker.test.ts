@@ -24,6 +24,7 @@ test("a worker passes over records that are damaged in every copy", { tags: "slo
       trace,
       topic: "orders",
       rack: "",
+      roundTripMs: 0,
       onDelivered(clientId, _, fromOffset, untilOffset) {
         at.decisions.groupOwnership.onDelivered(clientId, log, fromOffset, untilOffset, true);
         given.push(fromOffset);

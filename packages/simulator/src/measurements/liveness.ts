@@ -1,9 +1,10 @@
 import { type Clock, delay } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import type { Fault } from "../faults/fault.ts";
 import type { CommittedMetadata } from "../invariants/decisions.ts";
 import { Violation } from "../invariants/violation.ts";
-import { limitOnLinksMs, targetsOf, type RecoveryTarget } from "./targets.ts";
+import { targetsOf, type RecoveryTarget } from "./targets.ts";
 
 /** A measured duration in virtual time, and its limit. */
 export interface RecoveryTime {

@@ -15,14 +15,6 @@ export interface RecoveryTarget {
 /** On the Kafka transport, a client waits this much longer before it suspects a silent broker, because that may be far away. */
 const KAFKA_EXTRA_SILENCE_MS = 3_000;
 
-/** What a recovery may need on slow links besides its time on fast ones: an election, the commit of a new leader, and new connections. */
-const ROUND_TRIPS_PER_RECOVERY = 15;
-
-/** The limit of a recovery on links with this round trip, which is 0 for fast links. */
-export function limitOnLinksMs(fastLimitMs: number, roundTripMs: number): number {
-  return fastLimitMs + ROUND_TRIPS_PER_RECOVERY * roundTripMs;
-}
-
 /**
  * Returns the targets for a single fault in a healthy cluster.
  * @param led whether the affected node led partitions

@@ -1,6 +1,7 @@
 import type { Ottla } from "@ottla/client";
 import { delay, type MemoryHost, messageOf, SeededRandom } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import { STORE_DEADLINE_MS, StoreFaults } from "../faults/object-store.ts";
 import { connect } from "../final-check.ts";
 import type { Health } from "../health.ts";
@@ -16,7 +17,6 @@ import { Purger, PURGER_GROUP, QUEUE_TOPIC } from "../load/purger.ts";
 import { Rereader } from "../load/rereader.ts";
 import { tableSettings } from "../load/table.ts";
 import type { RecoveryTime } from "../measurements/liveness.ts";
-import { limitOnLinksMs } from "../measurements/targets.ts";
 import type { Scenario } from "../scenario.ts";
 import { clicks, purchases } from "../streams/input.ts";
 import { STREAMS_GROUP } from "../streams/program-process.ts";
@@ -89,7 +89,7 @@ export class RemoteLoad {
     };
     const [host] = cluster.clients;
     if (host === undefined) throw new Error("Cannot use an object store without a client machine");
-    const common = { host, trace, access: cluster.access, cutOff: () => {} };
+    const common = { host, trace, access: cluster.access, roundTripMs: cluster.roundTripMs, cutOff: () => {} };
     this.#archivist = new Archivist({ ...common, name: "archivist", topic: ARCHIVE_TOPIC, random: random.fork() });
     this.#purger = new Purger({ ...common, name: "purger", topic: QUEUE_TOPIC, random: random.fork() });
     this.#rereader = new Rereader({

@@ -226,9 +226,9 @@ export class RestoredCluster {
     const anomalies = check(withoutLostRecords(recorder.events, afterCuts), drains);
     const [host] = this.#cluster.clients;
     if (scenario.processors === 0 || host === undefined) return anomalies;
-    const { access } = this.#cluster;
+    const { access, roundTripMs } = this.#cluster;
     const options = { member: memberOptions(scenario), transactionTimeoutMs: transactionTimeoutMsOf(scenario), cutOff: () => {} };
-    await new Processor({ ...options, name: "x1", host, random: this.#random, trace, topic, access }).finish();
+    await new Processor({ ...options, name: "x1", host, random: this.#random, trace, topic, access, roundTripMs }).finish();
     // An imitated Kafka answers a commit before its markers are written.
     if (scenario.kafka !== null) await delay(this.#driver.clock, 2_000);
     return [...anomalies, ...resultAnomalies(drains, await readResults(this.#cluster, trace, RESULTS_TOPIC), false)];
