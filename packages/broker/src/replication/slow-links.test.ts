@@ -117,6 +117,15 @@ describe("replication over slow links", { tags: "slow" }, () => {
     expect(await acknowledgedMs(cluster, burst(cluster, 1, { valueBytes: 4_000_000 }))).toBeLessThan(22_000);
   });
 
+  test("large batches of many partitions arrive one after the other, and not all together at the end", async () => {
+    const cluster = await ReplicationCluster.start(2);
+    link(cluster, edge, [2]);
+    await cluster.createTopic(Array.from({ length: 8 }, () => ({ replicas: [1, 2] })));
+    const sent = Array.from({ length: 8 }, (_, index) => burst(cluster, 1, { valueBytes: 300_000 }, index)).flat();
+    await cluster.clock.advance(9_000);
+    expect(sent.filter(({ outcome }) => outcome === "acknowledged").length).toBe(2);
+  });
+
   test("partitions that move to a follower leave most of the link to those in which it is in sync", async () => {
     const cluster = await ReplicationCluster.start(2);
     const moving = Array.from({ length: 20 }, (_, at) => at + 1);
