@@ -79,3 +79,16 @@ test("the time for unconfirmed bytes is enough for the edge link before any rate
   sender.run(linkProfiles.region, 10_000);
   expect(sender.window.transferMs(1_000_000)).toBeLessThan(500);
 });
+
+test("the window grows for a peer that completes messages in rounds, although most of them wait for two rounds", () => {
+  const window = new AdaptiveWindow({ maxBytes: MAX_BYTES, completesInRounds: true });
+  window.complete(window.begin(100, 0), 600);
+  let syncing: Transfer[] = [];
+  for (let nowMs = 600; nowMs < 30_000; nowMs += 600) {
+    const waiting: Transfer[] = [];
+    while (window.roomBytes > 0) waiting.push(window.begin(window.limitBytes / 4, nowMs));
+    for (const transfer of syncing) window.complete(transfer, nowMs + 600);
+    syncing = waiting;
+  }
+  expect(window.limitBytes).toBe(MAX_BYTES);
+});

@@ -24,6 +24,16 @@ export interface Transfer {
   readonly deliveredBefore: number;
 }
 
+interface AdaptiveWindowOptions {
+  readonly minBytes?: number;
+  readonly maxBytes: number;
+  /**
+   * Whether the peer completes messages in rounds, as with a sync of its disk. A message that just misses a round then takes twice as long
+   * as the quickest one, which must not look like a full link.
+   */
+  readonly completesInRounds?: boolean;
+}
+
 /**
  * Limits the bytes in flight to what a link carries in a moment (ADR 0031). It begins small, and follows the rate at which messages
  * complete. Send while {@link roomBytes} is positive, and end each transfer once, with {@link complete} or {@link abandon}.
@@ -31,6 +41,8 @@ export interface Transfer {
 export class AdaptiveWindow {
   readonly #minBytes: number;
   readonly #maxBytes: number;
+  /** How much longer than the latency a message may take, as a multiple of it, if that is more than a moment. */
+  readonly #slack: number;
   #limitBytes: number;
   #inFlightBytes = 0;
   #deliveredBytes = 0;
@@ -38,7 +50,8 @@ export class AdaptiveWindow {
   #latencyMs = Infinity;
   #bytesPerMs = SLOWEST_BYTES_PER_MS;
 
-  constructor({ minBytes = DEFAULT_MIN_BYTES, maxBytes }: { readonly minBytes?: number; readonly maxBytes: number }) {
+  constructor({ minBytes = DEFAULT_MIN_BYTES, maxBytes, completesInRounds = false }: AdaptiveWindowOptions) {
+    this.#slack = completesInRounds ? 2 : 0.5;
     this.#minBytes = Math.min(minBytes, maxBytes);
     this.#maxBytes = maxBytes;
     this.#limitBytes = this.#minBytes;
@@ -76,7 +89,7 @@ export class AdaptiveWindow {
     const hasQueued = transfer.bytesAhead + bytes > this.#minBytes;
     const isAtMinimum = this.#limitBytes === this.#minBytes && transfer.bytesAhead === 0;
     this.#latencyMs = hasQueued && !isAtMinimum ? Math.min(this.#latencyMs, elapsedMs) : elapsedMs;
-    const allowedMs = Math.max(this.#latencyMs + Math.max(MOMENT_MS, this.#latencyMs / 2), wasAlone ? SINGLE_MESSAGE_MS : 0);
+    const allowedMs = Math.max(this.#latencyMs + Math.max(MOMENT_MS, this.#slack * this.#latencyMs), wasAlone ? SINGLE_MESSAGE_MS : 0);
     const carriedBytes = this.#deliveredBytes - transfer.deliveredBefore;
     const bytesPerMs = carriedBytes / elapsedMs;
     const fittingBytes = Math.floor(Math.min(bytesPerMs * allowedMs, MAX_GROWTH * carriedBytes));

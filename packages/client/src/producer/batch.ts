@@ -111,10 +111,11 @@ export class Batch {
     this.attempt++;
   }
 
-  /** Splits a batch that is too large for the topic into two halves. Each record keeps its sequence number. */
+  /** Splits a batch that is too large for the topic or the link into two halves. Each record keeps its sequence number. */
   split(): [Batch, Batch] {
     const half = this.recordCount >> 1;
-    const parts: [Batch, Batch] = [this.#part(0, half), this.#part(half, this.recordCount)];
+    const records = decodeBatchSync(this.encode({}));
+    const parts: [Batch, Batch] = [this.#part(records, 0, half), this.#part(records, half, this.recordCount)];
     parts[1].bytes = this.bytes - parts[0].bytes; // the halves must add up to what the producer has counted as buffered for this batch
     for (const watcher of this.watchers) {
       watcher.remaining++; // the watcher now waits for two batches in place of this one
@@ -123,14 +124,14 @@ export class Batch {
     return parts;
   }
 
-  #part(from: number, until: number): Batch {
-    const part = new Batch(this.startedMs, this.#memory, this.bytes);
-    for (const record of decodeBatchSync(this.encode({})).slice(from, until)) part.#writer.append(record);
+  #part(records: ReturnType<typeof decodeBatchSync>, from: number, until: number): Batch {
+    const part = new Batch(this.startedMs, this.#memory, Math.ceil(this.bytes / 2));
+    for (const record of records.slice(from, until)) part.#writer.append(record);
     // One by one, because `push(...items)` accepts only about a hundred thousand arguments.
     for (const timestamp of this.timestamps.slice(from, until)) part.timestamps.push(timestamp);
     for (const delivery of this.deliveries.slice(from, until)) part.deliveries.push(delivery);
     for (const index of this.indexesInCall.slice(from, until)) part.indexesInCall.push(index);
-    part.bytes = Math.floor((this.bytes * (until - from)) / this.recordCount);
+    part.bytes = Math.min(this.bytes, part.#writer.sizeBytes - BATCH_HEADER_BYTES);
     part.overrides = this.overrides;
     part.hasLingered = true;
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);

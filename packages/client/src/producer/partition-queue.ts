@@ -33,6 +33,8 @@ export class PartitionQueue {
   lastBatchBytes = 0;
   /** A limit for new batches, learned from one that was too large, where the metadata does not have the topic's limit. */
   maxBatchBytes = Number.POSITIVE_INFINITY;
+  /** By what factor compression has shrunk the last batch that was sent. */
+  compressionRatio = 1;
   producerId: ProducerId | null = null;
   /** The node that the last batch was sent to. */
   sentTo: number | null = null;
@@ -119,8 +121,9 @@ export class PartitionQueue {
    * Without idempotence only one batch is in flight, so that a later batch cannot overtake one that is retried. With idempotence the same
    * holds until the first acknowledgement: a broker that does not know the producer id accepts any sequence, so it would not notice that
    * the first batch is missing.
+   * @param wantedBytes a batch that was never sent is split until it has about this size after compression, or a single record
    */
-  take(nowMs: number): Batch | null {
+  take(nowMs: number, wantedBytes: number): Batch | null {
     if (nowMs < this.retryAtMs) return null;
     const maxInFlight = this.idempotent && this.#producerIdKnown ? MAX_IN_FLIGHT : 1;
     let inFlight = 0;
@@ -129,7 +132,7 @@ export class PartitionQueue {
     // Before any new batch comes one that was handed out earlier: it has to be retried, or was being compressed then.
     const pending = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
     // A batch that is still being compressed does not hold up the next one, so that several can be compressed at the same time.
-    if (pending === undefined || pending.isCompressing) return this.#takeNew(maxInFlight);
+    if (pending === undefined || pending.isCompressing) return this.#takeNew(maxInFlight, wantedBytes);
     // A batch that was refused as out of order waits until the earlier batch (`waitsFor`) has left `#sent`.
     return pending.waitsFor === null || !this.#sent.includes(pending.waitsFor) ? pending : null;
   }
@@ -231,13 +234,19 @@ export class PartitionQueue {
     }
   }
 
-  #takeNew(maxInFlight: number): Batch | null {
+  #takeNew(maxInFlight: number, wantedBytes: number): Batch | null {
     if (this.#sequenceGap || this.#sent.length >= maxInFlight || (this.idempotent && this.producerId === null)) return null;
     // Seal the open batch once its linger time has passed, but let it grow while other batches are under way: large batches are more
     // efficient.
     if (this.#sealed.length === 0 && this.openBatch?.hasLingered === true && this.#sent.length === 0) this.seal();
-    const batch = this.#sealed.shift();
+    let batch = this.#sealed.shift();
     if (batch === undefined) return null;
+    // Batches are filled before the rate of the link is known, or while it is higher.
+    while (batch.bytes > wantedBytes * this.compressionRatio && batch.recordCount > 1 && batch.attempt === 0) {
+      const [first, second]: [Batch, Batch] = batch.split();
+      this.#sealed.unshift(second);
+      batch = first;
+    }
     if (this.idempotent) {
       batch.sequence = this.#nextSequence;
       this.#nextSequence = advanceSequence(this.#nextSequence, batch.recordCount);

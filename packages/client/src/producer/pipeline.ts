@@ -153,7 +153,7 @@ export class Pipeline {
       timeoutMs: Math.min(this.#cluster.requestTimeoutMs, this.#settings.deliveryTimeoutMs),
       responseSlackMs: this.#cluster.traits.produceSlackMs,
       retriesEarly: this.#settings.idempotent && !this.#cluster.traits.hasPings,
-      nextBatch: (queue) => this.#nextBatch(queue, nodeId),
+      nextBatch: (queue, wantedBytes) => this.#nextBatch(queue, nodeId, wantedBytes),
       onRequestSent: () => this.accumulator.onRequestSent(),
       onRequestEnded: () => this.accumulator.onRequestEnded(),
       onResponse: (sent, answer, connection) => this.#responses.onResponse(sent, answer, connection),
@@ -165,7 +165,7 @@ export class Pipeline {
   }
 
   /** The next encoded batch of the queue for this broker; null if none may be sent to it now. */
-  #nextBatch(queue: PartitionQueue, nodeId: number): Batch | null {
+  #nextBatch(queue: PartitionQueue, nodeId: number, wantedBytes: number): Batch | null {
     if (this.#cluster.metadata.partition(queue.topic.id, queue.partition)?.leader !== nodeId) {
       this.wake(queue);
       return null;
@@ -176,7 +176,7 @@ export class Pipeline {
       return null;
     }
     for (;;) {
-      const batch = queue.take(this.#cluster.host.clock.monotonicMs());
+      const batch = queue.take(this.#cluster.host.clock.monotonicMs(), wantedBytes);
       if (batch === null || batch.encoded !== null) return batch;
       this.#encode(queue, batch);
       // Without compression the batch is encoded by now. If it is still being compressed, or has failed (`settled`), try the next batch of

@@ -4,23 +4,23 @@ import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
+import { ProduceWindow } from "./produce-window.ts";
 import { maxBatchBytesIn, PARTITION_OVERHEAD_BYTES } from "./request-size.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
 import { UnacknowledgedBatches } from "./unacknowledged.ts";
 
-/** Batches are added to a request until it has this size. */
+/** Batches are added to a request until it has this size, or that of the window if that is smaller. */
 const REQUEST_BYTES = 1024 * 1024;
 /** While this many requests are in flight, batches collect for the next one. */
 const MAX_REQUESTS = 8;
 /** The most requests that may be waiting to be written to the connection. */
 const MAX_WRITING = 2;
 /**
- * The least time that an idempotent producer waits for a response. Kafka's protocol has no pings, so only a timeout shows that the network
- * has forgotten a connection. Other producers wait for the whole timeout of the request, because their retry may duplicate records.
+ * How long an idempotent producer lets a broker be silent after a request has had time to reach it. Kafka's protocol has no pings, so only
+ * a timeout shows that the network has forgotten a connection. Other producers wait for the whole timeout of the request, because their
+ * retry may duplicate records.
  */
-const MIN_PATIENCE_MS = 10_000;
-/** On a slow link the wait grows to this many times the duration of the last request. */
-const PATIENCE_FACTOR = 3;
+const EARLY_RETRY_MS = 10_000;
 /** How often to check that the connection has survived batches with `acks: 0`. */
 const LOSS_CHECK_MS = 500;
 
@@ -45,10 +45,13 @@ export interface SenderOptions {
   readonly timeoutMs: number;
   /** Added to the timeout of a request, so that the broker can still respond when its own timeout expires. */
   readonly responseSlackMs: number;
-  /** Whether a request is repeated before its timeout if it gets no response: see {@link MIN_PATIENCE_MS}. */
+  /** Whether a request is repeated before its timeout if it gets no response: see {@link EARLY_RETRY_MS}. */
   readonly retriesEarly: boolean;
-  /** Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is. */
-  readonly nextBatch: (queue: PartitionQueue) => Batch | null;
+  /**
+   * Returns the next batch to send, encoded. Null if there is none now; {@link Sender.add} is called once there is.
+   * @param wantedBytes a larger batch is split if that is possible
+   */
+  readonly nextBatch: (queue: PartitionQueue, wantedBytes: number) => Batch | null;
   readonly onRequestSent: () => void;
   /** Called before the results of the request's batches. */
   readonly onRequestEnded: () => void;
@@ -68,7 +71,7 @@ export class Sender {
   #requestsInFlight = 0;
   #requestsBeingWritten = 0;
   #lossCheck: { readonly timer: Timer; readonly connection: BrokerConnection } | null = null;
-  #patienceMs = MIN_PATIENCE_MS;
+  readonly #window = new ProduceWindow();
   #closed = false;
 
   constructor(options: SenderOptions) {
@@ -109,7 +112,12 @@ export class Sender {
     const mayHaveBacklog = this.#requestsBeingWritten > 0 || UnacknowledgedBatches.of(connection).areInDoubt;
     const probe = this.#options.retriesEarly || mayHaveBacklog ? null : connection.produce.probeIfIdle?.();
     if (probe) return void probe.then(() => this.#schedule());
-    while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING && this.#sendOne(connection));
+    while (this.#maySend && this.#sendOne(connection));
+  }
+
+  get #maySend(): boolean {
+    if (this.#requestsInFlight >= MAX_REQUESTS || this.#requestsBeingWritten >= MAX_WRITING) return false;
+    return this.#options.acks === 0 || this.#window.hasRoom(this.#options.clock.monotonicMs());
   }
 
   #connect(connection: BrokerConnection): void {
@@ -142,13 +150,15 @@ export class Sender {
   #sendOne(connection: BrokerConnection): boolean {
     const batches: SentBatch[] = [];
     const maxBytes = maxBatchBytesIn(connection.produce.maxRequestBytes);
+    // Without responses the rate is unknown, so only the connection's flow control limits requests with `acks: 0`.
+    const wantedBytes = this.#options.acks === 0 ? Number.POSITIVE_INFINITY : this.#window.limitBytes;
     let bytes = 0;
     // Queues that are added again come up again in the loop, so it counts them.
     let queuesLeft = this.#ready.size;
     for (const queue of this.#ready) {
-      if (queuesLeft-- === 0 || bytes >= REQUEST_BYTES) break;
+      if (queuesLeft-- === 0 || bytes >= Math.min(REQUEST_BYTES, wantedBytes)) break;
       this.#ready.delete(queue);
-      const batch = this.#options.nextBatch(queue);
+      const batch = this.#options.nextBatch(queue, wantedBytes);
       if (batch?.encoded == null) continue;
       // The queue may have more batches, so it goes to the end of the set.
       this.#ready.add(queue);
@@ -167,8 +177,9 @@ export class Sender {
       batch.wasSent = true;
       batch.sentMs = this.#options.clock.monotonicMs();
       queue.sentTo = this.#options.nodeId;
+      queue.compressionRatio = Math.max(1, batch.bytes / batch.encoded.length);
     }
-    if (batches.length > 0) this.#sendRequest(connection, batches);
+    if (batches.length > 0) this.#sendRequest(connection, batches, bytes);
     return batches.length > 0;
   }
 
@@ -180,10 +191,9 @@ export class Sender {
     this.#options.onResponse(unsent, response, connection);
   }
 
-  #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[]): void {
+  #sendRequest(connection: BrokerConnection, batches: readonly SentBatch[], bytes: number): void {
     const { clock, acks, timeoutMs, responseSlackMs, retriesEarly, transactionalId } = this.#options;
-    const sentMs = clock.monotonicMs();
-    const waitMs = Math.min(timeoutMs + responseSlackMs, retriesEarly ? this.#patienceMs : Number.POSITIVE_INFINITY);
+    const waitMs = Math.min(timeoutMs + responseSlackMs, retriesEarly ? EARLY_RETRY_MS : Number.POSITIVE_INFINITY);
     const partitions = batches.map(({ queue, batch }) => ({
       topicId: queue.topic.idBytes,
       partition: queue.partition,
@@ -209,25 +219,27 @@ export class Sender {
       writing = false;
       this.#schedule();
     };
+    const window = this.#window;
+    const transfer = request.acks === 0 ? null : window.begin(bytes, clock.monotonicMs());
+    if (transfer === null) window.onPosted(bytes);
     const response =
-      request.acks === 0
+      transfer === null
         ? connection.produce.post(request).then(() => null)
-        : connection.produce.request(request, { timeoutMs: waitMs, what: "Produce", onWritten: written });
+        : connection.produce.request(request, { timeoutMs: waitMs, transferMs: window.transferMs, what: "Produce", onWritten: written });
     const ended = (): void => {
       this.#requestsInFlight--;
-      // After a timeout, the requests behind it end sooner, and must not shorten the wait for its retry.
-      const slowestMs = PATIENCE_FACTOR * (clock.monotonicMs() - sentMs);
-      this.#patienceMs = Math.max(MIN_PATIENCE_MS, slowestMs, 0.9 * this.#patienceMs);
       this.#options.onRequestEnded();
       written();
     };
     response.then(
       (answer) => {
+        if (transfer !== null) window.onResponse(transfer, clock.monotonicMs());
         ended();
         if (answer === null) this.#onUnacknowledged(batches, connection);
         else this.#settle(batches, answer, connection);
       },
       (error: unknown) => {
+        if (transfer !== null) window.onFailed(transfer);
         ended();
         if (error instanceof ProtocolError && !(error instanceof ConnectionError)) {
           // The connection works, so the batches would otherwise be sent again without a pause.
