@@ -7,6 +7,8 @@ import { corruptBatchError, UnreadBatch, unreadableRecordError } from "./unread-
 /** Small batches are decoded together until there are this many records, or this many bytes after decompression. */
 const MIN_RECORDS = 500;
 const MIN_BYTES = 4 << 20;
+/** The most fetched bytes that are decoded together, so that the large responses of a distant broker do not make a callback take longer. */
+const MAX_FETCHED_BYTES = 2 << 20;
 /**
  * The records and headers that are decoded at a time. Each takes over a hundred bytes of heap, and a small compressed batch may hold
  * millions.
@@ -123,7 +125,7 @@ export class BatchDecoder {
   }
 
   #wantsMore({ batches: [next] }: Partition, recordCount: number, bytes: number): boolean {
-    if (this.#wantedBytes === null) return recordCount < MIN_RECORDS;
+    if (this.#wantedBytes === null) return recordCount < MIN_RECORDS && bytes + (next?.bytes.length ?? 0) <= MAX_FETCHED_BYTES;
     return next !== undefined && bytes + next.bytes.length <= this.#wantedBytes;
   }
 

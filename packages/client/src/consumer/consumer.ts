@@ -232,6 +232,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     this.#requireCommits("keep committed offsets").retentionMs = CENTURY_MS;
   }
 
+  /** Whether the partition waits only for records that are on their way, as they may be for minutes on a slow link.
+   * @internal */
+  isReceiving(partition: TopicPartition): boolean {
+    return this.#stallWatch.isReceiving(partition);
+  }
+
   /** Lets a group member start where `find` says in partitions without a committed offset.
    * @internal */
   startUncommittedAt(find: (partitions: readonly TopicPartition[], signal: AbortSignal) => Promise<readonly TopicPartitionOffset[]>): void {

@@ -1,5 +1,6 @@
 import type { Cluster } from "../connection/cluster.ts";
 import type { FetchRequest } from "../transport/transport.ts";
+import type { FetchSize } from "./fetch-window.ts";
 import { LogIdentity } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -7,8 +8,8 @@ import type { ConsumerSettings } from "./settings.ts";
 /** Builds the fetch request for some partitions of one broker. */
 export function fetchRequest(
   cluster: Cluster,
-  { maxWaitMs, minBytes, isolation, maxPartitionBytes, rack }: ConsumerSettings,
-  maxBytes: number,
+  { maxWaitMs, minBytes, isolation, rack }: ConsumerSettings,
+  { maxBytes, maxPartitionBytes }: FetchSize,
   partitions: readonly Partition[],
 ): FetchRequest {
   const leaderEpoch = ({ topic, partition }: Partition): number => cluster.metadata.partition(topic.id, partition)?.leaderEpoch ?? -1;

@@ -54,6 +54,7 @@ export class FetchResponseHandler {
       const { partition, token } = sentByKey.get(`${uuidFromBytes(answer.topicId)}-${answer.partition}`) ?? {};
       if (partition === undefined || partition.fetchState.token !== token) continue;
       partition.fetchState.node = null;
+      partition.fetchState.wasLastResponseEmpty = isEmpty;
       const { fetchOffset } = partition;
       if (answer.errorCode === 0) this.#onPartitionData(partition, answer);
       else this.#onPartitionError(partition, answer);

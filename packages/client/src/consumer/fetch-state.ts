@@ -7,6 +7,10 @@ export class FetchState {
   node: number | null = null;
   /** Identifies the fetch in flight: answers to earlier ones are ignored. */
   token = 0;
+  /** The partition's size limit in its last fetch. */
+  limitBytes = Number.POSITIVE_INFINITY;
+  /** Whether the last response had no records, neither for this partition nor for any other. */
+  wasLastResponseEmpty = false;
   /** The next fetch waits until this monotonic time. */
   retryAtMs = Number.NEGATIVE_INFINITY;
   /** How many fetches have failed in a row. */
@@ -25,7 +29,8 @@ export class FetchState {
 
   /** Called when a fetch is sent.
    * @returns its token */
-  begin(node: number): number {
+  begin(node: number, limitBytes: number): number {
+    this.limitBytes = limitBytes;
     this.node = node;
     return ++this.token;
   }

@@ -1,10 +1,11 @@
-import type { Timer } from "@ottla/runtime";
+import type { Timer, Transfer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../transport/pending-requests.ts";
 import type { FetchRequest } from "../transport/transport.ts";
 import type { ConsumeError } from "../errors.ts";
 import { FetchResponseHandler, type SentPartition } from "./fetch-response-handler.ts";
 import { fetchRequest } from "./fetch-request.ts";
+import { type FetchSize, FetchWindow } from "./fetch-window.ts";
 import type { LogChange } from "./log-identity.ts";
 import type { Partition } from "./partition.ts";
 import { BLOCKED_AFTER_MS, PrefetchBudget } from "./prefetch-budget.ts";
@@ -24,7 +25,10 @@ const PARTITION_REQUEST_BYTES = 72;
 interface Fetch {
   readonly kind: "backlog" | "idle";
   readonly node: number;
-  readonly expectedBytes: number;
+  readonly maxBytes: number;
+  readonly sentMs: number;
+  /** Its part of the broker's window; null for a long poll. */
+  readonly transfer: Transfer | null;
   /** Whether the leader must answer itself. */
   readonly isFromLeader: boolean;
   readonly sent: readonly SentPartition[];
@@ -52,6 +56,7 @@ export class Fetcher {
   #partitions: Partition[] = [];
   readonly #inFlight = new Set<Fetch>();
   readonly #budget: PrefetchBudget;
+  readonly #windows = new Map<number, FetchWindow>();
   #scheduled = false;
   #timer: Timer | null = null;
   readonly #closing = new AbortController();
@@ -99,7 +104,7 @@ export class Fetcher {
       if (leadership !== null && leadership !== leadershipAtFailure) partition.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
     }
     // Fetches that hang at a frozen broker must not keep their share of the buffer from the new leaders until they time out.
-    for (const fetch of this.#inFlight) if (this.#isUnavailable(fetch.node) && awaited(fetch).length === 0) this.#release(fetch);
+    for (const fetch of this.#inFlight) if (this.#isUnavailable(fetch.node) && awaited(fetch).length === 0) this.#abandon(fetch);
     this.schedule();
   }
 
@@ -119,17 +124,19 @@ export class Fetcher {
   }
 
   #sendFetches(): void {
-    const { cluster, settings } = this.#options;
+    const { cluster } = this.#options;
     const nowMs = cluster.host.clock.monotonicMs();
     const byNode = new Map<number, Partition[]>();
     let nextRetryMs = Number.POSITIVE_INFINITY;
     const blocked = this.#budget.update(this.#partitions, nowMs);
+    let laggingPartitions = 0;
     for (const partition of this.#partitions) {
-      const { readReplica, retryAtMs } = partition.fetchState;
+      const { readReplica, retryAtMs, limitBytes } = partition.fetchState;
+      if (partition.highWatermark > partition.fetchOffset && !partition.isFullyFetched) laggingPartitions++;
       const isFetchInFlight = partition.fetchState.node !== null;
       if (!partition.hasFetchOffset || blocked.has(partition) || isFetchInFlight || partition.isFullyFetched) continue;
       // A partition is fetched at most about two responses ahead of the reader.
-      if (partition.bufferedBytes >= 2 * settings.maxPartitionBytes) continue;
+      if (partition.bufferedBytes >= 2 * limitBytes) continue;
       if (retryAtMs > nowMs) {
         nextRetryMs = Math.min(nextRetryMs, retryAtMs);
         continue;
@@ -147,7 +154,7 @@ export class Fetcher {
     const groups = [...byNode].flatMap(([node, all]) => this.#apart(all, nowMs).map((partitions) => ({ node, partitions })));
     // Long polls go first, because a backlog takes all the room that there is.
     for (const { node, partitions } of groups) this.#fetchIdle(node, partitions);
-    for (const { node, partitions } of groups) this.#fetchBacklog(node, partitions);
+    for (const { node, partitions } of groups) this.#fetchBacklog(node, partitions, laggingPartitions);
     // Partitions that use up the budget may turn out to be blocked.
     if (byNode.size > 0 && this.#budget.roomBytes <= 0) nextRetryMs = Math.min(nextRetryMs, nowMs + BLOCKED_AFTER_MS);
     this.#timer?.cancel();
@@ -169,42 +176,49 @@ export class Fetcher {
     return Math.floor(this.#options.cluster.maxRequestBytes / PARTITION_REQUEST_BYTES);
   }
 
-  #fetchBacklog(node: number, partitions: readonly Partition[]): void {
-    const { maxBytes, maxPartitionBytes } = this.#options.settings;
+  #fetchBacklog(node: number, partitions: readonly Partition[], laggingPartitions: number): void {
     const backlog = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark > fetchOffset);
-    const maxPartitionsPerFetch = Math.min(this.#partitionsPerRequest, Math.max(1, Math.floor(maxBytes / maxPartitionBytes)));
-    // The backlog is spread over `MAX_BACKLOG_FETCHES` requests, or more if they would exceed `maxBytes`.
-    const partitionsPerFetch = Math.min(maxPartitionsPerFetch, Math.ceil(backlog.length / MAX_BACKLOG_FETCHES));
-    for (let from = 0; from < backlog.length; from += partitionsPerFetch)
-      this.#fetch("backlog", node, backlog.slice(from, from + partitionsPerFetch), maxBytes);
+    if (backlog.length === 0) return;
+    const window = this.#windowOf(node);
+    const fetches = Math.min(MAX_BACKLOG_FETCHES, this.#fetchesAt(node, "backlog").length + backlog.length);
+    const size = window.backlogSize({ fetches, laggingPartitions });
+    // The backlog is spread over `MAX_BACKLOG_FETCHES` requests, or more if fewer partitions fill one.
+    const count = Math.min(this.#partitionsPerRequest, window.partitionsToFill(size), Math.ceil(backlog.length / MAX_BACKLOG_FETCHES));
+    for (let from = 0; from < backlog.length && window.hasRoom; from += count)
+      this.#fetch("backlog", node, backlog.slice(from, from + count), size);
   }
 
   #fetchIdle(node: number, partitions: readonly Partition[]): void {
-    const { maxBytes, maxPartitionBytes } = this.#options.settings;
     const idle = partitions.filter(({ highWatermark, fetchOffset }) => highWatermark <= fetchOffset);
     const count = this.#partitionsPerRequest;
     for (let from = 0; from < idle.length; from += count)
-      this.#fetch("idle", node, idle.slice(from, from + count), Math.min(maxBytes, maxPartitionBytes));
+      this.#fetch("idle", node, idle.slice(from, from + count), this.#windowOf(node).longPollSize);
   }
 
-  #fetch(kind: Fetch["kind"], node: number, partitions: readonly Partition[], limitBytes: number): void {
+  #fetch(kind: Fetch["kind"], node: number, partitions: readonly Partition[], size: FetchSize): void {
     const { cluster, settings } = this.#options;
     const connection = cluster.connection(node);
+    const window = this.#windowOf(node);
     // Long polls have their own limit. Each is followed by the next at once, so with a shared limit they could starve the backlog fetches.
     const count = this.#fetchesAt(node, kind).length;
-    const maxBytes = Math.min(limitBytes, partitions.length * settings.maxPartitionBytes, this.#budget.roomBytes);
+    const { maxPartitionBytes } = size;
+    // A fetch of a topic without an id may begin with a batch that was read before, and needs room for new batches behind it.
+    const mayRepeatBatch = partitions.some(({ logIdentity }) => logIdentity !== null);
+    const limitBytes = Math.max(size.maxBytes, mayRepeatBatch ? Math.min(settings.maxBytes, settings.maxPartitionBytes) : 0);
+    const maxBytes = Math.min(limitBytes, partitions.length * maxPartitionBytes, this.#budget.roomBytes);
     if (connection === undefined || maxBytes <= 0 || count >= (kind === "idle" ? MAX_IDLE_FETCHES : MAX_BACKLOG_FETCHES)) return;
     // These partitions come last next time, so that all get their turn.
     const fetching = new Set(partitions);
     this.#partitions = [...this.#partitions.filter((each) => !fetching.has(each)), ...partitions];
     // `begin` marks a fetch as in flight. It returns a token, with which the response handler detects that the fetch was dropped meanwhile.
-    const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node) }));
-    const request = (): FetchRequest => fetchRequest(cluster, settings, maxBytes, partitions);
+    const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node, maxPartitionBytes) }));
+    const request = (): FetchRequest => fetchRequest(cluster, settings, { maxBytes, maxPartitionBytes }, partitions);
     const sentMs = cluster.host.clock.monotonicMs();
     const isFromLeader = partitions.some(({ fetchState }) => fetchState.readReplica.mustFetchFromLeader(sentMs));
-    const fetch = { kind, node, expectedBytes: kind === "idle" ? 0 : maxBytes, isFromLeader, sent };
+    const transfer = kind === "idle" ? null : window.begin(maxBytes, sentMs);
+    const fetch = { kind, node, maxBytes, sentMs, transfer, isFromLeader, sent };
     this.#inFlight.add(fetch);
-    this.#budget.expectedBytes += fetch.expectedBytes;
+    if (kind === "backlog") this.#budget.expectedBytes += maxBytes;
     const report = settings.membership?.dropIn?.onFetch(node);
     connection.transport
       .fetch(request, {
@@ -216,9 +230,10 @@ export class Fetcher {
       })
       .then(
         (response) => {
-          this.#release(fetch);
+          const nowMs = cluster.host.clock.monotonicMs();
+          if (this.#release(fetch)) window.onResponse(fetch, response, nowMs);
           report?.(response);
-          const hasWaited = cluster.host.clock.monotonicMs() - sentMs >= settings.maxWaitMs / 2;
+          const hasWaited = nowMs - sentMs >= settings.maxWaitMs / 2;
           const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);
           if (wasQuiet && cluster.traits.longPollOccupiesConnection && awaited(fetch).length > 0) this.#mergeLongPolls(fetch);
           // Only the first partition with records may exceed the limits of a fetch, so a large batch further back would never fit.
@@ -228,7 +243,7 @@ export class Fetcher {
           if (!this.#closing.signal.aborted) this.#sendFetches();
         },
         (error: unknown) => {
-          this.#release(fetch);
+          this.#abandon(fetch);
           if (this.#closing.signal.aborted) return;
           this.#responses.onError(sent, error);
           this.schedule();
@@ -240,18 +255,32 @@ export class Fetcher {
     return [...this.#inFlight].filter((fetch) => fetch.node === node && fetch.kind === kind);
   }
 
-  /** Makes room for other fetches. */
-  #release(fetch: Fetch): void {
-    if (this.#inFlight.delete(fetch)) this.#budget.expectedBytes -= fetch.expectedBytes;
+  #windowOf(node: number): FetchWindow {
+    const window = this.#windows.get(node) ?? new FetchWindow(this.#options.settings);
+    this.#windows.set(node, window);
+    return window;
+  }
+
+  /** Makes room for other fetches.
+   * @returns false if the fetch was abandoned before */
+  #release(fetch: Fetch): boolean {
+    if (!this.#inFlight.delete(fetch)) return false;
+    if (fetch.kind === "backlog") this.#budget.expectedBytes -= fetch.maxBytes;
+    return true;
+  }
+
+  #abandon(fetch: Fetch): void {
+    if (this.#release(fetch) && fetch.transfer !== null) this.#windowOf(fetch.node).abandon(fetch.transfer);
   }
 
   /**
    * Abandons the long polls at a broker, so that the next one has all their partitions. On Kafka each needs a connection, and partitions
-   * that have caught up at different times would stay apart forever.
+   * that have caught up at different times would stay apart forever. A partition that has just had records keeps its long poll, because
+   * more are probably on their way and would be fetched twice.
    */
   #mergeLongPolls({ node, isFromLeader }: Fetch): void {
     const others = this.#fetchesAt(node, "idle").filter((fetch) => fetch.isFromLeader === isFromLeader);
-    for (const { partition } of others.flatMap(awaited)) partition.fetchState.drop();
+    for (const { partition } of others.flatMap(awaited)) if (partition.fetchState.wasLastResponseEmpty) partition.fetchState.drop();
   }
 }
 

@@ -22,9 +22,9 @@ interface ReadOptions {
   readonly maxWaitMs?: number;
   /** A broker answers a fetch as soon as it has this many bytes. 1 by default. */
   readonly minBytes?: number;
-  /** The size limit of one fetch response. 4 MiB by default; a larger batch is still sent whole. */
+  /** The size limit of one fetch response. By default it is 4 MiB, or a partition's limit if that has grown. A larger batch is sent whole. */
   readonly maxBytes?: number;
-  /** The size limit for one partition in a fetch response. 1 MiB by default. */
+  /** The size limit for one partition in a fetch response. By default it is 1 MiB, and grows to 8 MiB if a distant broker needs that. */
   readonly maxPartitionBytes?: number;
   /**
    * The limit for bytes that are fetched ahead of processing, for all partitions together. 16 MiB by default. Partitions that are paused or

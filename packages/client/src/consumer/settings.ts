@@ -10,6 +10,7 @@ import { groupSettings, type GroupSettings } from "./group/settings.ts";
 const KIB = 1024;
 const MIB = KIB * KIB;
 const GIB = KIB * MIB;
+const MAX_GROWN_BYTES = 8 * MIB;
 
 /** An entry of `assign` with all its fields. */
 export interface Assignment {
@@ -38,6 +39,8 @@ export interface ConsumerSettings {
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly maxPartitionBytes: number;
+  /** The size to which the two limits above may grow for a distant broker; 0 if the user has set `maxPartitionBytes`. */
+  readonly maxGrownBytes: number;
   readonly prefetchBytes: number;
   readonly maxDecompressedBytes: number;
   /** Empty if the option is left out. */
@@ -97,6 +100,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   // `offsetReset` defaults to `earliest` in two cases. A member of a new group should not miss records that were written just before it
   // joined. A consumer without a group that stops at the end of the log would have nothing to read if it started at `latest`.
   const startsAtEarliest = isMember || (options.until === "end" && group === null);
+  const prefetchBytes = wholeNumberOption("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" });
   return {
     assignments: isMember ? [] : assignments(options.assign),
     group,
@@ -115,7 +119,9 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     minBytes: wholeNumberOption("minBytes", options.minBytes, 1, { min: 0, max: 8 * MIB, unit: "bytes" }),
     maxBytes: wholeNumberOption("maxBytes", options.maxBytes, 4 * MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
     maxPartitionBytes: wholeNumberOption("maxPartitionBytes", options.maxPartitionBytes, MIB, { min: 1, max: 64 * MIB, unit: "bytes" }),
-    prefetchBytes: wholeNumberOption("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" }),
+    // With half of `prefetchBytes`, the next response can travel while the reader processes the previous one.
+    maxGrownBytes: options.maxPartitionBytes === undefined ? Math.min(options.maxBytes ?? MAX_GROWN_BYTES, prefetchBytes / 2) : 0,
+    prefetchBytes,
     maxDecompressedBytes: wholeNumberOption("maxDecompressedBytes", options.maxDecompressedBytes, MAX_DECOMPRESSED_BYTES, {
       min: KIB,
       max: 2 * GIB - 1,

@@ -1,5 +1,6 @@
 import type { Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
+import type { TopicPartition } from "../records.ts";
 import type { ConsumerStall } from "./api.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
@@ -14,6 +15,9 @@ const TURN: Cause = {
   cause: "turn",
   reason: "the callback or loop is busy with other partitions; process more of them concurrently, or add consumers",
 };
+
+/** This is never reported: on a slow link a partition can wait minutes for its turn, and a fetch fails if its broker falls silent. */
+const TRANSFER: Cause = { cause: "fetch", reason: "its records are on their way" };
 
 /** Where a partition was at a check, and since when. */
 interface Seen {
@@ -49,6 +53,13 @@ export class StallWatch {
     );
   }
 
+  /** Whether the partition waits only for records that are on their way, or for its turn on the link. */
+  isReceiving({ topic, partition }: TopicPartition): boolean {
+    if (!this.#source.hasStarted) return false;
+    const found = this.#source.partitions.all.find((each) => each.topic.name === topic && each.partition === partition);
+    return found !== undefined && causeOf(found, false) === TRANSFER;
+  }
+
   start(): void {
     this.#timer?.cancel();
     this.#timer = this.#cluster.host.clock.after(CHECK_EVERY_MS, () => {
@@ -80,6 +91,10 @@ export class StallWatch {
       const isSame = last?.processed === processed && last.fetches === fetches && last.awaitsTurn === awaitsTurn;
       const seen = isSame ? last : { processed, fetches, awaitsTurn, sinceMs: nowMs, cause: null };
       this.#seen.set(partition, seen);
+      if (cause === TRANSFER) {
+        seen.cause = null;
+        continue;
+      }
       // A long poll may be longer than that.
       if (nowMs - seen.sinceMs < STALLED_AFTER_MS + (fetches === null ? 0 : this.#settings.maxWaitMs)) continue;
       if (seen.cause?.cause !== cause.cause) {
@@ -123,5 +138,6 @@ function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
     };
   // It waits for room in the buffer, which the reader is making.
   if (fetchState.lastError === null && fetchState.node === null && isReaderBusy) return highWatermark === fetchOffset ? null : TURN;
+  if (fetchState.lastError === null && !fetchState.wasLastResponseEmpty) return TRANSFER;
   return { cause: "fetch", reason: `offset ${fetchOffset} cannot be fetched: ${fetchState.lastError ?? "the broker sends no records"}` };
 }

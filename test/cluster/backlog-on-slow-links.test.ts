@@ -1,0 +1,143 @@
+import type { ConsumerOptions, ProducerOptions } from "@ottla/client";
+import { linkProfiles } from "@ottla/host";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { nodeBehindLink, recordsOf } from "./client-link.test.kit.ts";
+
+const { region, edge } = linkProfiles;
+const cells = [
+  { link: "region", bytes: 100e6, target: 0.8 },
+  { link: "vpn", bytes: 20e6, target: 0.6 },
+  { link: "edge", bytes: 6e6, target: 0.6 },
+] as const;
+const cases = cells.flatMap((cell) => [1, 12].map((partitions) => ({ ...cell, partitions })));
+
+let rig: Awaited<ReturnType<typeof nodeBehindLink>>;
+
+beforeEach(async () => {
+  rig = await nodeBehindLink();
+});
+
+afterEach(() => rig[Symbol.asyncDispose]());
+
+async function createTopic(partitions: number, bytes = 0, options: ProducerOptions = {}): Promise<void> {
+  await rig.run(rig.near.admin().createTopic({ name: "t", partitions }));
+  await rig.run(rig.near.producer(options).sendAll("t", recordsOf(bytes)));
+}
+
+/** @returns the bytes of the values that each call of `eachBatch` got */
+async function readAll(options: Pick<ConsumerOptions, "count" | "maxBytes" | "maxPartitionBytes"> = {}): Promise<number[]> {
+  const sizes: number[] = [];
+  await rig.far.consumer({ assign: ["t"], until: "end", ...options }).run({
+    eachBatch: ({ records }) => void sizes.push(sum(records.map(({ value }) => value?.length ?? 0))),
+  });
+  return sizes;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+describe("a consumer", { tags: ["slow"] }, () => {
+  test.each(cases)("fills the $link link with a backlog in $partitions partitions, and fetches it once", async (cell) => {
+    await createTopic(cell.partitions, cell.bytes);
+    await rig.run(rig.far.admin().listOffsets([{ topic: "t", partition: 0, at: "latest" }]));
+    rig.setLink(linkProfiles[cell.link]);
+    const reading = readAll();
+    const seconds = await rig.secondsFor(reading);
+    expect([sum(await reading), rig.warnings]).toEqual([cell.bytes, []]);
+    expect(cell.bytes / seconds / linkProfiles[cell.link].bytesPerSecond).toBeGreaterThan(cell.target);
+    expect(rig.carriedBytes() / cell.bytes).toBeLessThan(1.05);
+  });
+
+  test("gets its first records on the edge link without waiting for a large response", async () => {
+    await createTopic(1, 2e6, { batchBytes: 10_000 });
+    await rig.run(rig.far.connect());
+    rig.setLink(edge);
+    expect(await rig.secondsFor(readAll({ count: 1 }))).toBeLessThan(9);
+  });
+
+  test("reads small backlogs of many partitions in few round trips", async () => {
+    await createTopic(300, 2e6);
+    rig.setLink(region);
+    expect(await rig.secondsFor(readAll())).toBeLessThan(3);
+  });
+
+  test("passes no more to eachBatch when its fetches have grown", async () => {
+    await createTopic(1);
+    await rig.run(rig.near.producer().sendAll("t", recordsOf(30e6, 50_000)));
+    rig.setLink(region);
+    expect(Math.max(...(await rig.run(readAll())))).toBeLessThanOrEqual(2 << 20);
+  });
+
+  test.each([{ maxPartitionBytes: 200_000 }, { maxBytes: 200_000 }])("does not let its fetches grow beyond %o", async (options) => {
+    await createTopic(1, 4e6, { batchBytes: 10_000 });
+    rig.setLink(region);
+    expect(Math.max(...(await rig.run(readAll(options))))).toBeLessThanOrEqual(200_000);
+  });
+});
+
+describe("a producer", { tags: ["slow"] }, () => {
+  test.each(cases)("fills the $link link with records for $partitions partitions, and sends them once", async (cell) => {
+    await createTopic(cell.partitions);
+    rig.setLink(linkProfiles[cell.link]);
+    const seconds = await rig.secondsFor(rig.far.producer().sendAll("t", recordsOf(cell.bytes)));
+    expect(rig.warnings).toEqual([]);
+    expect(cell.bytes / seconds / linkProfiles[cell.link].bytesPerSecond).toBeGreaterThan(cell.target);
+    expect(rig.carriedBytes() / cell.bytes).toBeLessThan(1.05);
+  });
+
+  test.each<ProducerOptions>([{ acks: 0 }, { acks: 1 }, { acks: "all" }])(
+    "with %o stores each record once and in order on the edge link",
+    async (options) => {
+      await createTopic(1);
+      rig.setLink(edge);
+      const records = recordsOf(6e6);
+      const seconds = await rig.secondsFor(rig.far.producer(options).sendAll("t", records));
+      await rig.clock.advance(70_000);
+      const keys: string[] = [];
+      await rig.run(rig.near.consumer({ assign: ["t"], until: "end" }).run({ eachRecord: ({ key }) => void keys.push(String(key)) }));
+      expect([keys, rig.warnings]).toEqual([records.map(({ key }) => key), []]);
+      expect(seconds).toBeLessThan(100);
+    },
+  );
+
+  test("acknowledges the first records of a backlog on the edge link without waiting for a full batch", async () => {
+    await createTopic(1);
+    await rig.run(rig.far.connect());
+    rig.setLink(edge);
+    const producer = rig.far.producer();
+    const sends = recordsOf(1e6).map((record) => producer.send("t", record));
+    expect(await rig.secondsFor(Promise.race(sends))).toBeLessThan(9);
+    await rig.run(Promise.all(sends));
+  });
+
+  test.each([100_000, 20_000])("sends a record of 1 MB once at %i bytes a second", async (bytesPerSecond) => {
+    await createTopic(1);
+    rig.setLink({ ...edge, bytesPerSecond });
+    await rig.run(rig.far.producer().sendAll("t", recordsOf(1e6, 1e6)));
+    expect(rig.carriedBytes()).toBeLessThan(1.05e6);
+  });
+
+  test("sizes batches by their compressed size", async () => {
+    await createTopic(1);
+    rig.setLink(edge);
+    expect(await rig.secondsFor(rig.far.producer({ compression: "gzip" }).sendAll("t", recordsOf(10e6)))).toBeLessThan(15);
+  });
+
+  test("delivers its records after the link has become a hundred times slower", async () => {
+    await createTopic(12);
+    const producer = rig.far.producer();
+    rig.setLink(region);
+    await rig.run(producer.sendAll("t", recordsOf(20e6)));
+    rig.setLink(edge);
+    const beforeBytes = rig.carriedBytes();
+    await rig.run(producer.sendAll("t", recordsOf(6e6)));
+    expect(rig.carriedBytes() - beforeBytes).toBeLessThan(2 * 6e6);
+  });
+
+  test.each([1, 12])("keeps sending large requests to %i partitions when the broker's syncs begin to take 600 ms", async (partitions) => {
+    await createTopic(partitions);
+    const producer = rig.far.producer();
+    await rig.run(producer.sendAll("t", recordsOf(10e6)));
+    rig.disk.latencyMs = (operation) => (operation === "sync" ? 600 : 0);
+    expect(await rig.secondsFor(producer.sendAll("t", recordsOf(60e6)))).toBeLessThan(25);
+  });
+});
