@@ -13,9 +13,8 @@ import type { SavedOffsets } from "./saved-offsets.ts";
 import type { Task } from "../task/task.ts";
 import type { TopicCodecs } from "../program/topic-codecs.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
+import { TransactionSize } from "./transaction-size.ts";
 
-/** After this many records, processing yields to the event loop so that network I/O can run. */
-const SLICE_RECORDS = 1_000;
 /**
  * How long to wait before checking again whether records have arrived for inputs that are behind: their buffer is empty, but more records
  * are to be fetched.
@@ -85,6 +84,7 @@ export class Committer {
   readonly #sending: Promise<unknown>[] = [];
   /** For how long the next transaction processes records, if that is longer than the commit interval; see {@link WORK_PER_COMMIT}. */
   #workMs = 0;
+  readonly #size = new TransactionSize();
 
   constructor(options: CommitterOptions) {
     this.#options = options;
@@ -99,10 +99,12 @@ export class Committer {
     const logged: SentChanges[] = [];
     let offsets: readonly InputOffset[] = [];
     let workedUntilMs = 0;
+    let sent = { changedBytes: 0, fromMs: 0 };
     await delivery.commit(async (send, sendChanges) => {
       const sendOutput: SendOutput = (topic, outputs) =>
         !delivery.isAtomic && outputs[0]?.isTransactional === true ? sendChanges(topic, outputs) : send(topic, outputs);
       const advanced = await this.#work(sendOutput, tasks, waitsForInputs);
+      sent = { changedBytes: changedBytesOf(tasks), fromMs: clock.monotonicMs() };
       // With at-least-once delivery, wait until the output is acknowledged before sending the state changes. Those changes may mark the
       // result of a closed window as emitted, so if its send failed afterwards, the result would be lost.
       if (!delivery.isAtomic) await Promise.all(this.#sending);
@@ -113,6 +115,7 @@ export class Committer {
       workedUntilMs = clock.monotonicMs();
       return offsets.map(({ topic, partition, offset, metadata }) => ({ topic, partition, offset, metadata }));
     });
+    this.#size.onCommitted({ ...sent, untilMs: clock.monotonicMs() });
     // The transaction is committed. Only now write its changes to the local stores, with the changelog offset that each store has reached.
     const writtenMs = clock.wallMs();
     await state.write(
@@ -136,11 +139,15 @@ export class Committer {
   async #work(send: SendOutput, tasks: readonly RunningTask[], waitsForInputs: boolean): Promise<ReadonlySet<RunningTask>> {
     const { clock, commitMs } = this.#options;
     const untilMs = clock.monotonicMs() + Math.max(commitMs, this.#workMs);
-    const isFull = (): boolean => tasks.reduce((sum, { task }) => sum + task.changedBytes, 0) >= MAX_CHANGED_BYTES;
+    this.#size.begin();
     // `count` is 0, and the loop ends, after a round that has neither processed a record nor waited for an input that is behind.
-    for (let count = 1; count > 0 && !this.shouldCommitSoon && !isFull() && clock.monotonicMs() < untilMs;) {
+    for (let count = 1; count > 0 && !this.shouldCommitSoon && clock.monotonicMs() < untilMs;) {
+      const changedBytes = changedBytesOf(tasks);
+      const sliceRecords = this.#size.sliceRecords(changedBytes);
+      if (sliceRecords === 0 || changedBytes >= MAX_CHANGED_BYTES) break;
       this.#options.oldRecords.update(tasks);
-      count = processInTimeOrder(tasks, SLICE_RECORDS, waitsForInputs);
+      count = processInTimeOrder(tasks, sliceRecords, waitsForInputs);
+      this.#size.onProcessed(count);
       for (const { task } of tasks) await task.finishCalls(); // waits for asynchronous steps
       await this.#send(send);
       this.#options.resumeReading(); // otherwise this loop could wait for records of a paused partition
@@ -197,6 +204,7 @@ export class Committer {
     if (this.failure !== null) throw this.failure.error;
     const [internal, external] = [new Map<string, Output[]>(), new Map<string, Output[]>()];
     for (const output of outbox.take()) {
+      this.#size.onOutput(output);
       const byTopic = output.isInternal ? internal : external;
       const outputs = byTopic.get(output.topic);
       if (outputs === undefined) byTopic.set(output.topic, [output]);
@@ -231,6 +239,10 @@ export class Committer {
       return [{ change: { store, partition, writes }, changelog, end }];
     });
   }
+}
+
+function changedBytesOf(tasks: readonly RunningTask[]): number {
+  return tasks.reduce((sum, { task }) => sum + task.changedBytes, 0);
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { TopicPartition } from "@ottla/client";
+import type { Consumer, TopicPartition } from "@ottla/client";
 import { type Input, partitionName } from "../task/input.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
@@ -10,10 +10,16 @@ export interface PendingInput extends TopicPartition {
   readonly progress: string | null;
   /** What the task waits for, if it makes no progress. */
   readonly reason: string;
+  /** Whether the records that the task waits for are on their way. That is no stall, however slow the link is. */
+  readonly isReceiving?: boolean;
 }
 
 /** The inputs of a session that have records to process. */
-export function pendingInputs(tasks: Pick<Tasks, "all" | "inputs">, restoring: readonly StoreRestorer[]): PendingInput[] {
+export function pendingInputs(
+  tasks: Pick<Tasks, "all" | "inputs">,
+  restoring: readonly StoreRestorer[],
+  consumer: Pick<Consumer<unknown>, "isReceiving">,
+): PendingInput[] {
   const running = new Map(tasks.all.flatMap((task) => task.inputs.map(({ input }) => [input, task] as const)));
   const ofAllTasks = committedOffsets([...running.keys()]);
   return tasks.inputs.flatMap((input): PendingInput | [] => {
@@ -23,7 +29,10 @@ export function pendingInputs(tasks: Pick<Tasks, "all" | "inputs">, restoring: r
     const isUncommitted = task.recordCount > task.committedCount && input.position !== input.committed;
     if (!isUncommitted && !hasUnread(input)) return [];
     const reason = waitOf(task);
-    if (reason !== null) return { topic, partition, progress: committedOffsets(task.inputs.map((each) => each.input)), reason };
+    if (reason !== null) {
+      const isReceiving = task.laggingInputs.some((lagging) => consumer.isReceiving(lagging));
+      return { topic, partition, progress: committedOffsets(task.inputs.map((each) => each.input)), reason, isReceiving };
+    }
     // Records are processed in the order of their times, so a task may wait for its turn while others make progress.
     const uncommitted =
       "the transaction does not end; it waits for a call of mapAsync, a topic that accepts no records, or its coordinator";
@@ -40,7 +49,7 @@ function committedOffsets(inputs: readonly Input[]): string | null {
 }
 
 /** Only a few tasks are restored at a time, so the others count each restore as progress. */
-function ofUnopenedTask(restoring: readonly StoreRestorer[]): Pick<PendingInput, "progress" | "reason"> {
+function ofUnopenedTask(restoring: readonly StoreRestorer[]): Pick<PendingInput, "progress" | "reason" | "isReceiving"> {
   if (restoring.length === 0)
     return {
       progress: null,
@@ -50,6 +59,7 @@ function ofUnopenedTask(restoring: readonly StoreRestorer[]): Pick<PendingInput,
   return {
     progress: `restored ${restoring.map(({ offset }) => offset).join()}`,
     reason: `the restore of ${stores} gets no records; a changelog has no leader, or an open transaction`,
+    isReceiving: restoring.some((copy) => copy.isReceiving()),
   };
 }
 

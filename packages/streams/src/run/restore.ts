@@ -31,6 +31,7 @@ export async function restore(options: {
   await copy.begin(await listEnd());
   while (copy.offset < copy.end) {
     await using consumer = ottla.consumer({ assign: [{ ...source, offset: copy.offset }], until: "end", failsOnLostRecords: true, signal });
+    copy.isReceiving = () => consumer.isReceiving(source);
     await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records));
     signal.throwIfAborted();
     copy.offset = await consumer.position(source);

@@ -227,7 +227,7 @@ export class Session implements AsyncDisposable {
   }
 
   get pending(): readonly PendingInput[] {
-    return pendingInputs(this.#tasks, this.restoring);
+    return pendingInputs(this.#tasks, this.restoring, this.#consumer);
   }
 
   get standbys(): Standbys["all"] {

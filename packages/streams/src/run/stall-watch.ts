@@ -56,7 +56,7 @@ export class StallWatch implements Disposable {
   check(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const found = this.#options.pending();
-    const pending = "reason" in found ? Array.from(this.#watched.values(), (input) => ({ ...input, ...found })) : found;
+    const pending = "reason" in found ? Array.from(this.#watched.values(), (input) => ({ ...input, ...found, isReceiving: false })) : found;
     const previous = this.#watched;
     const newlyStalled = new Map<string, string[]>();
     this.#watched = new Map();
@@ -65,7 +65,7 @@ export class StallWatch implements Disposable {
       const before = previous.get(name);
       const progress = input.progress ?? before?.progress ?? null;
       const sinceMs = before?.progress === progress ? before.sinceMs : nowMs;
-      const isReported = nowMs - sinceMs >= STALLED_MS;
+      const isReported = nowMs - sinceMs >= STALLED_MS && (input.isReceiving !== true || before?.isReported === true);
       this.#watched.set(name, { ...input, progress, sinceMs, isReported });
       if (isReported && before?.isReported === false) newlyStalled.set(input.reason, [...(newlyStalled.get(input.reason) ?? []), name]);
     }

@@ -42,6 +42,8 @@ export class StoreRestorer {
   offset = 0;
   /** The end offset of the changelog when {@link begin} was called. */
   end = 0;
+  /** Whether records of the changelog are on their way. */
+  isReceiving = (): boolean => false;
   readonly #clock: Clock;
   readonly #state: LocalState;
   readonly #admin: StoreRestorerOptions["admin"];
