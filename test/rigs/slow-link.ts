@@ -1,4 +1,5 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { type LinkProfile, linkProfiles } from "@ottla/host";
 
 const HOST = "127.0.0.1";
 /** How often a busy link passes bytes on. */
@@ -11,20 +12,12 @@ const DEFAULT_QUEUE_BYTES = 256 * 1024;
 /** The most bytes of one connection that may be on their way, like the largest window of TCP. */
 const MAX_TRAVELLING_BYTES = 16 * 1024 * 1024;
 
-export interface LinkShape {
-  readonly roundTripMs: number;
-  /** The bandwidth of each direction, which all connections share. */
-  readonly bytesPerSecond: number;
+export interface LinkShape extends LinkProfile {
   /** How many bytes of a connection may wait for the link before its sender has to wait. The OS buffers more on top of it. */
   readonly queueBytes?: number;
 }
 
-const profiles = {
-  region: { roundTripMs: 80, bytesPerSecond: 10_000_000 },
-  vpn: { roundTripMs: 300, bytesPerSecond: 1_000_000 },
-  edge: { roundTripMs: 600, bytesPerSecond: 100_000 },
-  unlimited: { roundTripMs: 0, bytesPerSecond: Number.POSITIVE_INFINITY },
-} as const;
+const profiles = { ...linkProfiles, unlimited: { roundTripMs: 0, bytesPerSecond: Number.POSITIVE_INFINITY } };
 
 export type LinkName = keyof typeof profiles;
 
