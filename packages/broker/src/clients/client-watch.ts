@@ -8,10 +8,10 @@ export const OTHERS_WAIT_MAX_MS = 5_000;
 /** Progress is a whole message or this many bytes, so that a byte now and then does not keep a connection open. */
 const PROGRESS_BYTES = 8 << 10;
 /**
- * A client with fewer bytes of unread responses keeps {@link STALL_MAX_MS} while others wait. A client on a slow link holds no more than
- * that, and needs the time: Linux takes more bytes only when a third of the socket's buffer is free, which can take many seconds.
+ * A client with fewer bytes of unread responses keeps {@link STALL_MAX_MS} while others wait. A client on a slow link holds at most one
+ * batch of about 1 MB, and needs the time: Linux takes more bytes only when a third of the socket's buffer is free, which can take long.
  */
-const LITTLE_MEMORY_BYTES = 2 << 20;
+const LITTLE_MEMORY_BYTES = 1536 << 10;
 
 /** What waits for a client. */
 export interface Waiting {
