@@ -1,6 +1,6 @@
 import assert from "node:assert";
 import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
-import { kafka, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
+import { errorName, kafka, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { KafkaClient, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
 import { DownloadPendingError } from "../partition/reading/download-errors.ts";
@@ -58,6 +58,25 @@ test("records that are removed from the log hold up no others, and whoever has o
   ]);
   const acknowledged = await kafkaClient.ask(kafka.apis.shareAcknowledge, 2, acceptanceOf(topicId, "one", 1));
   expect(acknowledged.responses[0]?.partitions[0]?.errorCode).toBe(0);
+});
+
+test("a request that releases a record and accepts it too is rejected, and the member keeps its lock", async () => {
+  const rig = await kafkaRig({ batches: 1 });
+  const client = rig.client();
+  const member = { group: "workers", memberId: "one" };
+  const place = { topicId: uuidToBytes(rig.topicId), partition: 0 };
+  await client.call("shareFetch", { ...member, maxWaitMs: 0, maxRecords: 1, maxBytes: 0, partitions: [place] });
+  const acknowledge = async (...kinds: pb.ShareOutcome_Kind[]): Promise<unknown> => {
+    const outcomes = kinds.map((kind) => pb.ShareOutcome.create({ firstOffset: 0, lastOffset: 0, kind }));
+    const { answer } = await client.call(
+      "shareAcknowledge",
+      pb.ShareAcknowledgeCall.create({ ...member, partitions: [{ ...place, outcomes }] }),
+    );
+    return answer.case === "shareAcknowledge" ? answer.value.partitions.map(({ errorCode }) => errorName(errorCode)) : answer;
+  };
+  const { ACCEPT, RELEASE, RENEW } = pb.ShareOutcome_Kind;
+  expect(await acknowledge(RELEASE, ACCEPT)).toEqual(["INVALID_RECORD_STATE"]);
+  expect(await acknowledge(RENEW, ACCEPT)).toEqual([]);
 });
 
 test("a record that took a long time comes to nobody else while the controllers hear that it is done", async () => {

@@ -358,6 +358,14 @@ export class SharePartition implements WaitingFetch {
           `Member "${member}" of share group "${this.group}" does not hold the lock on the record at offset ${notHeld} of partition ${this.partition.index} of topic ${this.partition.topicName}: the lock has expired, or the record was already acknowledged`,
         );
     }
+    // A member that has acquired a record again, as after a restart of this broker, may acknowledge both deliveries in one request. The
+    // first acknowledgement would end the lock, and the second would be confirmed without any effect.
+    const repeated = firstRepeatedOffset(outcomes);
+    if (repeated !== null)
+      throw new ProtocolError(
+        "INVALID_RECORD_STATE",
+        `Member "${member}" of share group "${this.group}" acknowledges the record at offset ${repeated} of partition ${this.partition.index} of topic ${this.partition.topicName} twice in one request`,
+      );
     this.observer?.onAcknowledged(member, outcomes, this.#lockEndMs());
     const limits = this.#limits();
     const { clock } = this.#components;
@@ -521,6 +529,14 @@ export class SharePartition implements WaitingFetch {
   #lockEndMs(): number {
     return this.#components.clock.monotonicMs() + this.lockMs;
   }
+}
+
+/** The first offset whose lock more than one of the acknowledgements would end; null if there is none. */
+function firstRepeatedOffset(outcomes: readonly pb.ShareOutcome[]): number | null {
+  const ending = outcomes
+    .filter(({ kind }) => kind !== pb.ShareOutcome_Kind.RENEW)
+    .sort((one, other) => one.firstOffset - other.firstOffset);
+  return ending.find(({ firstOffset }, at) => firstOffset <= (ending[at - 1]?.lastOffset ?? -1))?.firstOffset ?? null;
 }
 
 function runsOfTaken(taken: readonly AcquiredRecord[]): pb.TakenRecords[] {
