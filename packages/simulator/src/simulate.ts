@@ -321,7 +321,7 @@ class Simulation {
     this.#streams?.endFaults();
     const names = Array.from({ length: partitions }, (_, partition) => `${TOPIC}-${partition}`);
     // Such readers can be slower than the producers, and then each wait below would be longer than the one before it.
-    if (this.#readersTakeTurns) clock.after(2 * SHARED_WITHIN_MS, () => this.#remote?.speedUpStore());
+    if (this.#readersTakeTurns) clock.after(2 * SHARED_WITHIN_MS, () => (this.#driver.objectStores.shared.latencyMs = 2));
     await this.#healing.awaitReaders(names, { takeTurns: this.#readersTakeTurns });
     if (this.#workers.length > 0) await this.#awaitWorkers();
     if (this.#sharers.length > 0) await this.#awaitSharers();
@@ -330,7 +330,7 @@ class Simulation {
     for (const processor of this.#processors) processor.endFaults();
     await Promise.all(this.#load.map((program) => program.stop()));
     // The final checks read everything, which would take longer than the run may.
-    if (this.#readersTakeTurns) this.#remote?.speedUpStore();
+    if (this.#readersTakeTurns) this.#driver.objectStores.shared.latencyMs = 2;
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);

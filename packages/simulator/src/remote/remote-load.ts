@@ -165,6 +165,8 @@ export class RemoteLoad {
       if (ms > limitMs) throw new Violation("L14", `a send and its read took ${ms} ms while the object store was silent`);
     });
     this.#faults.condition = "healthy";
+    // Objects are tiny here, so with a long round trip for each of them the backup could never catch up with the producers.
+    this.#faults.link = null;
     trace.note("the object store is healed");
     const barrier = this.checks.backup?.barrier ?? 0;
     const isBackedUp = (): boolean => this.checks.completedBarrier > barrier || this.#mayBeBlocked;
@@ -173,18 +175,12 @@ export class RemoteLoad {
     if (this.backup === null) this.#copyBackup();
   }
 
-  /** Makes the store and its links fast for the rest of the run. */
-  speedUpStore(): void {
-    this.#options.driver.objectStores.shared.latencyMs = 2;
-    this.#faults.link = null;
-  }
-
   /** Called when all load has ended. Reads the tiered topics, and waits until uploads have ceased (B12) and orphans are gone (B11). */
   async finish(): Promise<void> {
-    const { health, scenario, remote } = this.#options;
+    const { health, scenario, driver, remote } = this.#options;
     const { checks } = this;
     // Waiting for a slow store would only cost steps from here on.
-    this.speedUpStore();
+    driver.objectStores.shared.latencyMs = 2;
     await this.#withClient(async (ottla) => {
       for (const { topic, partition } of this.#partitionsOf([ARCHIVE_TOPIC, ...this.#tieredTopics]))
         await this.#rereader.readAll(ottla, topic, partition);
