@@ -89,8 +89,8 @@ export class TestCluster {
       logger: this.#options.logger?.(nodeId) ?? silentLogger,
       onFatal: (error) => fatal.push(error),
       nodeAddress: () => o.saysItIsAt ?? addressOf(nodeId),
-      dial: ({ address }, service, attributes, signal) =>
-        host.network.dial(address, service, { attributes, maxFrameBytes: MAX_FRAME_BYTES, signal }),
+      dial: ({ address }, service, attributes, signal, onProgress) =>
+        host.network.dial(address, service, { attributes, maxFrameBytes: MAX_FRAME_BYTES, signal, onProgress }),
       ...(clusterId === undefined ? {} : { clusterId }),
       ...(o.metadataVersions ? { metadataVersions: o.metadataVersions } : {}),
     });

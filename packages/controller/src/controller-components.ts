@@ -69,7 +69,7 @@ export async function openComponents(
       metadataVersions: versions,
       onFatal: (error) => options.onFatal(error),
       nodeAddress: () => options.nodeAddress(),
-      dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
+      dial: (...parameters) => options.dial(...parameters),
     },
     {
       onCommitted: (index, term, records, changes) => {

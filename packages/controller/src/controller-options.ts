@@ -26,8 +26,9 @@ export interface ControllerOptions {
   /**
    * Opens a session (a two-way stream) to a service of another controller.
    * @param peer has node id -1 when only the address is known, from controller.quorum.bootstrap.servers
+   * @param onProgress must be called after each step of connecting
    */
-  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal, onProgress: () => void): Promise<Session>;
 }
 
 export interface ControllerStatus extends QuorumStatus {

@@ -1,4 +1,4 @@
-import { deadline, NetworkError, type Attributes, type Metric, type Session } from "@ottla/host";
+import { NetworkError, type Attributes, type Metric, type Session } from "@ottla/host";
 import { Acls, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
@@ -158,12 +158,10 @@ export class Controller implements AsyncDisposable {
 
   async #resign(): Promise<void> {
     if (this.#components === null) return;
-    const { host, config, logger, nodeId } = this.#options;
+    const { logger, nodeId } = this.#options;
     const { quorum } = this.#components.replica;
     if (quorum.status.role !== "leader" || quorum.status.voters.length < 2) return;
-    const limit = deadline(host.clock, config.controllerElectionTimeoutMs, "Handing over the controllers' leadership");
-    const transferred = await quorum.transferLeadership(limit.signal);
-    limit.cancel();
+    const transferred = await quorum.transferLeadership();
     logger.info(
       { leader: quorum.status.leader },
       transferred

@@ -33,7 +33,7 @@ export function quorumSettings(
     restored: { applied, installed: restored?.installed ?? false, voters: votersIn({ voters: [...state.voters], replacing: [] }) },
     logger,
     onFatal: (error) => options.onFatal(error),
-    dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
+    dial: (...parameters) => options.dial(...parameters),
   };
 }
 

@@ -47,8 +47,7 @@ export async function startController(environment: NodeEnvironment, listener: No
     logger: logger.child({ part: "controller" }),
     onFatal: fatal.raise,
     nodeAddress: () => listener.address,
-    dial: ({ nodeId, address }, service, attributes, signal) =>
-      dialNode(dialler, address, nodeId === UNKNOWN_NODE ? null : nodeId, service, attributes, signal),
+    dial: ({ nodeId, address }, ...stream) => dialNode(dialler, address, nodeId === UNKNOWN_NODE ? null : nodeId, ...stream),
   });
   // A session is a stream of messages between two nodes. Its attributes are the key-value pairs of the handshake.
   const accept = (session: Session): Attributes => controller.accept(session);

@@ -5,6 +5,7 @@ import {
   type Entry,
   type Envelope,
   type Input,
+  type LinkState,
   type LoadRequest,
   type Proposal,
   type Raft,
@@ -33,6 +34,7 @@ export interface EngineOptions {
   readonly votes: VoteFile;
   readonly raft: Raft;
   send(to: Voter, bytes: Uint8Array): void;
+  links(): readonly LinkState[];
   /**
    * Called after each step of Raft, for the effects that the engine leaves to its caller: sending snapshots, following a leadership
    * transfer, and suspending a voter that has lost acknowledged entries.
@@ -78,7 +80,7 @@ export class Engine {
     this.#ticker = new Ticker(
       clock,
       () => raft.quietTicks,
-      () => this.step({ kind: "tick" }),
+      () => this.step({ kind: "tick", links: options.links() }),
     );
   }
 

@@ -10,6 +10,8 @@ interface Incoming {
   readonly from: Handshake;
   /** The voters that this controller named in its answer, as {@link voterListText} formats them. */
   readonly namedVoters: string;
+  /** The session's `receivedBytes` when it last delivered a message other than a snapshot chunk. */
+  deliveredBytes: number;
   /** Resolves when the stream has ended. */
   readonly done: Promise<void>;
 }
@@ -46,6 +48,14 @@ export class Inbound {
     return this.#sessions.get(nodeId)?.from ?? null;
   }
 
+  /** The time since bytes of an unfinished message or of a snapshot arrived from a controller; Infinity if none have since its last message. */
+  sinceArrivalMs(nodeId: number): number {
+    const incoming = this.#sessions.get(nodeId);
+    if (incoming === undefined) return Infinity;
+    const { traffic } = incoming.session;
+    return traffic.receivedBytes > incoming.deliveredBytes ? traffic.silentMs : Infinity;
+  }
+
   /** Accepts a stream from another controller, and returns this controller's handshake as the answer.
    * @throws NetworkError that says which setting to correct */
   accept(session: Session): Attributes {
@@ -64,7 +74,7 @@ export class Inbound {
       );
     previous?.session.close();
     const done = this.#read(from, session);
-    this.#sessions.set(from.nodeId, { session, from, namedVoters: voterListText(own.currentVoters), done });
+    this.#sessions.set(from.nodeId, { session, from, namedVoters: voterListText(own.currentVoters), deliveredBytes: 0, done });
     this.#options.onChange(from.nodeId);
     return handshakeAttributes(own);
   }
@@ -106,9 +116,12 @@ export class Inbound {
 
   async #read(from: Handshake, session: Session): Promise<void> {
     for await (const frame of session.frames) {
-      if (this.#closed || this.#sessions.get(from.nodeId)?.session !== session) break;
+      const incoming = this.#sessions.get(from.nodeId);
+      if (this.#closed || incoming?.session !== session) break;
       try {
-        this.#options.receive(from, pb.RaftMessage.decode(frame));
+        const message = pb.RaftMessage.decode(frame);
+        if (message.message.case !== "snapshotChunk") incoming.deliveredBytes = session.traffic.receivedBytes;
+        this.#options.receive(from, message);
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         this.#options.logger.warn(

@@ -1,4 +1,4 @@
-import { createSessionPair, memoryHost, NetworkError, silentLogger, type Session } from "@ottla/host";
+import { createSessionPair, delay, memoryHost, NetworkError, silentLogger, type Session } from "@ottla/host";
 import { services, type Uuid } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { handshakeAttributes } from "./handshake.ts";
@@ -9,7 +9,7 @@ const ADDRESS = { host: "node2", port: 9095 };
 function linkToNodeTwo() {
   const { clock, ...host } = memoryHost({ hostName: "node1" });
   const dialled: Session[] = [];
-  const peer = { there: false };
+  const peer = { there: false, slowSteps: 0 };
   const told: string[] = [];
   const theirs = handshakeAttributes({
     nodeId: 2,
@@ -28,8 +28,9 @@ function linkToNodeTwo() {
     addresses: () => [ADDRESS],
     logger: silentLogger,
     handshake: () => ({}),
-    dial: async () => {
+    dial: async (_peer, _service, _attributes, signal, onProgress) => {
       if (!peer.there) throw new NetworkError({ kind: "refused", message: "nothing listens there" });
+      for (let step = 0; step < peer.slowSteps; step++) await delay(clock, 1500, signal).then(onProgress);
       const [session] = createSessionPair(services.raft, {}, theirs, { dialling: "node1", accepting: "node2" });
       dialled.push(session);
       return session;
@@ -65,5 +66,14 @@ test("when the peer opens a stream, an old stream to it is replaced, because it 
   await clock.advance(10_000);
   expect(dialled).toHaveLength(2);
   expect(told).toEqual(["connected", "broken", "connected"]);
+  await clock.run(link.close());
+});
+
+test("a dial that takes longer than its limit succeeds as long as each step of connecting is in time", async () => {
+  const { link, clock, peer } = linkToNodeTwo();
+  peer.there = true;
+  peer.slowSteps = 4;
+  await clock.advance(7000);
+  expect(link.connected).toBe(true);
   await clock.run(link.close());
 });

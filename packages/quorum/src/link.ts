@@ -1,7 +1,6 @@
 import {
   type Address,
   type Attributes,
-  deadline,
   delay,
   doublingMs,
   type Host,
@@ -9,19 +8,29 @@ import {
   messageOf,
   NetworkError,
   type Session,
+  stallDeadline,
+  type Traffic,
 } from "@ottla/host";
 import { services } from "@ottla/protocol";
 import { readHandshake, type Handshake } from "./handshake.ts";
 import { UNKNOWN_NODE, type Peer } from "./options.ts";
 
-const DIAL_TIMEOUT_MS = 2000;
+/** How long each step of connecting may take: TCP, TLS, HTTP/2 and the handshake. */
+const DIAL_SILENCE_MS = 2000;
 const RETRY_MIN_MS = 20;
 const RETRY_MAX_MS = 500;
 /** `peerStreamChanged` keeps a stream that is younger than this: such a stream has just worked, so it is unlikely to be half-open. */
 const NEW_STREAM_MS = 1000;
 /**
- * While more than this many bytes are queued for a peer, further messages are dropped; Raft resends what it needs. The limit is above what
- * Raft keeps in flight to one follower.
+ * A stream also counts as new for as many round trips as the peer needs to notice it and to connect in return, with TLS. Otherwise two
+ * distant controllers would replace their streams in turn without end.
+ */
+const NEW_STREAM_ROUND_TRIPS = 6;
+/** A longer round trip is that of a peer that was paused, not that of a link. */
+const MAX_ROUND_TRIP_MS = 1000;
+/**
+ * While more than this many bytes are queued for a peer, further messages are dropped; the next heartbeat reveals the loss. The limit is
+ * above what Raft keeps in flight to one follower.
  */
 const MAX_QUEUED_BYTES = 16 << 20;
 
@@ -34,7 +43,7 @@ export interface LinkOptions {
   readonly logger: Logger;
   /** This controller's handshake, which is sent as the headers ("attributes") of a new stream. */
   handshake(): Attributes;
-  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal, onProgress: () => void): Promise<Session>;
   /** Called when the peer has answered.
    * @throws NetworkError that says why the two controllers do not belong together */
   onHandshake(theirs: Handshake): void;
@@ -81,6 +90,16 @@ export class Link {
     return this.#session !== null;
   }
 
+  /** What has moved on the current connection, null without one. */
+  get traffic(): Traffic | null {
+    return this.#session?.traffic ?? null;
+  }
+
+  /** 0 without a connection. */
+  get roundTripMs(): number {
+    return Math.min(this.traffic?.roundTripMs ?? 0, MAX_ROUND_TRIP_MS);
+  }
+
   /** Why the last attempt to connect failed; null before the first one and while connected. */
   get failure(): string | null {
     return this.#failure;
@@ -121,7 +140,8 @@ export class Link {
   peerStreamChanged(): void {
     this.#skipBackoff = true;
     this.#endPause?.();
-    if (this.#session !== null && this.#options.host.clock.monotonicMs() - this.#connectedAtMs >= NEW_STREAM_MS) this.#session.close();
+    const ageMs = this.#options.host.clock.monotonicMs() - this.#connectedAtMs;
+    if (ageMs >= NEW_STREAM_MS + NEW_STREAM_ROUND_TRIPS * this.roundTripMs) this.#session?.close();
   }
 
   async close(): Promise<void> {
@@ -185,9 +205,9 @@ export class Link {
     const address = addresses[attempt % Math.max(1, addresses.length)];
     if (address === undefined) return null;
     const name = nodeId === UNKNOWN_NODE ? "a controller" : `controller ${nodeId}`;
-    const limit = deadline(host.clock, DIAL_TIMEOUT_MS, `Dialling ${name} at ${address.host}:${address.port}`, this.#stop.signal);
+    const limit = stallDeadline(host.clock, DIAL_SILENCE_MS, `Dialling ${name} at ${address.host}:${address.port}`, this.#stop.signal);
     try {
-      const session = await this.#options.dial({ nodeId, address }, services.raft, this.#attributes(), limit.signal);
+      const session = await this.#options.dial({ nodeId, address }, services.raft, this.#attributes(), limit.signal, limit.onProgress);
       if (this.#stop.signal.aborted) session.close();
       else return this.#adoptSession(session, address);
     } catch (error) {

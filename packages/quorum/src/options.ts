@@ -58,8 +58,9 @@ export interface QuorumOptions {
   readonly logger: Logger;
   /** Called when this node must stop, for instance after a failed sync. */
   onFatal(error: Error): void;
-  /** Opens a session (a two-way stream) to a service of another controller. */
-  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal): Promise<Session>;
+  /** Opens a session (a two-way stream) to a service of another controller.
+   * @param onProgress must be called after each step of connecting */
+  dial(peer: Peer, service: string, attributes: Attributes, signal: AbortSignal, onProgress: () => void): Promise<Session>;
   /** The replicated state machine, which receives the committed entries. */
   readonly listener: QuorumListener;
   /** Returns the state to send to a controller that needs trimmed entries. */

@@ -141,7 +141,7 @@ export class Outbound {
       addresses,
       logger,
       handshake: () => ({ ...this.#options.handshake(), ...(this.#probed.has(nodeId) && { [MEMBERS_ONLY]: "true" }) }),
-      dial: (peer, service, attributes, signal) => this.#options.dial(peer, service, attributes, signal),
+      dial: (...parameters) => this.#options.dial(...parameters),
       onHandshake: (theirs) => this.#options.onHandshake(theirs),
       onBroken: () => this.#options.onBroken(nodeId),
       onReconnectFailed: () => this.#options.onReconnectFailed(nodeId),

@@ -5,6 +5,7 @@ import type { Effects, Input, Suspension, Voter, Voters } from "./raft/index.ts"
 import { Discovery } from "./discovery.ts";
 import { Engine } from "./engine.ts";
 import type { Handshake } from "./handshake.ts";
+import { trimLog } from "./log-retention.ts";
 import { decodeMessage } from "./messages.ts";
 import { openStorage, type Storage } from "./storage.ts";
 import type { QuorumOptions, QuorumStatus } from "./options.ts";
@@ -15,9 +16,6 @@ import { ElectionLogger } from "./election-log.ts";
 import { Streams } from "./streams.ts";
 import { Transfers } from "./transfers.ts";
 import { aliveWithinMs, caughtUpReplacement, changedVoters, type VoterStatus } from "./voter-change.ts";
-
-/** Entries that another controller lacks are kept until the log has this size. After that the controller gets a snapshot. */
-const MAX_LOG_BYTES = 64 << 20;
 
 /** A Raft node with its disk and network. It replicates a state machine, the `QuorumListener`, among the controllers of a cluster. */
 export class Quorum {
@@ -54,6 +52,7 @@ export class Quorum {
       votes,
       raft,
       send,
+      links: () => this.#streams.linkStates(),
       afterStep: (input, effects) => this.#stepped(input, effects),
       onFailed: (error) => options.onFatal(error),
     });
@@ -85,7 +84,7 @@ export class Quorum {
       },
     });
     this.#electionLog = new ElectionLogger(nodeId, logger, raft);
-    this.#transfers = new Transfers(host.clock, logger, this.#engine, options.electionTimeoutMs, (peer) => this.#streams.isConnected(peer));
+    this.#transfers = new Transfers(host.clock, logger, this.#engine, (peer) => this.#streams.isConnected(peer));
     this.#discovery = new Discovery(options, this.#engine, this.#streams.inbound, this.#streams.outbound);
   }
 
@@ -194,11 +193,11 @@ export class Quorum {
     return caughtUpReplacement(current, this.#voterStatus());
   }
 
-  /** Hands over leadership to the voter with the longest log, or to the one named. Resolves within about an election timeout
+  /** Hands over leadership to the voter with the longest log. Resolves within about an election timeout and three round trips
    * (R18 of docs/internals/invariants.md), and at once on a node that does not lead.
    * @returns whether another controller leads now */
-  transferLeadership(signal: AbortSignal, to: number | null = null): Promise<boolean> {
-    return this.#transfers.handOver(signal, to);
+  transferLeadership(): Promise<boolean> {
+    return this.#transfers.handOver();
   }
 
   /** Returns the index that a reader must have applied to see everything that was committed before this call (Raft dissertation §6.4).
@@ -207,25 +206,9 @@ export class Quorum {
     return this.#engine.readIndex(signal);
   }
 
-  /**
-   * Removes the entries before `beforeIndex` from the log, because a checkpoint of the state covers them. Some entries are kept
-   * nevertheless:
-   * - the last entry that was delivered to the listener, and all later ones;
-   * - on the leader, those that another controller lacks, unless the log exceeds `MAX_LOG_BYTES`;
-   * - those after a snapshot that is being sent, because its receiver needs them next.
-   */
-  async trim(beforeIndex: number): Promise<void> {
-    const { raft, log, deliveredIndex } = this.#engine;
-    const replicatedToAll = log.sizeBytes > MAX_LOG_BYTES ? null : raft.lowestMatchIndex;
-    const until = Math.min(
-      beforeIndex,
-      deliveredIndex,
-      replicatedToAll ?? Number.MAX_SAFE_INTEGER,
-      this.#snapshots.lowestIndexBeingSent + 1,
-    );
-    if (until <= raft.firstIndex || this.#engine.ended) return;
-    raft.onTrimmed(until);
-    await log.trim(until);
+  /** Removes the entries before `beforeIndex`, which a checkpoint of the state covers, unless they are still needed ({@link trimLog}). */
+  trim(beforeIndex: number): Promise<void> {
+    return trimLog(this.#engine, this.#snapshots, beforeIndex);
   }
 
   /** Accepts a stream from another controller.
@@ -268,6 +251,7 @@ export class Quorum {
     this.#electionLog.update(raft);
     this.#reportLeader(raft.leader);
     if (effects.lostTerm !== null) this.#snapshots.onLeadershipLost();
+    if (input.kind === "peerConnected") this.#snapshots.onPeerConnected(input.peer);
     for (const peer of effects.snapshots) this.#snapshots.send(peer);
     this.#transfers.afterStep(effects);
     this.#discovery.afterStep();
@@ -288,12 +272,12 @@ export class Quorum {
 
   #receive(from: Handshake, message: pb.RaftMessage): void {
     const voter = { nodeId: from.nodeId, directoryId: from.directoryId };
-    const { raft } = this.#engine;
-    const { case: kind } = message.message;
-    if (kind === "snapshotChunk" || kind === "snapshotReply") {
-      const isFromCurrentLeader = message.term === raft.term && raft.leader === from.nodeId;
-      this.#snapshots.receive(voter, message.message, isFromCurrentLeader);
-    } else this.#engine.step({ kind: "message", from: voter, message: decodeMessage(message) });
+    const body = message.message;
+    const isCurrentTerm = message.term === this.#engine.raft.term;
+    if (body.case === "snapshotChunk" || body.case === "snapshotReply") return this.#snapshots.receive(voter, body, isCurrentTerm);
+    this.#engine.step({ kind: "message", from: voter, message: decodeMessage(message) });
+    if (body.case === "appendReply" && body.value.success && isCurrentTerm)
+      this.#snapshots.onEntriesAcknowledged(from.nodeId, body.value.matchIndex);
   }
 
   #voterStatus(): VoterStatus {

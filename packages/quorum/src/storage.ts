@@ -1,5 +1,6 @@
 import { uuidToText, type Uuid } from "@ottla/protocol";
-import { Raft, type Limits, type Voters } from "./raft/index.ts";
+import { Raft, type AppendWindow, type Limits, type Voters } from "./raft/index.ts";
+import { newAppendWindow } from "./append-window.ts";
 import { DamagedControllerError } from "./errors.ts";
 import { EntryLog } from "./entry-log.ts";
 import type { QuorumOptions } from "./options.ts";
@@ -103,7 +104,8 @@ function restoreRaft(options: QuorumOptions, log: EntryLog, votes: VoteFile): Ra
   // The index and term of the entry before the log's first one; null if the checkpoint does not end exactly there.
   const base = firstIndex === applied.index + 1 ? applied : null;
   const restored = { ...votes.restoredVote, firstIndex, lastIndex, base, voterSets, terms, commitIndex: applied.index };
-  return new Raft({ self: { nodeId, directoryId }, limits: limitsOf(options), random: host.random, restored });
+  const newWindow = (): AppendWindow => newAppendWindow(host.clock);
+  return new Raft({ self: { nodeId, directoryId }, limits: limitsOf(options), random: host.random, newWindow, restored });
 }
 
 function limitsOf({ heartbeatIntervalMs, electionTimeoutMs }: QuorumOptions): Limits {
@@ -111,7 +113,6 @@ function limitsOf({ heartbeatIntervalMs, electionTimeoutMs }: QuorumOptions): Li
     heartbeatTicks: Math.max(1, Math.round(heartbeatIntervalMs / TICK_MS)),
     electionTicks: Math.max(1, Math.round(electionTimeoutMs / TICK_MS)),
     maxMessageBytes: 1 << 20,
-    maxInFlightBytes: 4 << 20,
     tailBytes: 4 << 20, // how much of the log stays in memory for followers once it is on disk
   };
 }

@@ -1,12 +1,13 @@
 import type { Attributes, Session } from "@ottla/host";
 import type { MetadataVersions } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
-import type { Raft, Voter } from "./raft/index.ts";
+import type { LinkState, Raft, Voter } from "./raft/index.ts";
 import { checkHandshake, handshakeAttributes, voterListText, type Handshake } from "./handshake.ts";
 import { Inbound } from "./inbound.ts";
 import { membersOf } from "./members.ts";
 import type { Peer, QuorumOptions } from "./options.ts";
 import { Outbound } from "./outbound.ts";
+import { TICK_MS } from "./ticker.ts";
 
 export interface StreamsListener {
   /** @throws ProtocolError for an invalid message */
@@ -51,7 +52,7 @@ export class Streams {
       bootstrap,
       addresses: () => [...options.addresses(), ...addressesInLog],
       handshake: () => handshakeAttributes(this.#handshake()),
-      dial: (peer, service, attributes, signal) => options.dial(peer, service, attributes, signal),
+      dial: (...parameters) => options.dial(...parameters),
       onHandshake: (theirs) => {
         // No expected node id is passed: only the controller that accepts a stream checks that it is the one that was dialled.
         checkHandshake(theirs, this.#handshake(), undefined);
@@ -74,6 +75,17 @@ export class Streams {
 
   isConnected(nodeId: number): boolean {
     return this.outbound.links.get(nodeId)?.connected === true;
+  }
+
+  /** What the transport knows about the links to the connected controllers. */
+  linkStates(): LinkState[] {
+    return Array.from(this.outbound.links, ([peer, { traffic, roundTripMs }]) => ({
+      peer,
+      roundTripTicks: Math.floor(roundTripMs / TICK_MS),
+      sinceArrivalTicks: Math.floor(this.inbound.sinceArrivalMs(peer) / TICK_MS),
+      // Only receipts arrive on an outgoing stream. They count only if the peer could answer, on its own stream.
+      sinceReceiptTicks: traffic === null || this.inbound.handshakeOf(peer) === null ? Infinity : Math.floor(traffic.silentMs / TICK_MS),
+    }));
   }
 
   /** Describes the voters and learners. The replication progress of the other members is known only if this controller is the leader. */

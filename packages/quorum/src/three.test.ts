@@ -1,84 +1,9 @@
 import { getEventListeners } from "node:events";
-import { memoryHost, type MemoryHost } from "@ottla/host";
 import { services, type Uuid } from "@ottla/protocol";
 import { expect, test } from "vitest";
+import { alive, begin, cluster, everywhere, fiveVoters, leaderOf, propose, voters, type Node } from "./cluster.test.kit.ts";
 import { handshakeAttributes, type Handshake } from "./handshake.ts";
-import { NotLeaderError, type Quorum } from "./index.ts";
-import { Follower } from "./listener.test.kit.ts";
-import type { QuorumOptions } from "./options.ts";
-import { openQuorum } from "./quorum.test.kit.ts";
-
-const fiveVoters = [1, 2, 3, 4, 5].map((nodeId) => ({
-  nodeId,
-  directoryId: `0${nodeId}`.repeat(16) as Uuid,
-  address: { host: `node${nodeId}`, port: 9095 },
-}));
-const voters = fiveVoters.slice(0, 3);
-
-interface Node {
-  host: MemoryHost;
-  quorum: Quorum;
-  state: Follower;
-}
-
-async function begin(host: MemoryHost, nodeId: number, options: Partial<QuorumOptions> = {}): Promise<Node> {
-  const own = fiveVoters.find((voter) => voter.nodeId === nodeId);
-  if (own === undefined) throw new Error(`no voter ${nodeId}`);
-  const { directoryId } = own;
-  const state = new Follower(0);
-  const quorum = await host.clock.run(
-    openQuorum(host, state, {
-      nodeId,
-      directoryId,
-      address: own.address,
-      listed: voters,
-      onFatal: (error) => {
-        throw error;
-      },
-      dial: ({ address }, service, attributes, signal) =>
-        host.network.dial(address, service, { attributes, maxFrameBytes: 64 << 20, signal }),
-      ...options,
-    }),
-  );
-  await host.network.listen(own.address, [{ name: services.raft, accept: (session) => quorum.accept(session) }], {
-    maxFrameBytes: 64 << 20,
-    maxSessions: 10,
-  });
-  quorum.start();
-  return { host, quorum, state };
-}
-
-async function cluster(listed = voters): Promise<Node[]> {
-  const first = memoryHost({ seed: 7, hostName: "node1" });
-  const hosts = [first, ...listed.slice(1).map(({ address }, i) => memoryHost({ seed: 8 + i, hostName: address.host, beside: first }))];
-  const nodes: Node[] = [];
-  for (const [i, host] of hosts.entries()) {
-    await host.disk.makeDirectory("/data");
-    await host.disk.syncDirectory("/");
-    nodes.push(await begin(host, i + 1, { listed }));
-  }
-  return nodes;
-}
-
-const alive = (nodes: Node[]): Node[] => nodes.filter(({ host }) => !host.crashed);
-
-async function leaderOf(nodes: Node[]): Promise<Node> {
-  const clock = alive(nodes)[0]?.host.clock;
-  if (clock === undefined) throw new Error("nobody is alive");
-  const leading = (): Node | undefined => alive(nodes).find(({ state }) => state.term !== null);
-  await clock.runUntil(() => leading() !== undefined, 20_000);
-  const leader = leading();
-  if (leader === undefined) throw new Error("nobody leads");
-  return leader;
-}
-
-async function everywhere(nodes: Node[], texts: string[]): Promise<void> {
-  const clock = alive(nodes)[0]?.host.clock;
-  await clock?.runUntil(() => alive(nodes).every(({ state }) => state.texts.length >= texts.length), 20_000);
-  for (const { state } of alive(nodes)) expect(state.texts).toEqual(texts);
-}
-
-const propose = ({ quorum }: Node, text: string): number => quorum.propose(new TextEncoder().encode(text));
+import { NotLeaderError } from "./index.ts";
 
 test("three controllers elect one leader and deliver the same entries, and the others name the leader when they refuse a proposal", async () => {
   const nodes = await cluster();

@@ -1,48 +1,44 @@
 import type { Clock, Logger } from "@ottla/host";
 import type { Effects } from "./raft/index.ts";
 import type { Engine } from "./engine.ts";
+import { TICK_MS } from "./ticker.ts";
 import { WriteRace } from "./write-race.ts";
 
 /** The minimum time between two transfers that a slow disk causes. */
 const BETWEEN_ATTEMPTS_MS = 10_000;
 
-/** Hands over leadership to another controller when this node shuts down, when an operator asks for it, or when another one writes much faster. */
+/** Hands over leadership to another controller when this node shuts down, or when another one writes much faster. */
 export class Transfers {
   readonly #clock: Clock;
   readonly #logger: Logger;
   /** Runs this node's Raft algorithm, and holds its queued proposals and its disk writer. */
   readonly #engine: Engine;
-  readonly #electionTimeoutMs: number;
   readonly #isConnected: (nodeId: number) => boolean;
   /** Callbacks that resolve the pending calls of `handOver`. */
   #waiting: (() => void)[] = [];
   readonly #race = new WriteRace();
   #nextAttemptMs = 0;
 
-  constructor(clock: Clock, logger: Logger, engine: Engine, electionTimeoutMs: number, isConnected: (nodeId: number) => boolean) {
+  constructor(clock: Clock, logger: Logger, engine: Engine, isConnected: (nodeId: number) => boolean) {
     this.#clock = clock;
     this.#logger = logger;
     this.#engine = engine;
-    this.#electionTimeoutMs = electionTimeoutMs;
     this.#isConnected = isConnected;
   }
 
-  /** Hands over leadership, and waits until the transfer has ended, for at most one election timeout.
-   * @param to the successor; null for the voter with the longest log
+  /** Hands over leadership, and waits until the transfer has ended, for at most `Raft.transferLimitTicks`.
    * @returns whether another controller leads now */
-  async handOver(signal: AbortSignal, to: number | null): Promise<boolean> {
+  async handOver(): Promise<boolean> {
     const { raft, proposals } = this.#engine;
     if (this.#engine.ended || raft.role !== "leader" || this.#hasNoSuccessor) return false;
     proposals.flush();
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => (end = () => resolve()));
     this.#waiting.push(end);
-    const timer = this.#clock.after(this.#electionTimeoutMs, end);
-    signal.addEventListener("abort", end);
-    this.#engine.step({ kind: "transferLeadership", to });
+    const timer = this.#clock.after(raft.transferLimitTicks * TICK_MS, end);
+    this.#engine.step({ kind: "transferLeadership", to: null });
     await ended;
     timer.cancel();
-    signal.removeEventListener("abort", end);
     return this.#ledByAnother;
   }
 

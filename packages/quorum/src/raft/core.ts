@@ -2,7 +2,7 @@ import { assert } from "./assert.ts";
 import type { Entries } from "./entries.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
-import type { Limits, Message, NodeId, RestoredRaftState, Role, Suspension, Voter, Voters } from "./types.ts";
+import type { AppendWindow, Limits, LinkState, Message, NodeId, RestoredRaftState, Role, Suspension, Voter, Voters } from "./types.ts";
 import { includes } from "./voter-sets.ts";
 
 /** The source of randomness. */
@@ -15,6 +15,8 @@ export interface RaftOptions {
   readonly self: Voter;
   readonly limits: Limits;
   readonly random: Randomness;
+  /** Creates the window of a follower. */
+  readonly newWindow: () => AppendWindow;
   readonly restored: RestoredRaftState;
 }
 
@@ -33,7 +35,10 @@ export interface Leadership {
   /** Whether this leadership was reported to the caller, in the field `leadingTerm` of a step's result. */
   announced: boolean;
   ticksToHeartbeat: number;
-  /** The number of heartbeat rounds started in this term to confirm the leadership (ReadIndex). */
+  /**
+   * The number of heartbeat rounds started in this term. A reply echoes the round of its request, which shows that the request was sent
+   * after that round began. Reads rely on that to confirm the leadership (ReadIndex), and probes to ignore outdated refusals.
+   */
   round: number;
   /**
    * Reads that wait until a majority has answered their round or a later one. Sorted by round. `index` is the read index that answers the
@@ -59,6 +64,7 @@ export interface Core {
   readonly self: Voter;
   readonly limits: Limits;
   readonly random: Randomness;
+  readonly newWindow: () => AppendWindow;
   readonly entries: Entries;
   /** Collects the output of a step, such as messages to send and answers to reads. */
   readonly outbox: Outbox;
@@ -85,8 +91,8 @@ export interface Core {
   leaderSilentTicks: number | null;
   /** The number of pre-votes since a leader was last known. Each one doubles the backoff before the next. */
   preVoteAttempts: number;
-  /** The voters that have granted this node's last pre-vote. */
-  readonly preVotes: Set<NodeId>;
+  /** The voters that have granted this node's last pre-vote. Null before the first one, and once it has yielded to another. */
+  preVotes: Set<NodeId> | null;
   /**
    * The voters that have voted for this node in the current term. Null unless it has campaigned in this term, and has neither led nor
    * followed since. They outlast a new pre-vote, because a voter with a slower disk answers after the timeout.
@@ -95,6 +101,8 @@ export interface Core {
   /** Null while this node does not lead. */
   leadership: Leadership | null;
 
+  /** The links to the peers, as of the last tick. */
+  links: readonly LinkState[];
   learners: readonly Voter[];
   /** Whether this node lacks entries that it had acknowledged. It then ignores all messages and never campaigns. */
   suspended: boolean;
@@ -123,6 +131,15 @@ export function mayCampaign(core: Core): boolean {
   return (
     newest !== null && newest.index > core.commitIndex && includes(core.entries.voterSets.at(newest.index - 1)?.voters ?? [], core.self)
   );
+}
+
+export function linkTo(core: Core, peer: NodeId | null): LinkState | undefined {
+  return core.links.find((link) => link.peer === peer);
+}
+
+/** The longest round trip to another voter. */
+export function roundTripTicks(core: Core): number {
+  return Math.max(0, ...votersOf(core).map(({ nodeId }) => linkTo(core, nodeId)?.roundTripTicks ?? 0));
 }
 
 export function majority(core: Core): number {

@@ -1,5 +1,5 @@
 import { assert } from "./assert.ts";
-import { isVoter, majority, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
+import { isVoter, linkTo, majority, mayCampaign, roundTripTicks, sendWithTerm, votersOf, type Core } from "./core.ts";
 import { becomeLeader, stepDown } from "./leadership.ts";
 import type { LogPosition, NodeId, VoteReply, VoteRequest, Voter } from "./types.ts";
 import { isSameVoter } from "./voter-sets.ts";
@@ -25,7 +25,12 @@ const GRACE_PER_TICK = 2;
 const MAX_GRACE = 10;
 
 export function electionTick(core: Core): void {
-  if (core.leaderSilentTicks !== null) core.leaderSilentTicks++;
+  if (core.leaderSilentTicks !== null) {
+    // The leader's heartbeats wait behind a large entry, so the bytes of that entry take their place.
+    const sinceArrivalTicks = linkTo(core, core.leader)?.sinceArrivalTicks ?? Infinity;
+    core.leaderSilentTicks = Math.min(core.leaderSilentTicks + 1, sinceArrivalTicks);
+    core.elapsedTicks = Math.min(core.elapsedTicks, sinceArrivalTicks);
+  }
   if (core.outbox.votePending) core.graceTicks = Math.min(core.graceTicks + GRACE_PER_TICK, MAX_GRACE * core.limits.electionTicks);
   else if (core.graceTicks > 0) core.graceTicks--;
   else if (++core.elapsedTicks >= core.timeoutTicks && mayCampaign(core)) startPreVote(core);
@@ -96,6 +101,8 @@ export function onVoteRequest(core: Core, from: Voter, request: VoteRequest): vo
     if (!upToDate) preVoteWithin(core, 1);
     // While a vote is being stored, a grant would leave together with it, and depose the leader that the vote elects.
     const granted = request.term > core.term && upToDate && !hasLiveLeader(core) && !core.outbox.votePending;
+    // Two voters whose pre-votes cross would both campaign and split the vote. That is likely on a long link, so the higher node id yields.
+    if (granted && from.nodeId < core.self.nodeId) core.preVotes = null;
     return sendWithTerm(core, from, { kind: "vote-reply", term: granted ? request.term : core.term, preVote: true, granted });
   }
   // A node that knows the leader of this term gives no new vote in it, even if it has not voted.
@@ -126,9 +133,9 @@ export function onVoteReply(core: Core, from: Voter, answer: VoteReply): void {
  */
 function startPreVote(core: Core): void {
   becomeCandidate(core, "pre-candidate");
-  core.timeoutTicks = retryTimeout(core);
+  core.timeoutTicks = roundTripTicks(core) + retryTimeout(core);
   core.preVoteAttempts++;
-  core.preVotes.clear();
+  core.preVotes = new Set();
   requestVotes(core, true);
   countPreVote(core, core.self);
 }
@@ -166,7 +173,7 @@ function requestVotes(core: Core, preVote: boolean): void {
 }
 
 function countPreVote(core: Core, from: Voter): void {
-  if (core.role !== "pre-candidate" || !isVoter(core, from)) return;
+  if (core.role !== "pre-candidate" || core.preVotes === null || !isVoter(core, from)) return;
   if (core.preVotes.add(from.nodeId).size >= majority(core)) campaign(core);
 }
 

@@ -1,7 +1,7 @@
 import { assert } from "./assert.ts";
 import { sendWithTerm, type Core } from "./core.ts";
 import { becomeFollower } from "./election.ts";
-import type { AppendReply, AppendRequest, Entry, Voter } from "./types.ts";
+import type { AppendReply, AppendRequest, LogPosition, Voter } from "./types.ts";
 
 /** Handles an append request or heartbeat from the leader of the current term. */
 export function onAppendRequest(core: Core, from: Voter, request: AppendRequest): void {
@@ -12,6 +12,7 @@ export function onAppendRequest(core: Core, from: Voter, request: AppendRequest)
   const { entries } = core;
   // `round` numbers the heartbeats with which the leader confirms its leadership (ReadIndex). The reply echoes it.
   const { previous, round } = request;
+  requireSameIfCommitted(core, from, previous);
   // Up to the commit index both logs are equal, even where this one has been trimmed.
   if (previous.index > core.commitIndex && entries.termAt(previous.index) !== previous.term) {
     // The refusal names the highest index at which the logs may match. The leader's earlier entries have no term above `previous.term`.
@@ -25,7 +26,7 @@ export function onAppendRequest(core: Core, from: Voter, request: AppendRequest)
   const matchIndex = Math.max(end, Math.min(core.commitIndex, entries.durableIndex));
   const message: AppendReply = { kind: "append-reply", term: core.term, success: true, matchIndex, round };
   if (matchIndex <= entries.durableIndex) return sendWithTerm(core, from, message);
-  // A leader that probes repeats its request in place of a heartbeat. It would take a slow disk for silence, and step down.
+  // A heartbeat can refer to an entry that is not on disk yet. The leader would take a slow disk for silence, and step down.
   if (!hasAppended) sendWithTerm(core, from, { ...message, matchIndex: entries.durableIndex });
   core.outbox.sendAfterPersist(from, message);
 }
@@ -35,9 +36,8 @@ function appendEntries(core: Core, from: Voter, request: AppendRequest): boolean
   const { entries } = core;
   // The first entry that this log lacks or has with another term. Committed entries are skipped, even if they were trimmed.
   const start = request.entries.findIndex((entry) => {
-    const term = entries.termAt(entry.index);
-    if (entry.index <= core.commitIndex && term !== null && term !== entry.term) throw new Error(contradiction(core, from, entry, term));
-    return entry.index > core.commitIndex && term !== entry.term;
+    requireSameIfCommitted(core, from, entry);
+    return entry.index > core.commitIndex && entries.termAt(entry.index) !== entry.term;
   });
   if (start === -1) return false;
   const newEntries = request.entries.slice(start);
@@ -51,10 +51,15 @@ function appendEntries(core: Core, from: Voter, request: AppendRequest): boolean
   return true;
 }
 
+function requireSameIfCommitted(core: Core, leader: Voter, position: LogPosition): void {
+  const ownTerm = position.index <= core.commitIndex ? core.entries.termAt(position.index) : null;
+  if (ownTerm !== null && ownTerm !== position.term) throw new Error(contradiction(core, leader, position, ownTerm));
+}
+
 /**
  * The error for two different committed entries with the same index. Raft makes that impossible, except after `ottla controller recover` if
  * former voters continued without the recovered controller.
  */
-function contradiction({ self }: Core, leader: Voter, { index, term }: Entry, ownTerm: number): string {
+function contradiction({ self }: Core, leader: Voter, { index, term }: LogPosition, ownTerm: number): string {
   return `Controllers ${self.nodeId} and ${leader.nodeId} have committed different entries at index ${index}, of terms ${ownTerm} and ${term}. This happens when ottla controller recover was run on one of them while the other kept its old directory. Keep one of them: to follow controller ${leader.nodeId}, remove the controller directory of node ${self.nodeId} (<data.dir>/controller), and nothing else; or stop node ${leader.nodeId} and remove its controller directory`;
 }

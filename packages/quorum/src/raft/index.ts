@@ -3,11 +3,13 @@
 export { assert } from "./assert.ts";
 export { Raft } from "./raft.ts";
 export type {
+  AppendWindow,
   Effects,
   Entry,
   Envelope, // a message with its receiver
   Input,
   Limits, // timeouts and byte limits
+  LinkState,
   LoadRequest, // asks the caller to read entries that are no longer in memory, for a slow follower
   LogPosition,
   Message,

@@ -1,7 +1,7 @@
 import { assert } from "./assert.ts";
 import { advanceCommit, reachedByMajority } from "./commit.ts";
-import { isVoter, leadershipOf, votersOf, type Core } from "./core.ts";
-import { newProgress } from "./progress.ts";
+import { isVoter, leadershipOf, linkTo, votersOf, type Core } from "./core.ts";
+import { newProgress, type Progress } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
 import { replicate } from "./sending.ts";
 import type { NodeId, Proposal, Voter } from "./types.ts";
@@ -85,7 +85,7 @@ export function updateFollowers(core: Core, silentTicks: number): void {
     if (peer.nodeId !== core.self.nodeId && !suspended.has(peer.directoryId)) wanted.set(peer.nodeId, peer);
   for (const [nodeId, { peer }] of followers) if (!isSameVoter(wanted.get(nodeId) ?? null, peer)) followers.delete(nodeId);
   for (const [nodeId, peer] of wanted)
-    if (!followers.has(nodeId)) followers.set(nodeId, newProgress(peer, leadershipOf(core).firstIndex, silentTicks));
+    if (!followers.has(nodeId)) followers.set(nodeId, newProgress(peer, leadershipOf(core).firstIndex, silentTicks, core.newWindow()));
 }
 
 /** Ends the leadership of this node. The caller must set its next role. */
@@ -100,13 +100,14 @@ export function stepDown(core: Core): void {
 }
 
 /**
- * Whether a majority has answered this leader within the election timeout. If not, the leader can commit nothing, and there may be another
+ * Whether a majority has answered this leader within the election timeout and a round trip. If not, the leader can commit nothing, and there may be another
  * leader.
  */
 export function hasQuorum(core: Core): boolean {
-  // `reachedByMajority` returns the highest value that a majority has reached. Given `-silentTicks` (0 for the leader itself), it returns
+  // `reachedByMajority` returns the highest value that a majority has reached. Given `-lateTicks` (0 for the leader itself), it returns
   // -n, where n is the fewest ticks within which a majority has answered.
-  return -reachedByMajority(core, 0, (progress) => -progress.silentTicks) < core.limits.electionTicks;
+  const lateTicks = ({ peer, silentTicks }: Progress): number => silentTicks - (linkTo(core, peer.nodeId)?.roundTripTicks ?? 0);
+  return -reachedByMajority(core, 0, (progress) => -lateTicks(progress)) < core.limits.electionTicks;
 }
 
 /** Whether the removal of this leader from the voters is committed. It must then stop leading. */

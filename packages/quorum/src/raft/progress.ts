@@ -1,4 +1,5 @@
-import type { Voter } from "./types.ts";
+import { leadershipOf, type Core } from "./core.ts";
+import type { AppendInFlight, AppendWindow, Voter } from "./types.ts";
 
 /** What a leader knows about one follower, which is a voter or a learner. */
 export interface Progress {
@@ -8,24 +9,25 @@ export interface Progress {
   /** The next entry to send; greater than matchIndex. */
   nextIndex: number;
   /**
-   * `probe`: the leader searches for the last common entry, with one append at a time. `replicate`: appends are sent without waiting for
+   * `probe`: the leader searches for the last common entry, with empty appends. `replicate`: appends are sent without waiting for
    * answers. `snapshot`: the follower needs entries that were trimmed, and gets none until it has a snapshot.
    */
   state: "probe" | "replicate" | "snapshot";
-  /** In state `probe`: whether the append was sent. The next heartbeat repeats it. */
+  /** In state `probe`: whether the probe was sent. Each heartbeat repeats it. */
   probeSent: boolean;
+  /** The round (`Leadership.round`) in which the leader last began to probe. A refusal from an earlier round is outdated. */
+  probeRound: number;
   /** How many appends were refused since the last success. */
   refusals: number;
   /** Whether entries for this follower are being read from disk. No entries are sent until they are loaded. */
   loading: boolean;
   /** In state `replicate`: the appends that are not acknowledged yet, in order. */
-  readonly inFlight: { readonly lastIndex: number; readonly bytes: number }[];
+  readonly inFlight: { readonly lastIndex: number; readonly bytes: number; readonly append: AppendInFlight }[];
   /** The sum of bytes in `inFlight`. */
   inFlightBytes: number;
-  /** Ticks since the follower last answered in this term. */
+  readonly window: AppendWindow;
+  /** Ticks since the follower last answered in this term, or confirmed bytes of entries or of a snapshot that are on their way. */
   silentTicks: number;
-  /** Ticks without progress while appends are in flight. After an election timeout the appends count as lost. */
-  stalledTicks: number;
   /** The latest heartbeat round (`Leadership.round`) that the follower has answered. */
   round: number;
   /**
@@ -38,19 +40,20 @@ export interface Progress {
   commitSent: number;
 }
 
-export function newProgress(peer: Voter, nextIndex: number, silentTicks: number): Progress {
+export function newProgress(peer: Voter, nextIndex: number, silentTicks: number, window: AppendWindow): Progress {
   return {
     peer,
     matchIndex: 0,
     nextIndex,
     state: "probe",
     probeSent: false,
+    probeRound: 0,
     refusals: 0,
     loading: false,
     inFlight: [],
     inFlightBytes: 0,
+    window,
     silentTicks,
-    stalledTicks: 0,
     round: 0,
     suspectedLoss: null,
     commitSent: 0,
@@ -61,41 +64,38 @@ export function newProgress(peer: Voter, nextIndex: number, silentTicks: number)
  * Called when the follower lacks the entry before the appended ones. Moves `nextIndex` back to just after the follower's hint. Repeated
  * refusals go back a further 1, 3, 7, … entries, so that few round trips find the last common entry even in long logs.
  * @param hintIndex the highest entry that may be common, according to the follower
- * @param firstSendableIndex the lowest entry that can be sent
  */
-export function onAppendRefused(progress: Progress, hintIndex: number, firstSendableIndex: number): void {
+export function onAppendRefused(core: Core, progress: Progress, hintIndex: number): void {
   const backoff = 2 ** Math.min(progress.refusals, 30) - 1;
   progress.refusals++;
-  startProbing(progress, Math.max(firstSendableIndex, Math.min(hintIndex + 1, progress.nextIndex) - backoff));
+  startProbing(core, progress, Math.max(core.entries.firstSendableIndex, Math.min(hintIndex + 1, progress.nextIndex) - backoff));
 }
 
 /** Stops sending entries until the follower has got a snapshot, because it needs entries that were trimmed. */
-export function awaitSnapshot(progress: Progress): void {
-  startProbing(progress, progress.nextIndex);
+export function awaitSnapshot(core: Core, progress: Progress): void {
+  startProbing(core, progress, progress.nextIndex);
   progress.state = "snapshot";
 }
 
-/** Starts to search for the last common entry, from `nextIndex` downwards. Appends in flight count as lost. */
-export function startProbing(progress: Progress, nextIndex: number): void {
+/** Starts to search for the last common entry, from `nextIndex` downwards. The probe finds out which appends in flight arrive. */
+export function startProbing(core: Core, progress: Progress, nextIndex: number): void {
   progress.state = "probe";
   progress.probeSent = false;
   progress.nextIndex = Math.max(nextIndex, progress.matchIndex + 1);
-  progress.inFlight.length = 0;
+  progress.probeRound = ++leadershipOf(core).round;
+  for (const { append } of progress.inFlight.splice(0)) append.onLost();
   progress.inFlightBytes = 0;
-  progress.stalledTicks = 0;
 }
 
 /** Called when the follower has everything up to `matchIndex` on disk. */
 export function onAppendAcknowledged(progress: Progress, matchIndex: number): void {
   progress.refusals = 0;
-  if (matchIndex > progress.matchIndex) {
-    progress.matchIndex = matchIndex;
-    progress.stalledTicks = 0;
-  }
+  progress.matchIndex = Math.max(progress.matchIndex, matchIndex);
   progress.nextIndex = Math.max(progress.nextIndex, progress.matchIndex + 1);
   let first = progress.inFlight[0];
   while (first !== undefined && first.lastIndex <= progress.matchIndex) {
     progress.inFlightBytes -= first.bytes;
+    first.append.onAcknowledged();
     progress.inFlight.shift();
     first = progress.inFlight[0];
   }
@@ -104,6 +104,6 @@ export function onAppendAcknowledged(progress: Progress, matchIndex: number): vo
 /** Called when entries up to `lastIndex` were sent in state `replicate`. */
 export function onAppendSent(progress: Progress, lastIndex: number, bytes: number): void {
   progress.nextIndex = lastIndex + 1;
-  progress.inFlight.push({ lastIndex, bytes });
+  progress.inFlight.push({ lastIndex, bytes, append: progress.window.begin(bytes) });
   progress.inFlightBytes += bytes;
 }

@@ -10,7 +10,7 @@ import { onConnectionBroken, onEntriesLoaded, onFollowerConnected, replicationTi
 import { restore } from "./restore.ts";
 import { sendCommitIndex } from "./sending.ts";
 import { needsSnapshot, onSnapshotEnded } from "./snapshot.ts";
-import { beginTransfer, requestSuccessor } from "./transfer.ts";
+import { beginTransfer, requestSuccessor, transferLimitTicks } from "./transfer.ts";
 import type { Effects, Entry, FollowerStatus, Input, LogPosition, NodeId, Role, Suspension, Voter, Voters, VoterSet } from "./types.ts";
 import { voterChangeProblem } from "./voter-change.ts";
 
@@ -66,6 +66,11 @@ export class Raft {
     return this.#core.leadership?.transfer != null;
   }
 
+  /** How long a transfer of the leadership may take. */
+  get transferLimitTicks(): number {
+    return transferLimitTicks(this.#core);
+  }
+
   /** The voters and learners that this leader sends entries to; empty on other nodes. */
   get followers(): readonly FollowerStatus[] {
     const followers = this.#core.leadership?.followers.values() ?? [];
@@ -83,15 +88,6 @@ export class Raft {
   /** Whether this node needs a snapshot up to `last`. */
   needsSnapshot(last: LogPosition): boolean {
     return needsSnapshot(this.#core, last);
-  }
-
-  /** The last entry that all followers are known to have; `lastIndex` without followers, null on a node that does not lead. */
-  get lowestMatchIndex(): number | null {
-    const { leadership, entries } = this.#core;
-    if (leadership === null) return null;
-    let lowest = entries.lastIndex;
-    for (const progress of leadership.followers.values()) lowest = Math.min(lowest, progress.matchIndex);
-    return lowest;
   }
 
   /** How many ticks can pass without any effect, so that the caller can sleep; null when no tick ever has one. */
@@ -152,6 +148,7 @@ export class Raft {
     const core = this.#core;
     switch (input.kind) {
       case "tick":
+        core.links = input.links ?? [];
         return this.#tick();
       case "message":
         return receive(core, input.from, input.message);

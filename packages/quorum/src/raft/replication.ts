@@ -1,17 +1,16 @@
 import { assert } from "./assert.ts";
 import { advanceCommit } from "./commit.ts";
-import { leadershipOf, type Core } from "./core.ts";
+import { leadershipOf, linkTo, type Core } from "./core.ts";
 import { onAppendAcknowledged, awaitSnapshot, startProbing, onAppendRefused } from "./progress.ts";
 import { answerConfirmedReads } from "./read-index.ts";
 import { suspendIfEntriesLost, notifySuspended } from "./suspension.ts";
-import { positionBefore, heartbeat, replicate, sendCommitIndex, sendEntries } from "./sending.ts";
+import { heartbeat, replicate, sendCommitIndex, sendEntries } from "./sending.ts";
 import { continueTransfer, transferTick } from "./transfer.ts";
 import type { AppendReply, Entry, NodeId, Voter } from "./types.ts";
 import { isSameVoter } from "./voter-sets.ts";
 
 /**
- * Runs on the leader at every tick: sends the heartbeats that are due, and probes a follower again if its appends have stalled for an
- * election timeout.
+ * Runs on the leader at every tick: counts the silence of the followers, and sends the heartbeats that are due.
  * @param core the Raft state of this node
  */
 export function replicationTick(core: Core): void {
@@ -21,8 +20,9 @@ export function replicationTick(core: Core): void {
   if (heartbeatDue) leadership.ticksToHeartbeat = core.limits.heartbeatTicks;
   for (const progress of leadership.followers.values()) {
     progress.silentTicks++;
-    if (progress.inFlight.length > 0 && ++progress.stalledTicks >= core.limits.electionTicks)
-      startProbing(progress, progress.matchIndex + 1);
+    // A follower cannot answer the heartbeats that wait behind a large entry. Otherwise only its answers show that its Raft node works.
+    if (progress.inFlight.length > 0 || progress.state === "snapshot")
+      progress.silentTicks = Math.min(progress.silentTicks, linkTo(core, progress.peer.nodeId)?.sinceReceiptTicks ?? Infinity);
     if (heartbeatDue) heartbeat(core, progress);
   }
   // Tells suspended voters that they are suspended: they have lost entries that they had acknowledged, and no longer count towards a
@@ -38,7 +38,7 @@ export function replicationTick(core: Core): void {
 export function onConnectionBroken(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined) return;
-  startProbing(progress, progress.matchIndex + 1);
+  startProbing(core, progress, progress.nextIndex);
   progress.probeSent = true; // Holds the probe back until the next heartbeat.
 }
 
@@ -53,22 +53,19 @@ export function onEntriesLoaded(core: Core, peer: NodeId, loaded: readonly Entry
   const progress = core.leadership?.followers.get(peer);
   if (progress === undefined || !progress.loading) return;
   progress.loading = false;
-  // The entries are outdated if the follower now waits for a snapshot, if the log was trimmed past them, or if they are not the log's
-  // entries from the follower's `nextIndex` on.
+  if (progress.state !== "replicate") return;
+  // The entries are outdated if the log was trimmed past them, or if they are not the log's entries from the follower's `nextIndex` on.
   const isStillNeeded =
-    progress.state !== "snapshot" &&
     progress.nextIndex >= core.entries.firstSendableIndex &&
     loaded.length > 0 &&
     loaded.every((entry, i) => entry.index === progress.nextIndex + i && core.entries.termAt(entry.index) === entry.term);
   if (!isStillNeeded) {
-    if (progress.state === "snapshot") return;
     // Try again with a probe. Marking it as sent holds it back until the next heartbeat.
-    startProbing(progress, progress.nextIndex);
+    startProbing(core, progress, progress.nextIndex);
     progress.probeSent = true;
     return;
   }
-  // In state `probe`, only one append may be unanswered at a time.
-  if (progress.state === "replicate" || !progress.probeSent) sendEntries(core, progress, positionBefore(core, progress.nextIndex), loaded);
+  sendEntries(core, progress, loaded);
   replicate(core, progress);
 }
 
@@ -90,7 +87,7 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
     onAppendAcknowledged(progress, answer.matchIndex);
     // A follower that waited for a snapshot has got far enough to continue from the log.
     if (progress.state === "snapshot" && progress.matchIndex + 1 >= core.entries.firstSendableIndex)
-      startProbing(progress, progress.matchIndex + 1);
+      startProbing(core, progress, progress.matchIndex + 1);
     // The probe has found the last common entry, so appends can be pipelined from here on.
     if (progress.state === "probe" && progress.matchIndex >= progress.nextIndex - 1) progress.state = "replicate";
     if (advanceCommit(core)) for (const other of leadershipOf(core).followers.values()) sendCommitIndex(core, other);
@@ -98,12 +95,12 @@ export function onAppendReply(core: Core, from: Voter, answer: AppendReply): voi
   } else if (suspendIfEntriesLost(core, progress, answer)) return;
   // In a refusal, `answer.matchIndex` is the highest entry that the logs may have in common. Go back to it, or send a snapshot if the next
   // entry was trimmed. Ignore a refusal below what the follower has acknowledged: it is a delayed message, or a loss of entries that
-  // `suspendIfEntriesLost` is still checking.
-  else if (answer.matchIndex >= progress.matchIndex && progress.state !== "snapshot") {
+  // `suspendIfEntriesLost` is still checking. Also ignore the refusals of requests that were already on their way when the probe began.
+  else if (answer.matchIndex >= progress.matchIndex && answer.round >= progress.probeRound && progress.state !== "snapshot") {
     if (answer.matchIndex + 1 < core.entries.firstSendableIndex) {
-      awaitSnapshot(progress);
+      awaitSnapshot(core, progress);
       core.outbox.requestSnapshot(progress.peer);
-    } else onAppendRefused(progress, answer.matchIndex, core.entries.firstSendableIndex);
+    } else onAppendRefused(core, progress, answer.matchIndex);
   }
   replicate(core, progress);
   sendCommitIndex(core, progress);

@@ -5,7 +5,7 @@ import { Entries } from "./entries.ts";
 import { Outbox } from "./outbox.ts";
 
 /** Creates the state of a node from `restored`, which is what was read from its disk. */
-export function restore({ self, limits, random, restored }: RaftOptions): Core {
+export function restore({ self, limits, random, newWindow, restored }: RaftOptions): Core {
   const entries = new Entries(restored, limits.tailBytes);
   const { commitIndex } = restored;
   assert(commitIndex <= entries.lastIndex, () => `the log ends at ${entries.lastIndex}, before ${commitIndex}, which was committed`);
@@ -17,6 +17,7 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
     self,
     limits,
     random,
+    newWindow,
     entries,
     outbox: new Outbox(),
     role: "follower",
@@ -30,9 +31,10 @@ export function restore({ self, limits, random, restored }: RaftOptions): Core {
     leaderSilentTicks: null,
     preVoteAttempts: 0,
     graceTicks: 0,
-    preVotes: new Set(),
+    preVotes: null,
     votes: null,
     leadership: null,
+    links: [],
     learners: [],
     suspended: false, // Set when the node turns out to lack entries that it had acknowledged.
     founding: null, // The first entry of a new cluster, while this node campaigns to append it.

@@ -15,6 +15,6 @@ export function needsSnapshot({ role, commitIndex }: Core, last: LogPosition): b
 export function onSnapshotEnded(core: Core, peer: NodeId): void {
   const progress = core.leadership?.followers.get(peer);
   if (progress?.state !== "snapshot") return;
-  startProbing(progress, core.entries.firstSendableIndex);
+  startProbing(core, progress, core.entries.firstSendableIndex);
   replicate(core, progress);
 }

@@ -1,4 +1,4 @@
-import { leadershipOf, mayCampaign, sendWithTerm, votersOf, type Core } from "./core.ts";
+import { leadershipOf, mayCampaign, roundTripTicks, sendWithTerm, votersOf, type Core } from "./core.ts";
 import { campaign } from "./election.ts";
 import type { Progress } from "./progress.ts";
 import { isSameVoter } from "./voter-sets.ts";
@@ -6,7 +6,7 @@ import type { NodeId, TimeoutNow } from "./types.ts";
 
 /**
  * Hands over leadership: the leader accepts no more proposals, sends the successor the rest of the log and then asks it to campaign at once
- * (Raft dissertation §3.10). If there is no successor, or it does not take over within an election timeout, the outbox reports that the
+ * (Raft dissertation §3.10). If there is no successor, or it does not take over within {@link transferLimitTicks}, the outbox reports that the
  * transfer has failed.
  * @param to the successor; null lets the leader choose one
  */
@@ -19,13 +19,18 @@ export function beginTransfer(core: Core, to: NodeId | null): void {
   continueTransfer(core, successor);
 }
 
+/** An election timeout, and a round trip each for the rest of the log, for the request to campaign, and for the vote. */
+export function transferLimitTicks(core: Core): number {
+  return core.limits.electionTicks + 3 * roundTripTicks(core);
+}
+
 export function transferTick(core: Core): void {
   const leadership = leadershipOf(core);
   const { transfer } = leadership;
   if (transfer === null) return;
   transfer.ticks++;
   const successor = leadership.followers.get(transfer.to);
-  if (successor === undefined || transfer.ticks >= core.limits.electionTicks) {
+  if (successor === undefined || transfer.ticks >= transferLimitTicks(core)) {
     leadership.transfer = null;
     core.outbox.reportTransferFailed();
   } else if (leadership.ticksToHeartbeat === core.limits.heartbeatTicks) {

@@ -88,10 +88,20 @@ export interface Envelope {
   readonly message: Message;
 }
 
+/** What the transport knows about the link to a peer. On a slow link one entry can take longer than an election timeout. */
+export interface LinkState {
+  readonly peer: NodeId;
+  readonly roundTripTicks: number;
+  /** Ticks since bytes of an unfinished message or of a snapshot arrived from the peer; Infinity if none have since its last message. */
+  readonly sinceArrivalTicks: number;
+  /** Ticks since the peer's transport confirmed bytes from this node; Infinity if that is unknown. */
+  readonly sinceReceiptTicks: number;
+}
+
 /** An event that the caller passes to one step of the Raft state machine. The step returns {@link Effects}. */
 export type Input =
-  /** 10 ms have passed. */
-  | { readonly kind: "tick" }
+  /** 10 ms have passed. A peer that `links` does not name has a round trip of 0, and shows no sign of life besides its messages. */
+  | { readonly kind: "tick"; readonly links?: readonly LinkState[] }
   | { readonly kind: "message"; readonly from: Voter; readonly message: Message }
   /**
    * Appends entries from `lastIndex + 1` on. Only for a leader that is not handing over leadership. At most one proposal may change the
@@ -118,7 +128,7 @@ export type Input =
   /** Sets the nodes that get entries without a vote. Voters in the list remain voters. */
   | { readonly kind: "setLearners"; readonly learners: readonly Voter[] }
   /**
-   * Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within an election timeout, a later
+   * Hands over leadership to the voter `to`, or to the one with the longest log if that is null. Within `Raft.transferLimitTicks`, a later
    * step reports the outcome in {@link Effects.lostTerm} or {@link Effects.transferFailed}. A node that does not lead ignores this input.
    */
   | { readonly kind: "transferLeadership"; readonly to: NodeId | null }
@@ -212,10 +222,22 @@ export interface Limits {
   readonly electionTicks: number;
   /** The maximum size of one append request. A single larger entry is sent alone. */
   readonly maxMessageBytes: number;
-  /** The most bytes that may be in flight to one follower: sent and not yet acknowledged. */
-  readonly maxInFlightBytes: number;
   /** How much of the log is kept in memory for followers once it is on disk. */
   readonly tailBytes: number;
+}
+
+/** Limits the bytes that are in flight to one follower: sent and not yet acknowledged. */
+export interface AppendWindow {
+  /** May change with each acknowledgement. */
+  readonly limitBytes: number;
+  /** Called for each append that is sent. */
+  begin(bytes: number): AppendInFlight;
+}
+
+/** Raft calls one of the two methods, unless it discards the whole window. */
+export interface AppendInFlight {
+  onAcknowledged(): void;
+  onLost(): void;
 }
 
 /** The state that is read from disk when the process starts. */

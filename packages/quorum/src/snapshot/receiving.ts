@@ -2,12 +2,11 @@ import type { Logger } from "@ottla/host";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { LogPosition, Voter } from "../raft/index.ts";
 import { unpackFacts } from "./facts.ts";
+import { MAX_CHUNKS_IN_FLIGHT } from "./sending.ts";
 import type { SnapshotSink } from "./types.ts";
 
-/**
- * A leader sends the next chunk only after the last one was acknowledged, so more waiting chunks than this are an error and are dropped.
- */
-const MAX_WAITING_CHUNKS = 4;
+/** After a broken connection the leader repeats its chunks in flight, which may all still be waiting. Further chunks are dropped. */
+const MAX_WAITING_CHUNKS = 2 * MAX_CHUNKS_IN_FLIGHT;
 
 export interface SnapshotReceiverOptions {
   /** Stores the snapshot, without touching the state in use. */
@@ -26,6 +25,8 @@ export class SnapshotReceiver {
   /** The queue of writes: each chunk is stored after the one before. */
   #work: Promise<void> = Promise.resolve();
   #waiting = 0;
+  /** The last log entry of the snapshot that was refused last; null once another transfer has begun. */
+  #refusedIndex: number | null = null;
   #stopped = false;
 
   constructor(options: SnapshotReceiverOptions) {
@@ -62,6 +63,7 @@ export class SnapshotReceiver {
         { leader: from.nodeId, index: lastIndex },
         `Receiving a snapshot up to entry ${lastIndex} from controller ${from.nodeId}, because earlier entries were trimmed from its log`,
       );
+      this.#refusedIndex = null;
       await sink.begin(last, digest);
       this.#current = { from, last, received: 0 };
     }
@@ -70,11 +72,14 @@ export class SnapshotReceiver {
       current === null ||
       current.last.index !== lastIndex ||
       current.from.directoryId !== from.directoryId ||
-      current.received !== position
+      current.received < position
     )
       throw new ProtocolError("INVALID_REQUEST", `byte ${position} of snapshot ${lastIndex} does not follow the bytes that were received`);
-    await sink.add(facts);
-    current.received += chunk.data.length;
+    // A chunk that is stored already comes again if a broken connection has lost its acknowledgement.
+    if (current.received === position) {
+      await sink.add(facts);
+      current.received += chunk.data.length;
+    }
     if (chunk.done) {
       this.#current = null;
       await sink.finish();
@@ -84,10 +89,13 @@ export class SnapshotReceiver {
     if (chunk.done) this.#options.onComplete(last, from);
   }
 
-  #refuse(from: Voter, { lastIndex }: pb.SnapshotChunk, error: Error): void {
+  #refuse(from: Voter, { lastIndex, position }: pb.SnapshotChunk, error: Error): void {
     this.#current = null;
     if (this.#stopped) return;
-    this.#options.logger.warn(
+    // The chunks that were in flight behind a refused one are refused too, which is no news.
+    const isNews = position === 0 || this.#refusedIndex !== lastIndex;
+    this.#refusedIndex = lastIndex;
+    this.#options.logger[isNews ? "warn" : "debug"](
       { leader: from.nodeId, index: lastIndex, error },
       `Cannot store the snapshot from controller ${from.nodeId}: ${error.message}`,
     );

@@ -2,6 +2,7 @@ import { memoryHost, silentLogger } from "@ottla/host";
 import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { DIGEST_BYTES } from "./facts.ts";
+import { MAX_CHUNKS_IN_FLIGHT } from "./sending.ts";
 import { Snapshots } from "./snapshots.ts";
 import type { SnapshotSink } from "./types.ts";
 
@@ -10,7 +11,7 @@ const two = { nodeId: 2, directoryId: "02".repeat(16) };
 const digest = new Uint8Array(DIGEST_BYTES).fill(7);
 const last = { index: 40, term: 3 };
 /** More than fit into one chunk. */
-const facts = Array.from({ length: 5 }, (_, i) => new Uint8Array(300_000).fill(i + 1));
+const facts = Array.from({ length: 200 }, (_, i) => new Uint8Array(20_000).fill(i + 1));
 
 class Sink implements SnapshotSink {
   facts: Uint8Array[] = [];
@@ -41,6 +42,7 @@ function pair() {
   const o = {
     ended: 0,
     complete: 0,
+    losesReplies: false,
     meddle: (message: pb.RaftMessage["message"]): pb.RaftMessage["message"] | null => message,
   };
   const common = { clock, logger: silentLogger, sink, term: () => 3, source: () => ({ last, digest, facts }) };
@@ -55,14 +57,16 @@ function pair() {
   });
   const follower: Snapshots = new Snapshots({
     ...common,
-    send: (_to, bytes) => leader.receive(two, pb.RaftMessage.decode(bytes).message, false),
+    send: (_to, bytes) => {
+      if (!o.losesReplies) leader.receive(two, pb.RaftMessage.decode(bytes).message, false);
+    },
     onEnded: () => {},
     onComplete: () => o.complete++,
   });
   return { clock, sink, leader, follower, o };
 }
 
-test("a snapshot is sent in chunks that are acknowledged one by one, and arrives unchanged", async () => {
+test("a snapshot is sent in chunks, and arrives unchanged", async () => {
   const { clock, sink, leader, o } = pair();
   leader.send(two);
   await clock.runUntil(() => o.ended === 1, 1000);
@@ -71,15 +75,16 @@ test("a snapshot is sent in chunks that are acknowledged one by one, and arrives
   expect(leader.sentCount).toBe(1);
 });
 
-test("a lost chunk ends the transfer after a timeout, and the next attempt sends the whole snapshot", async () => {
+test("a transfer without acknowledgements ends after a minute, and the next attempt sends the whole snapshot", async () => {
   const { clock, sink, leader, o } = pair();
   let chunks = 0;
-  o.meddle = (message) => (++chunks === 2 ? null : message);
+  o.meddle = (message) => (++chunks >= 2 ? null : message);
   leader.send(two);
-  await clock.advance(29_000);
+  await clock.advance(59_000);
   expect(o.ended).toBe(0);
   await clock.runUntil(() => o.ended === 1, 5000);
   expect(o.complete).toBe(0);
+  o.meddle = (message) => message;
   leader.send(two);
   await clock.runUntil(() => o.ended === 2, 1000);
   expect(o.complete).toBe(1);
@@ -111,11 +116,13 @@ test("chunks out of order, invalid chunks and snapshots with a wrong digest are 
   }).toThrow("its last complete record ends at byte");
 });
 
-test("a broken connection or the loss of leadership ends the transfer, and chunks from nodes that do not lead are ignored", async () => {
+test("an interrupted transfer ends after a minute or with the leadership, and chunks of an earlier term are ignored", async () => {
   const { clock, leader, follower, o } = pair();
   o.meddle = () => null;
   leader.send(two);
   leader.onConnectionBroken(2);
+  await clock.advance(59_000);
+  expect(leader.lowestIndexBeingSent).toBe(last.index);
   await clock.runUntil(() => o.ended === 1, 5000);
   leader.send(two);
   leader.onLeadershipLost();
@@ -125,4 +132,45 @@ test("a broken connection or the loss of leadership ends the transfer, and chunk
   await clock.advance(100);
   expect(o.complete).toBe(0);
   expect(leader.lowestIndexBeingSent).toBe(Number.MAX_SAFE_INTEGER);
+});
+
+/** Sends a snapshot until the link fails at the eighth chunk.
+ * @returns the positions of all chunks that are sent, now and later */
+async function sendUntilLoss({ clock, leader, o }: ReturnType<typeof pair>, lost: "chunks" | "replies"): Promise<number[]> {
+  const positions: number[] = [];
+  let isRepaired = false;
+  o.meddle = (message) => {
+    if (message.case === "snapshotChunk") positions.push(message.value.position);
+    const hasFailed = positions.length >= 8 && !isRepaired;
+    o.losesReplies = hasFailed && lost === "replies";
+    return hasFailed && lost === "chunks" ? null : message;
+  };
+  leader.send(two);
+  await clock.advance(100);
+  expect(o.complete).toBe(0);
+  isRepaired = true;
+  return positions;
+}
+
+test.each(["chunks", "replies"] as const)(
+  "after a broken connection has lost %s, the transfer continues where it stopped",
+  async (lost) => {
+    const ends = pair();
+    const { clock, sink, leader, o } = ends;
+    const positions = await sendUntilLoss(ends, lost);
+    leader.onConnectionBroken(2);
+    leader.send(two);
+    await clock.runUntil(() => o.ended === 1, 100);
+    expect(sink.holdsAll).toBe(true);
+    expect(positions.filter((position) => position === 0)).toHaveLength(1);
+    expect(positions.length - new Set(positions).size).toBeLessThanOrEqual(MAX_CHUNKS_IN_FLIGHT);
+  },
+);
+
+test("the transfer continues when only the stream with the replies was broken", async () => {
+  const ends = pair();
+  await sendUntilLoss(ends, "replies");
+  ends.leader.onPeerConnected(2);
+  await ends.clock.runUntil(() => ends.o.ended === 1, 100);
+  expect(ends.sink.holdsAll).toBe(true);
 });

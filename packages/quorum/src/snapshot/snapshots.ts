@@ -7,6 +7,8 @@ import type { SnapshotSink, SnapshotSource } from "./types.ts";
 
 /** The delay before a failed transfer is reported to Raft. It serves as backoff, because Raft then asks for another snapshot at once. */
 const RETRY_MS = 1000;
+/** How long the receiver of a snapshot may take to restart from it and to acknowledge the first entry. */
+const RESTART_MS = 60_000;
 
 export interface SnapshotsOptions {
   readonly clock: Clock;
@@ -30,6 +32,9 @@ export class Snapshots {
   readonly #sending = new Map<number, SnapshotSender>();
   readonly #retries = new Map<number, Timer>();
   readonly #receiving: SnapshotReceiver;
+  /** By node id, the snapshots that were sent completely within `RESTART_MS`. */
+  readonly #delivered = new Map<number, { readonly lastIndex: number; readonly atMs: number }>();
+  #lastSentBytes = 0;
   #sent = 0;
   #received = 0;
 
@@ -65,9 +70,24 @@ export class Snapshots {
     return lowest;
   }
 
+  /** The size of the last snapshot that was sent completely; 0 without one. */
+  get lastSentBytes(): number {
+    return this.#lastSentBytes;
+  }
+
+  /** By node id, the index at which the snapshot ends that a controller is receiving, or is restarting from. */
+  recentIndexes(): ReadonlyMap<number, number> {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [nodeId, { atMs }] of this.#delivered) if (nowMs - atMs >= RESTART_MS) this.#delivered.delete(nodeId);
+    return new Map([...this.#delivered, ...this.#sending].map(([nodeId, { lastIndex }]) => [nodeId, lastIndex]));
+  }
+
+  /** Sends a snapshot to a controller, or continues the one that a broken connection has interrupted. */
   send(peer: Voter): void {
     const { clock, logger } = this.#options;
-    this.#sending.get(peer.nodeId)?.end("a new transfer replaces it");
+    const previous = this.#sending.get(peer.nodeId);
+    if (previous?.peer.directoryId === peer.directoryId) return previous.isInterrupted ? previous.resume() : undefined;
+    previous?.end("it has another directory now");
     this.#retries.get(peer.nodeId)?.cancel();
     const source = this.#options.source();
     logger.info(
@@ -82,7 +102,11 @@ export class Snapshots {
       send: (bytes) => this.#options.send(peer, bytes),
       onEnd: (failure) => {
         if (this.#sending.get(peer.nodeId) === sending) this.#sending.delete(peer.nodeId);
-        if (failure === null) this.#sent++;
+        if (failure === null) {
+          this.#sent++;
+          this.#lastSentBytes = sending.sentBytes;
+          this.#delivered.set(peer.nodeId, { lastIndex: source.last.index, atMs: clock.monotonicMs() });
+        }
         logger.info(
           { controller: peer.nodeId, index: source.last.index, bytes: sending.sentBytes, failure },
           failure === null
@@ -101,23 +125,36 @@ export class Snapshots {
   }
 
   /** Handles a chunk of a snapshot, or the reply to a chunk that this node has sent.
-   * @param fromLeader whether the sender leads the current term; chunks from other nodes are ignored
+   * @param isCurrentTerm whether the message is of the current term. Other chunks are ignored, because their sender no longer leads
    * @throws ProtocolError for a malformed chunk */
-  receive(from: Voter, message: pb.RaftMessage["message"], fromLeader: boolean): void {
+  receive(from: Voter, message: pb.RaftMessage["message"], isCurrentTerm: boolean): void {
     if (message.case === "snapshotReply") {
       const sending = this.#sending.get(from.nodeId);
       if (sending?.peer.directoryId === from.directoryId) sending.onReply(message.value);
-    } else if (message.case === "snapshotChunk" && fromLeader) this.#receiving.receive(from, message.value);
+    } else if (message.case === "snapshotChunk" && isCurrentTerm) this.#receiving.receive(from, message.value);
   }
 
-  /** Ends the transfer to a controller whose connection broke. */
+  /** Interrupts the transfer to a controller. Raft asks for the snapshot again if the controller still needs it after its return. */
   onConnectionBroken(nodeId: number): void {
-    this.#sending.get(nodeId)?.end("the connection broke");
+    this.#sending.get(nodeId)?.interrupt();
+  }
+
+  /** Called when both streams to a controller work again. If only the controller's own stream was broken, replies may be lost. */
+  onPeerConnected(nodeId: number): void {
+    const sending = this.#sending.get(nodeId);
+    if (sending?.isInterrupted === false) sending.resume();
+  }
+
+  /** Called when a controller has the log up to `matchIndex`. The reply to the last chunk may be lost, because its sender restarts. */
+  onEntriesAcknowledged(nodeId: number, matchIndex: number): void {
+    const sending = this.#sending.get(nodeId);
+    if (sending !== undefined && matchIndex >= sending.lastIndex) sending.end(null);
   }
 
   /** Called when this node loses the leadership. Ends all transfers, because only a leader sends snapshots. */
   onLeadershipLost(): void {
     for (const sending of this.#sending.values()) sending.end("this node no longer leads");
+    this.#delivered.clear();
   }
 
   async stop(): Promise<void> {

@@ -4,7 +4,7 @@ import type { SentMessage } from "./network.ts";
 import { entryText, messageText, persistText } from "./story-text.ts";
 import { SimulatedVoter, type StepResult } from "./voter.ts";
 
-export const STORY_LIMITS = { heartbeatTicks: 10, electionTicks: 100, maxMessageBytes: 100, maxInFlightBytes: 1000, tailBytes: 10_000 };
+export const STORY_LIMITS = { heartbeatTicks: 10, electionTicks: 100, maxMessageBytes: 100, windowBytes: 1000, tailBytes: 10_000 };
 
 /** A source of random numbers that always returns 0, so that election timeouts do not vary. */
 const NO_RANDOMNESS = { below: () => 0 };
@@ -71,11 +71,11 @@ export class ScriptedCluster {
     this.step(this.voter(to.nodeId), { kind: "message", from, message });
   }
 
-  /** Takes messages out of the network: all, or only those of the given routes, such as `1->2`. */
-  take(routes: readonly string[]): SentMessage[] {
+  /** Takes messages out of the network: all, or only those of the given routes, such as `1->2`; the oldest `count` of them. */
+  take(routes: readonly string[], count = Infinity): SentMessage[] {
     const wanted = ({ from, to }: SentMessage): boolean => routes.length === 0 || routes.includes(`${from.nodeId}->${to.nodeId}`);
-    const taken = this.#messages.filter(wanted);
-    this.#messages = this.#messages.filter((message) => !wanted(message));
+    const taken = this.#messages.filter(wanted).slice(0, count);
+    this.#messages = this.#messages.filter((message) => !taken.includes(message));
     return taken;
   }
 

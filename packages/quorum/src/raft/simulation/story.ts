@@ -17,6 +17,7 @@ import type { SimulatedVoter } from "./voter.ts";
  * - `tick NODE COUNT`: lets time pass on one node
  * - `sync NODE...`: finishes all writes of these nodes
  * - `deliver [FROM->TO]...`: delivers all messages, or those of these routes
+ * - `deliver-first FROM->TO`: delivers only the oldest message of this route
  * - `drop [FROM->TO]...`: loses all messages, or those of these routes
  * - `settle [NODE...]`: delivers and syncs until nothing is left to do; messages of other nodes are lost
  * - `connectionBroken NODE PEER`: tells the node that its connection to the peer broke
@@ -87,6 +88,8 @@ export class Story {
         return;
       case "deliver":
         return this.#stage.take(words).forEach((message) => this.#stage.deliver(message));
+      case "deliver-first":
+        return this.#stage.take(words, 1).forEach((message) => this.#stage.deliver(message));
       case "drop":
         // `take` removes the messages from the network.
         return void this.#stage.take(words);

@@ -1,12 +1,17 @@
 import type { Randomness } from "../core.ts";
 import { Raft } from "../raft.ts";
-import type { Effects, Entry, Envelope, Input, Limits, LoadRequest, Voter } from "../types.ts";
+import type { AppendWindow, Effects, Entry, Envelope, Input, Limits, LoadRequest, Voter } from "../types.ts";
 import { SimulatedDisk, type Checkpoint } from "./disk.ts";
 import { chainHash } from "./hash.ts";
 import type { Sabotage } from "./sabotage.ts";
 
 /** How many entries one read of the log returns. */
 const LOADED_ENTRIES = 4;
+
+export interface SimulatedLimits extends Limits {
+  /** The fixed size of each follower's window. */
+  readonly windowBytes: number;
+}
 
 /** The result of an input. */
 export interface StepResult {
@@ -31,7 +36,7 @@ export class SimulatedVoter {
    * wiped.
    */
   suspended = false;
-  readonly #limits: Limits;
+  readonly #limits: SimulatedLimits;
   readonly #random: Randomness;
   /** A deliberate bug in how this node carries out the effects, which the checks must notice; null for none. */
   readonly #sabotage: Sabotage | null;
@@ -47,7 +52,7 @@ export class SimulatedVoter {
    */
   #reportedWrites = 0;
 
-  constructor(self: Voter, disk: SimulatedDisk, limits: Limits, random: Randomness, sabotage: Sabotage | null) {
+  constructor(self: Voter, disk: SimulatedDisk, limits: SimulatedLimits, random: Randomness, sabotage: Sabotage | null) {
     this.self = self;
     this.disk = disk;
     this.#limits = limits;
@@ -187,6 +192,8 @@ export class SimulatedVoter {
   }
 
   #createRaft(): Raft {
-    return new Raft({ self: this.self, limits: this.#limits, random: this.#random, restored: this.disk.restoredState() });
+    const append = { onAcknowledged: () => {}, onLost: () => {} };
+    const newWindow = (): AppendWindow => ({ limitBytes: this.#limits.windowBytes, begin: () => append });
+    return new Raft({ self: this.self, limits: this.#limits, random: this.#random, newWindow, restored: this.disk.restoredState() });
   }
 }

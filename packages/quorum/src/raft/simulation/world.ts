@@ -1,4 +1,4 @@
-import type { Input, Limits, Voter, Voters } from "../types.ts";
+import type { Input, Voter, Voters } from "../types.ts";
 import { includes } from "../voter-sets.ts";
 import { Checks } from "./checks/index.ts";
 import { SimulatedDisk, type Checkpoint } from "./disk.ts";
@@ -6,7 +6,7 @@ import { mixHash } from "./hash.ts";
 import { SimulatedNetwork, type SentMessage } from "./network.ts";
 import { SeededRandom } from "./random.ts";
 import type { Sabotage } from "./sabotage.ts";
-import { SimulatedVoter, type StepResult } from "./voter.ts";
+import { SimulatedVoter, type SimulatedLimits, type StepResult } from "./voter.ts";
 
 /** A snapshot that is being sent. */
 interface SentSnapshot {
@@ -18,7 +18,7 @@ interface SentSnapshot {
 /** Raft nodes with simulated disks and a simulated network. Every step is checked, and one seed determines everything. */
 export class World {
   readonly random: SeededRandom;
-  readonly limits: Limits;
+  readonly limits: SimulatedLimits;
   readonly nodes = new Map<number, SimulatedVoter>();
   readonly all: readonly SimulatedVoter[];
   /** All disks by directory id, including lost ones. */
@@ -50,7 +50,7 @@ export class World {
       heartbeatTicks: 2,
       electionTicks: 10 + random.below(10),
       maxMessageBytes: 40 * (1 + random.below(4)),
-      maxInFlightBytes: 40 * (1 + random.below(8)),
+      windowBytes: 80 * (1 + random.below(8)),
       tailBytes: random.oneIn(2) ? 100 : 10_000,
     };
     this.initialVoterIds = Array.from({ length: voters }, (_, i) => i + 1);
