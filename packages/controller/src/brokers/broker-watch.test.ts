@@ -1,5 +1,5 @@
 import { createSessionPair, memoryHost } from "@ottla/host";
-import { services } from "@ottla/protocol";
+import { pb, services } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
 import { BrokerSession } from "../server/broker-session.ts";
@@ -46,4 +46,39 @@ test("a broker that comes back while the controllers are too busy to fence it st
   await pass(1_000);
   catchUp();
   expect(state.brokers.get(1)?.fenced).toBe(true);
+});
+
+test.each([
+  ["nearby", 0, 1_000],
+  ["distant", 300, 2_800],
+])("after an election, a %s broker that opens no session is fenced once it could have opened one", async (_, roundTripMs, expectedMs) => {
+  const host = memoryHost();
+  const decisions = new Decisions();
+  const { state, environment } = decisions;
+  const brokerEpoch = decisions.broker(1, 1);
+  const endpoints = [{ listener: "NODE", host: host.network.hostName, port: 9095 }];
+  await host.network.listen({ host: host.network.hostName, port: 9095 }, [], { maxFrameBytes: 1, maxSessions: 1 });
+  decisions.entry((entry) => entry.write({ case: "broker", value: pb.BrokerRecord.create({ nodeId: 1, brokerEpoch, endpoints }) }));
+  const roundTrips = new RoundTrips();
+  roundTrips.onSessionAccepted(1, { roundTripMs });
+  const proposer = { decide: (run: (entry: PendingEntry) => void) => void decisions.entry(run) };
+  const watch = new BrokerWatch({
+    host,
+    state,
+    proposer,
+    environment,
+    sessionTimeoutMs: 2_500,
+    tickMs: 100,
+    roundTrips,
+    onUnfenced: () => {},
+  });
+
+  watch.onLeadershipGained();
+  let passedMs = 0;
+  while (state.brokers.get(1)?.fenced === false && passedMs < 10_000) {
+    await host.clock.advance(100);
+    passedMs += 100;
+    watch.tick(host.clock.monotonicMs());
+  }
+  expect(passedMs).toBe(expectedMs);
 });
