@@ -10,7 +10,7 @@ import { drawRemote, type RemoteScenario } from "./remote/remote-scenario.ts";
 /** The cluster that the programs meet when they speak Kafka's protocol. */
 export interface KafkaScenario {
   readonly imitate: ImitatedCluster;
-  /** The setting connections.max.idle.ms of the brokers. */
+  /** The setting connections.max.idle.ms of the brokers, on fast links. */
   readonly idleMs: number;
   /** How long a SASL session lasts; undefined without authentication. */
   readonly saslSessionMs: number | undefined;

@@ -1,7 +1,7 @@
 import { delay, memoryHost, type MemoryHost, overwriteReleasedBuffers, SeededRandom } from "@ottla/host";
 import { simulateBulk } from "./bulk/bulk.ts";
 import { Cluster } from "./cluster/cluster.ts";
-import { hasSlowLinks } from "./cluster/link-scenario.ts";
+import { hasSlowLinks, limitOnLinksMs } from "./cluster/link-scenario.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
@@ -167,7 +167,7 @@ class Simulation {
       machine.ownSettings = {
         "log.journal.bytes": scenario.journalBytes,
         "log.open.files.max": scenario.maxOpenFiles,
-        ...(scenario.kafka && { "connections.max.idle.ms": scenario.kafka.idleMs }),
+        ...(scenario.kafka && { "connections.max.idle.ms": limitOnLinksMs(scenario.kafka.idleMs, cluster.roundTripMs) }),
       };
     const health = (this.#health = new Health(cluster, clock, invariants));
     const liveness = (this.#liveness = new Liveness(cluster, clock, invariants.metadata));

@@ -16,6 +16,8 @@ import { inputSources } from "./sources.ts";
  * another process to restore its state and process the remaining input.
  */
 const COMPLETE_WITHIN_MS = 90_000;
+/** On slow links it gets these in addition, because a process may have to start, and prepares one topic after the other. */
+const COMPLETE_ROUND_TRIPS = 100;
 const COMPARE_EVERY_MS = 2_000;
 const MAX_FINDINGS = 5;
 /** Accepts all timestamps, because the clock of a broker may be hours behind. */
@@ -113,11 +115,11 @@ export class StreamsLoad {
   /** Waits until the results are as expected or the time limit has passed. Then stops the program and compares once more.
    * @returns the program's exits with an error (E2), and the first few differences of that last comparison (E1) */
   async finish(): Promise<SimulationReport["findings"]> {
-    const { clock } = this.#options;
+    const { clock, cluster } = this.#options;
     return this.#withClient(async (ottla) => {
       const input = await readInput(ottla, this.#partitions);
       const beganMs = clock.monotonicMs();
-      const limitMs = COMPLETE_WITHIN_MS;
+      const limitMs = COMPLETE_WITHIN_MS + COMPLETE_ROUND_TRIPS * cluster.roundTripMs;
       let wrong = await this.#compare(ottla, input);
       for (; wrong.length > 0 && clock.monotonicMs() - beganMs < limitMs; wrong = await this.#compare(ottla, input))
         await delay(clock, COMPARE_EVERY_MS);
