@@ -214,7 +214,12 @@ async function produceAll(job: ProduceJob): Promise<void> {
   using progress = new ProgressLine(terminal, `Producing to ${topic}`);
   // When no record has been acknowledged for some seconds, this tells the user why. `begin` and `end` count the records that wait for an
   // acknowledgement.
-  using stall = new StallNotice(terminal, topic, () => describeUnresponsiveBrokers(ottla.admin(), signal));
+  using stall = new StallNotice(
+    terminal,
+    topic,
+    () => describeUnresponsiveBrokers(ottla.admin(), signal),
+    () => ottla.context.cluster.progress.roundTripMs,
+  );
   // Warns once if records are older than the topic's retention.
   const retention = new RetentionWarning(ottla, topic, terminal);
   // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.

@@ -12,7 +12,7 @@ beforeEach(() => {
 afterEach(() => void vi.useRealTimers());
 
 test("records without an acknowledgement for seconds are reported once with the reason, and so is that they go on", async () => {
-  using notice = new StallNotice(terminal, "orders", reason);
+  using notice = new StallNotice(terminal, "orders", reason, () => 0);
   notice.begin();
   notice.begin();
   await vi.advanceTimersByTimeAsync(2_500);
@@ -25,7 +25,7 @@ test("records without an acknowledgement for seconds are reported once with the 
 });
 
 test("an input that pauses, and records that are acknowledged slowly, are not reported", async () => {
-  using notice = new StallNotice(terminal, "orders", reason);
+  using notice = new StallNotice(terminal, "orders", reason, () => 0);
   await vi.advanceTimersByTimeAsync(10_000);
   notice.begin();
   for (let n = 0; n < 10; n++) {
@@ -34,6 +34,15 @@ test("an input that pauses, and records that are acknowledged slowly, are not re
     notice.end("acknowledged");
   }
   expect(printed).toEqual([]);
+});
+
+test("a distant broker gets the time to connect and log in before it is reported", async () => {
+  using notice = new StallNotice(terminal, "orders", reason, () => 600);
+  notice.begin();
+  await vi.advanceTimersByTimeAsync(9_500);
+  expect(printed).toEqual([]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(printed).toHaveLength(1);
 });
 
 test("the reason names the brokers that do not answer", async () => {

@@ -4,6 +4,8 @@ import type { Terminal } from "../terminal.ts";
 
 /** Seconds without an acknowledgement before the notice is printed: longer than an election takes. */
 const NOTICE_AFTER_SECONDS = 3;
+/** A distant broker gets this many round trips more, because the first acknowledgement needs a connection with TLS and a login. */
+const NOTICE_AFTER_ROUND_TRIPS = 12;
 const PROBE_SILENCE_MS = 3_000;
 
 /** Tells the user of `ottla produce` why it is stalled when no record has been acknowledged for some seconds. The producer itself retries
@@ -12,16 +14,19 @@ export class StallNotice implements Disposable {
   readonly #terminal: Terminal;
   readonly #topic: string;
   readonly #reason: () => Promise<string>;
+  readonly #roundTripMs: () => number;
   readonly #timer: NodeJS.Timeout;
   #recordsInFlight = 0;
   #quietSeconds = 0;
   #shown = false;
+  #isFindingReason = false;
 
   /** @param reason finds out why nothing is acknowledged; must not reject */
-  constructor(terminal: Terminal, topic: string, reason: () => Promise<string>) {
+  constructor(terminal: Terminal, topic: string, reason: () => Promise<string>, roundTripMs: () => number) {
     this.#terminal = terminal;
     this.#topic = topic;
     this.#reason = reason;
+    this.#roundTripMs = roundTripMs;
     this.#timer = setInterval(() => void this.#tick(), 1_000).unref();
   }
 
@@ -46,13 +51,16 @@ export class StallNotice implements Disposable {
   }
 
   get #stalled(): boolean {
-    return this.#recordsInFlight > 0 && this.#quietSeconds >= NOTICE_AFTER_SECONDS;
+    const distanceSeconds = Math.floor((NOTICE_AFTER_ROUND_TRIPS * this.#roundTripMs()) / 1000);
+    return this.#recordsInFlight > 0 && this.#quietSeconds >= NOTICE_AFTER_SECONDS + distanceSeconds;
   }
 
   async #tick(): Promise<void> {
     this.#quietSeconds++;
-    if (this.#quietSeconds !== NOTICE_AFTER_SECONDS || !this.#stalled || this.#shown) return;
+    if (!this.#stalled || this.#shown || this.#isFindingReason) return;
+    this.#isFindingReason = true;
     const reason = await this.#reason();
+    this.#isFindingReason = false;
     // A record may have been acknowledged, or have failed, while the reason was looked up.
     if (!this.#stalled) return;
     this.#shown = true;
