@@ -58,6 +58,23 @@ describe.each([
     expect(nodes.logged).toEqual([]);
   });
 
+  test("a group keeps its member while records fill the edge link in both directions", async () => {
+    await using nodes = await DistantCluster.start();
+    const ottla = nodes.distantClient(linkProfiles.edge, port);
+    const admin = ottla.admin();
+    await nodes.run(admin.createTopics([{ name: "orders", partitions: 3 }]));
+    const consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
+    let count = 0;
+    const running = consumer.run({ eachRecord: () => void count++ });
+    const records = Array.from({ length: 12 }, () => ({ value: new Uint8Array(500_000) }));
+    await nodes.run(ottla.producer({ compression: "none" }).sendAll("orders", records));
+    await nodes.clock.runUntil(() => count >= records.length, 120_000);
+    await nodes.run(Promise.all([consumer.close(), running]));
+    expect(count).toBe(records.length);
+    expect(ottla.context.cluster.connectionFailureCount).toBe(0);
+    expect(nodes.logged).toEqual([]);
+  });
+
   test("a new client reaches every broker at a round trip of 1.5 s, although it waits only 3 s for a silent one", async () => {
     await using nodes = await DistantCluster.start();
     const admin = nodes.distantClient(FAR, port).admin();
@@ -91,4 +108,19 @@ test("a worker on the edge link gets each of many large jobs once", { tags: ["sl
   await nodes.run(Promise.all([worker.close(), running]));
   expect(new Set(attempts)).toEqual(new Set([1]));
   expect(nodes.logged).toEqual([]);
+});
+
+test("a worker's fetches grow although its jobs are small when compressed", { tags: ["slow"] }, async () => {
+  await using nodes = await DistantCluster.start();
+  const near = nodes.client();
+  await nodes.run(near.admin().createTopics([{ name: "jobs", partitions: 1 }]));
+  const producer = near.producer({ compression: "gzip" });
+  for (let job = 0; job < 300; job++) await nodes.run(producer.send("jobs", { value: new Uint8Array(20_000) }));
+  const worker = nodes.distantClient(linkProfiles.vpn, 9093).consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });
+  let count = 0;
+  const running = worker.run({ eachRecord: () => void count++, concurrency: 100 });
+  // At three jobs for each round trip, this would take 30 s.
+  await nodes.clock.runUntil(() => count === 300, 15_000);
+  await nodes.run(Promise.all([worker.close(), running]));
+  expect(count).toBe(300);
 });

@@ -2,7 +2,6 @@ import { AdaptiveWindow, delay, getOrCreate, messageOf } from "@ottla/runtime";
 import { errorName, errors, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
-import type { CallValue } from "../transport/transport.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
 import type { Acknowledger } from "./outcomes.ts";
@@ -109,7 +108,7 @@ export class ShareFetcher {
   }
 
   async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
-    const { cluster, settings, memberId, acknowledger, freeCapacity, onFetch } = this.#options;
+    const { cluster, settings, memberId, acknowledger, freeCapacity, onFetch, onRecords } = this.#options;
     const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
     const window = getOrCreate(this.#windows, node, () => new AdaptiveWindow({ maxBytes: MAX_BYTES }));
     const value = {
@@ -128,8 +127,17 @@ export class ShareFetcher {
     this.#epochs.set(node, epoch);
     try {
       if (this.#ended) return;
-      const answer = await this.#call(node, value, window);
-      const isRefused = await this.#handleResponse(node, epoch, partitions, answer);
+      const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
+      // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
+      const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true };
+      const sentMs = cluster.host.clock.monotonicMs();
+      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
+      const answeredMs = cluster.host.clock.monotonicMs();
+      const { records, isRefused } = await this.#decode(node, partitions, answer);
+      const bytes = limitedBytes(answer, records);
+      // A response with much room left may have waited for its records, so its duration says nothing about the link.
+      if (bytes >= value.maxBytes / 4) window.complete(window.begin(bytes, sentMs), answeredMs);
+      onRecords(records, answer.lockMs, epoch);
       if (isRefused) await delay(cluster.host.clock, RETRY_MS);
     } catch (error) {
       if (cluster.closing.aborted || this.#ended) return;
@@ -142,34 +150,13 @@ export class ShareFetcher {
     }
   }
 
-  async #call(node: number, value: CallValue<"shareFetch">, window: AdaptiveWindow): Promise<pb.ShareFetchAnswer> {
-    const { cluster } = this.#options;
-    const { clock } = cluster.host;
-    const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
-    // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
-    const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true };
-    const transfer = window.begin(value.maxBytes, clock.monotonicMs());
-    let bytes = 0;
-    try {
-      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
-      bytes = answer.partitions.reduce((sum, { records }) => sum + records.length, 0);
-      return answer;
-    } finally {
-      // A response with much room left may have waited for its records, so its duration says nothing about the link.
-      if (bytes >= value.maxBytes / 4) window.complete(transfer, clock.monotonicMs(), bytes);
-      else window.abandon(transfer);
-    }
-  }
-
-  /** Passes the fetched records to `onRecords`.
-   * @returns whether the broker returned an error for a partition */
-  async #handleResponse(
+  /** @returns the fetched records, and whether the broker returned an error for a partition */
+  async #decode(
     node: number,
-    epoch: number,
     requested: readonly NamedPartition[],
-    { partitions, lockMs, deliveryLimit }: pb.ShareFetchAnswer,
-  ): Promise<boolean> {
-    const { cluster, onRecords } = this.#options;
+    { partitions, deliveryLimit }: pb.ShareFetchAnswer,
+  ): Promise<{ records: HeldRecord[]; isRefused: boolean }> {
+    const { cluster } = this.#options;
     let isRefused = false;
     const records: HeldRecord[] = [];
     for (const fetched of partitions) {
@@ -183,8 +170,7 @@ export class ShareFetcher {
       const source = requested.find((each) => each.topicId === topicId && each.partition === fetched.partition);
       if (source) records.push(...(await decodeAcquiredRecords(this.#options, { at: source, node }, fetched, deliveryLimit)));
     }
-    onRecords(records, lockMs, epoch);
-    return isRefused;
+    return { records, isRefused };
   }
 
   /** A storage error counts as retriable, but lasts until an operator acts if the records are lost. */
@@ -199,4 +185,11 @@ export class ShareFetcher {
       `cannot fetch records for a share group: ${errorMessage}`,
     );
   }
+}
+
+/** About how much of its `maxBytes` a response has used. The broker applies that limit to the records after decompression. */
+function limitedBytes({ partitions }: pb.ShareFetchAnswer, held: readonly HeldRecord[]): number {
+  const sentBytes = partitions.reduce((sum, { records }) => sum + records.length, 0);
+  const decompressedBytes = held.reduce((sum, { record: { key, value } }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0);
+  return Math.max(sentBytes, decompressedBytes);
 }
