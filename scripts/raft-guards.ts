@@ -49,7 +49,7 @@ const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   R14: [{ file: "receive.ts", intact: "round: 0", broken: "round: message.round" }],
   R16: [
-    { file: "election.ts", intact: '"pre-candidate" || !isVoter(core, from)', broken: '"pre-candidate"' },
+    { file: "election.ts", intact: "core.preVotes === null || !isVoter(core, from)", broken: "core.preVotes === null" },
     { file: "election.ts", intact: "core.votes === null || !isVoter(core, from)", broken: "core.votes === null" },
     {
       file: "commit.ts",
