@@ -2,11 +2,11 @@ import { linkProfiles, memoryHost, type Network, type Session } from "@ottla/hos
 import { expect, test } from "vitest";
 import { createAskBroker } from "./ask-broker.ts";
 
-/** Asks a broker behind a VPN link, and tolerates half a second of silence. */
+/** Asks a broker behind a slow link, and tolerates half a second of silence. */
 async function ask(requestBytes: number, serve: (session: Session) => Promise<void>): Promise<Uint8Array> {
   const here = memoryHost({ hostName: "here" });
   const there = memoryHost({ beside: here, hostName: "there" });
-  const fault = { delayMs: linkProfiles.vpn.roundTripMs / 2, bytesPerSecond: linkProfiles.vpn.bytesPerSecond };
+  const fault = { delayMs: linkProfiles.vpn.roundTripMs / 2, bytesPerSecond: linkProfiles.edge.bytesPerSecond };
   for (const { network } of [here, there]) network.setFault(fault);
   const service = { name: "test", accept: (session: Session) => (void serve(session), {}) };
   const address = { host: "there", port: 9095 };
@@ -16,10 +16,10 @@ async function ask(requestBytes: number, serve: (session: Session) => Promise<vo
 }
 
 test("a request to another broker may take longer than its limit while its bytes move", async () => {
-  const answer = await ask(2 << 20, async (session) => {
-    for await (const _ of session.frames) await session.send([new Uint8Array(2 << 20)]);
+  const answer = await ask(1 << 20, async (session) => {
+    for await (const _ of session.frames) await session.send([new Uint8Array(1 << 20)]);
   });
-  expect(answer.length).toBe(2 << 20);
+  expect(answer.length).toBe(1 << 20);
 });
 
 test("a request to a broker that stays silent fails", async () => {

@@ -48,7 +48,7 @@ test("a client that holds little memory keeps its time while others wait, becaus
   expect(secondsUntilClosed("request", { bytes: 1000, step: [0, 1], waiting: others })).toBe(30);
 });
 
-test("a client on an edge link gets batches that take it more than 30 s each", { tags: "slow" }, async () => {
+test("a client on an edge link stays connected while a batch takes it more than 30 s", { tags: "slow" }, async () => {
   const host = memoryHost({ hostName: "broker" });
   const rig = await kafkaRig({ host, batches: 1, valueBytes: 5_000_000, configs: { "max.message.bytes": "6000000" } });
   const from = memoryHost({ beside: host, hostName: "edge" });
@@ -57,4 +57,6 @@ test("a client on an edge link gets batches that take it more than 30 s each", {
   const topics = [{ topic: "orders", partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }];
   await wire.ask(kafka.apis.fetch, 11, { maxWaitMs: 0, minBytes: 1, maxBytes: 50 << 20, topics, forgottenTopicsData: [], rackId: "" }, 1);
   expect((await wire.answer(1)).length).toBeGreaterThan(5_000_000);
+  await rig.host.clock.advance(1000);
+  expect(wire.ended).toBe(false);
 });
