@@ -136,7 +136,7 @@ describe.each<Scheme>(["https", "http"])("a store with %s", (scheme) => {
     ["refused", "check the user and the password in", { login: "me:hunter3" }, null],
     ["refused", "HTTP 403; check that the proxy may and can reach the server", {}, 403],
     ["unavailable", "HTTP 503", {}, 503],
-    ["unavailable", "no answer for 20 ms", { times: { idleMs: 20 } }, "silence"],
+    ["unavailable", "for 20 ms", { times: { idleMs: 20 } }, "silence"],
   ])("is %s if the proxy fails, and the error names the proxy: %s", async (kind, message, choices, fault) => {
     const { open, proxy, origin, variable } = await rig(scheme);
     proxy.fault = fault;

@@ -19,27 +19,23 @@ export class Connections {
   /** The proxy, if it is given the requests themselves instead of a tunnel. Proxies commonly allow tunnels only to port 443. */
   readonly forwardingProxy: HttpProxy | null;
   readonly #agent: http.Agent;
-  readonly #idleMs: number;
 
-  /** @param idleMs how long a connection may be silent during a request
+  /** @param idleMs how long a proxy may take to open a tunnel
    * @throws ObjectStoreError if a variable is invalid */
   constructor(server: URL, environment: Environment, idleMs: number) {
     this.proxy = chooseProxy(server, environment);
     this.forwardingProxy = server.protocol === "https:" ? null : this.proxy;
-    this.#idleMs = idleMs;
     if (server.protocol === "https:") this.#agent = new TunnelingAgent(environment, idleMs);
     else if (this.proxy?.url.protocol === "https:") this.#agent = new https.Agent({ ...POOL, ca: caBundle(environment) });
     else this.#agent = new http.Agent(POOL);
   }
 
-  /** Begins a request. It fails when its connection is silent for too long. */
+  /** Begins a request. The caller gives it a deadline. */
   request(method: string, url: URL, headers: Readonly<Record<string, string>>): http.ClientRequest {
-    const options = { method, headers, agent: this.#agent, timeout: this.#idleMs };
-    const request =
-      this.forwardingProxy === null
-        ? (url.protocol === "https:" ? https : http).request(url, options)
-        : requestToProxy(this.forwardingProxy, url.host, { ...options, path: url.href });
-    return failIfSilent(request, this.#idleMs);
+    const options = { method, headers, agent: this.#agent };
+    return this.forwardingProxy === null
+      ? (url.protocol === "https:" ? https : http).request(url, options)
+      : requestToProxy(this.forwardingProxy, url.host, { ...options, path: url.href });
   }
 
   close(): void {
@@ -71,7 +67,8 @@ export class TunnelingAgent extends https.Agent {
     // Node.js always passes the callback, and expects no socket with an error.
     const done = callback as (error: Error | null, socket?: Duplex) => void;
     const connect = { method: "CONNECT", path: authority, agent: false, ca: options.ca, timeout: this.#idleMs };
-    const opening = failIfSilent(requestToProxy(proxy, authority, connect), this.#idleMs);
+    const opening = requestToProxy(proxy, authority, connect);
+    opening.on("timeout", () => opening.destroy(new Error(`no answer for ${this.#idleMs} ms`)));
     this.#opening.add(opening);
     opening.once("close", () => this.#opening.delete(opening));
     opening.once("error", (error) => done(tunnelFailure(proxy, authority, error)));
@@ -105,10 +102,6 @@ function requestToProxy(
   const servername = isIP(hostOf(url)) === 0 ? url.hostname : "";
   const all = { ...options, servername, headers: { ...options.headers, ...headers, host: server } };
   return (url.protocol === "https:" ? https : http).request(url, all);
-}
-
-function failIfSilent(request: http.ClientRequest, idleMs: number): http.ClientRequest {
-  return request.on("timeout", () => request.destroy(new Error(`no answer for ${idleMs} ms`)));
 }
 
 function caBundle(environment: Environment): Buffer | undefined {

@@ -1,23 +1,37 @@
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import { type ByteRange, type Clock, deadline, delay, Limiter, messageOf, ObjectStoreError, type S3Location } from "@ottla/runtime";
+import {
+  type ByteRange,
+  type Clock,
+  deadline,
+  delay,
+  Limiter,
+  messageOf,
+  ObjectStoreError,
+  onAbort,
+  type S3Location,
+  stallDeadline,
+} from "@ottla/runtime";
 import { type BucketAddress, bucketAddress, type Environment } from "./address.ts";
 import { Connections, TunnelingAgent } from "./connections.ts";
 import { chainCredentials, type Credentials, type CredentialSource, environmentCredentials, type LoadChain } from "./credentials.ts";
-import { exchange, type HttpResponse } from "./exchange.ts";
+import { BrokenBodyError, exchange, type HttpResponse, PROGRESS_BYTES, sizeOf } from "./exchange.ts";
 import { connectionFailure, proxyConnectionFailure, responseFailure } from "./failures.ts";
 import { hasHttpsProxy } from "./proxy-choice.ts";
+import { Uploads } from "./uploads.ts";
 import { isDocument } from "./xml.ts";
 
 const TRIES = 4;
 const MAX_CONNECTIONS = 64;
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
+const MAX_OBJECT_BYTES = 1024 * 1024 * 1024;
 const HASHED_PER_TURN_BYTES = 512 * 1024;
+const RANGE_AFTER_END_STATUS = 416;
 const DEFAULT_TIMES = {
   /** How long a connection may be silent. */
   idleMs: 15_000,
-  /** For a request with all its tries. */
-  wholeMs: 300_000,
+  /** How long the provider of a role's credentials may take. */
+  credentialsMs: 60_000,
   /** The longest pause before the first retry. It triples with each further one. */
   firstPauseMs: 100,
 };
@@ -57,6 +71,7 @@ export class S3Client {
   readonly #connections: Connections;
   /** The agent's own limit would not count tunnels that are still being opened. */
   readonly #slots = new Limiter(MAX_CONNECTIONS);
+  readonly #uploads: Uploads;
   readonly #credentialsAgent: TunnelingAgent | null;
   readonly #clock: Clock;
   readonly #times: typeof DEFAULT_TIMES;
@@ -76,25 +91,60 @@ export class S3Client {
     this.#credentialsAgent = usesChain && hasHttpsProxy(environment) ? new TunnelingAgent(environment, idleMs) : null;
     this.#credentials = usesChain ? chainCredentials(url, this.#credentialsAgent, loadChain) : environmentCredentials(url, environment);
     this.#connections = new Connections(new URL(this.#address.url), environment, idleMs);
+    this.#uploads = new Uploads(clock, idleMs, (signal) => this.#ping(signal));
   }
 
-  async send<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+  send<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+    return this.#run(request.what, signal, (stop) => this.#retry(() => this.#sendOnce(request, stop), stop));
+  }
+
+  /** Reads an object, or a range of it. A download that breaks continues where it has stopped, because objects never change.
+   * @param key with the prefix */
+  download(what: string, key: string, range: ByteRange | null, signal: AbortSignal): Promise<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    const readRest = async (stop: AbortSignal): Promise<Uint8Array> => {
+      const keptBytes = sizeOf(parts);
+      const { position, length } = range ?? { position: 0, length: MAX_OBJECT_BYTES + 1 };
+      if (keptBytes === length) return Buffer.concat(parts);
+      const rest = range === null && keptBytes === 0 ? null : { position: position + keptBytes, length: length - keptBytes };
+      const request: S3Request<Uint8Array> = {
+        what,
+        method: "GET",
+        key,
+        range: rest,
+        maxBytes: MAX_OBJECT_BYTES - keptBytes,
+        alsoAccepted: rest === null ? [] : [RANGE_AFTER_END_STATUS],
+        read: ({ status, body }) => (status === RANGE_AFTER_END_STATUS ? new Uint8Array(0) : body),
+      };
+      const last = await this.#sendOnce(request, stop);
+      return parts.length === 0 ? last : Buffer.concat([...parts, last]);
+    };
+    const keep = (error: unknown): boolean => {
+      if (!(error instanceof BrokenBodyError) || error.received.length < PROGRESS_BYTES) return false;
+      // A copy, because the buffer has the size of the whole response.
+      parts.push(new Uint8Array(error.received));
+      return true;
+    };
+    return this.#run(what, signal, (stop) => this.#retry(() => readRest(stop), stop, keep));
+  }
+
+  /** Gives the work a signal that also aborts when the store is closed, and says in its error what has failed. */
+  async #run<T>(what: string, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    signal.throwIfAborted();
     const stop = new AbortController();
-    const limit = deadline(this.#clock, this.#times.wholeMs, "the request", signal);
-    limit.signal.addEventListener("abort", () => stop.abort(limit.signal.reason));
+    const stopListening = onAbort(signal, () => stop.abort(signal.reason));
     this.#running.add(stop);
     try {
-      signal.throwIfAborted();
       if (this.#isClosed) throw new Error("the store was closed");
-      return await this.#sendWithRetries(request, stop.signal);
+      return await work(stop.signal);
     } catch (error) {
       signal.throwIfAborted();
       const kind = error instanceof ObjectStoreError ? error.kind : "unavailable";
       const { proxy } = this.#connections;
       const route = proxy === null ? "" : ` through the proxy ${proxy.url.origin} (${proxy.variable})`;
-      throw new ObjectStoreError(kind, `Cannot ${request.what} in ${this.#url}${route}: ${messageOf(error)}`);
+      throw new ObjectStoreError(kind, `Cannot ${what} in ${this.#url}${route}: ${messageOf(error)}`);
     } finally {
-      limit.cancel();
+      stopListening();
       this.#running.delete(stop);
     }
   }
@@ -106,12 +156,14 @@ export class S3Client {
     this.#credentialsAgent?.destroy();
   }
 
-  async #sendWithRetries<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
+  /** @param keepProgress returns true if a failed attempt has brought the request forward. The attempts are then counted anew */
+  async #retry<T>(attempt: () => Promise<T>, signal: AbortSignal, keepProgress?: (error: unknown) => boolean): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
-        return await this.#sendOnce(request, signal);
+        return await attempt();
       } catch (error) {
         signal.throwIfAborted();
+        if (keepProgress?.(error) === true) tries = 1;
         const { origin } = new URL(this.#address.url);
         const proxy = this.#connections.forwardingProxy;
         const failure =
@@ -128,12 +180,17 @@ export class S3Client {
     url.search = Object.entries(request.query ?? {})
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
       .join("&");
-    const credentials = await this.#credentials(signal);
-    const headers = await this.#sign(method, url, { ...request.headers, "x-amz-content-sha256": await bodyHash(url, body) }, credentials);
-    const response = await this.#slots.run(
-      () => exchange({ method, url, headers, body, range, maxBytes }, this.#connections, signal),
-      signal,
-    );
+    const unsigned = { ...request.headers, "x-amz-content-sha256": await bodyHash(url, body) };
+    const credentials = await this.#currentCredentials(signal);
+    // The wait for a connection has no deadline of its own, because each request ahead ends when it stalls.
+    const response = await this.#slots.run(async () => {
+      // Signed only now, because a signature expires after 15 minutes.
+      const headers = await this.#sign(method, url, unsigned, credentials);
+      const stall = stallDeadline(this.#clock, this.#times.idleMs, "the request", signal);
+      const send = (onProgress: () => void): Promise<HttpResponse> =>
+        exchange({ method, url, headers, body, range, maxBytes, onProgress }, this.#connections, stall.signal);
+      return this.#uploads.run(sizeOf(body ?? []), () => stall.onProgress(), send).finally(() => stall.cancel());
+    }, signal);
     const context = { bucket: this.#bucket, region: this.#address.region, credentials, proxy: this.#connections.forwardingProxy };
     const explain = (failed: HttpResponse): ObjectStoreError => responseFailure(failed, { ...context, wallMs: this.#clock.wallMs() });
     if (method === "GET" && key === "" && response.status === 404 && explain(response).kind === "missing")
@@ -143,6 +200,24 @@ export class S3Client {
     const isContent = method === "GET" && key !== "";
     if (response.status === 200 && !isContent && isDocument(response.body.toString(), "Error")) throw explain(response);
     return request.read(response, explain);
+  }
+
+  #currentCredentials(signal: AbortSignal): Promise<Credentials> {
+    const limit = deadline(this.#clock, this.#times.credentialsMs, "getting the credentials", signal);
+    return this.#credentials(limit.signal).finally(() => limit.cancel());
+  }
+
+  /** Whether the server responds to HeadBucket. A denial proves that it lives, but a 5xx may come from a proxy in front of it. */
+  async #ping(signal: AbortSignal): Promise<boolean> {
+    try {
+      const [method, url] = ["HEAD", new URL(this.#address.url)];
+      const unsigned = { "x-amz-content-sha256": await bodyHash(url, null) };
+      const headers = await this.#sign(method, url, unsigned, await this.#currentCredentials(signal));
+      const request = { method, url, headers, body: null, range: null, maxBytes: MAX_DOCUMENT_BYTES, onProgress: () => {} };
+      return (await exchange(request, this.#connections, signal)).status < 500;
+    } catch {
+      return false;
+    }
   }
 
   async #sign(method: string, url: URL, headers: Record<string, string>, credentials: Credentials): Promise<Record<string, string>> {

@@ -1,10 +1,11 @@
-import { createHash } from "node:crypto";
+import { createHash, subtle } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
+import { setImmediate } from "node:timers/promises";
 import { inspect } from "node:util";
-import { nodeClock, type ObjectStore, parseObjectStoreUrl, type S3Location } from "@ottla/runtime";
+import { ManualClock, nodeClock, type ObjectStore, parseObjectStoreUrl, type S3Location } from "@ottla/runtime";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { listed } from "../../../contract/object-store-contract.ts";
 import { NodeDisk } from "../../disk/node-disk.ts";
@@ -175,11 +176,10 @@ describe("failures", () => {
   test("a silent server meets the deadlines", async () => {
     const stalled: Answer = (response) => void response.writeHead(200).write("abc");
     for (const given of [silence, stalled])
-      await expect(read((await scripted([given], { times: { idleMs: 10 } })).store)).rejects.toThrow("no answer for 10 ms");
-    await expect(read((await scripted([stalled], { times: { wholeMs: 20 } })).store)).rejects.toMatchObject({
-      kind: "unavailable",
-      message: expect.stringContaining("took longer than 20 ms"),
-    });
+      await expect(read((await scripted([given], { times: { idleMs: 10 } })).store)).rejects.toMatchObject({
+        kind: "unavailable",
+        message: expect.stringContaining("no progress for 10 ms"),
+      });
   });
 
   test("a request ends with its signal, and when the store is closed", async () => {
@@ -189,6 +189,91 @@ describe("failures", () => {
     await expect(store.get("a", null, controller.signal)).rejects.toBe(reason);
     await expect(read(store)).rejects.toThrow("the store was closed");
     await expect(read(store)).rejects.toThrow("the store was closed");
+  });
+});
+
+describe("on a slow link", () => {
+  const object = Buffer.from(Array.from({ length: 200_000 }, (_, at) => at % 251));
+  const upload = (store: ObjectStore): Promise<void> => store.put("a", [Buffer.alloc(4 << 20)], signal);
+  const isPing = ({ line }: Received): boolean => line.startsWith("HEAD");
+
+  /** Lets virtual time pass until the work ends, slowly enough for the real sockets and the signer's threads to keep up. */
+  async function run<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
+    const state = { hasEnded: false };
+    const end = (): void => void (state.hasEnded = true);
+    work.then(end, end);
+    while (!state.hasEnded) {
+      for (let turn = 0; turn < 5; turn++) await subtle.digest("SHA-256", object.subarray(0, 1)).then(() => setImmediate());
+      await clock.advance(500);
+    }
+    return work;
+  }
+
+  /** Sends the object in pieces, one every five seconds. */
+  const dripping =
+    (clock: ManualClock, pieceBytes: number): Answer =>
+    (response) => {
+      const write = (at: number): void => {
+        if (at >= object.length || response.destroyed) return void response.end();
+        response.write(object.subarray(at, at + pieceBytes));
+        clock.after(5000, () => write(at + pieceBytes));
+      };
+      response.writeHead(200, { "content-length": object.length });
+      write(0);
+    };
+
+  test("a download may take any time while bytes arrive", { tags: "slow" }, async () => {
+    const clock = new ManualClock();
+    const { store, requests } = await scripted([dripping(clock, 2500)], { clock });
+    expect(object.equals(await run(clock, store.get("a", null, signal)))).toBe(true);
+    expect(requests).toHaveLength(1);
+  });
+
+  test("a server that sends a byte now and then counts as silent", async () => {
+    const clock = new ManualClock();
+    const { store } = await scripted([dripping(clock, 1)], { clock });
+    await expect(run(clock, read(store))).rejects.toThrow("no progress for 15000 ms");
+  });
+
+  test.each([null, { position: 1000, length: 150_000 }])("a download of %j continues where each connection broke", async (range) => {
+    const breaking: Answer = (response, { headers }) => {
+      const [from = 0, last = Infinity] = headers.range?.match(/\d+/g)?.map(Number) ?? [];
+      const rest = object.subarray(from, last + 1);
+      const contentRange = `bytes ${from}-${from + rest.length - 1}/${object.length}`;
+      response.writeHead(headers.range === undefined ? 200 : 206, { "content-length": rest.length, "content-range": contentRange });
+      if (rest.length <= 25_000) response.end(rest);
+      else response.write(rest.subarray(0, 25_000), () => response.socket?.end());
+    };
+    const { store, requests } = await scripted([breaking]);
+    const { position, length } = range ?? { position: 0, length: object.length };
+    expect(object.subarray(position, position + length).equals(await store.get("a", range, signal))).toBe(true);
+    expect(requests).toHaveLength(length / 25_000);
+  });
+
+  test("an upload that the operating system has taken is not repeated while the server answers pings", { tags: "slow" }, async () => {
+    const clock = new ManualClock();
+    const late: Answer = (response, request) => void clock.after(isPing(request) ? 600 : 100_000, () => response.end());
+    const { store, requests } = await scripted([late], { clock });
+    await run(clock, upload(store));
+    expect(requests.filter((request) => !isPing(request))).toHaveLength(1);
+  });
+
+  test("an upload to a frozen server fails without waiting for its bytes to cross a slow link", { tags: "slow" }, async () => {
+    const clock = new ManualClock();
+    const { store } = await scripted([silence], { clock });
+    await expect(run(clock, upload(store))).rejects.toThrow("no progress for 15000 ms");
+    expect(clock.monotonicMs()).toBeLessThan(600_000);
+  });
+
+  test("an upload that takes far longer than earlier ones is repeated once, with more patience", { tags: "slow" }, async () => {
+    const clock = new ManualClock();
+    let delayMs = 0;
+    const late: Answer = (response, request) => void clock.after(isPing(request) ? 0 : delayMs, () => response.end());
+    const { store, requests } = await scripted([late], { clock });
+    await run(clock, upload(store));
+    delayMs = 200_000;
+    await run(clock, upload(store));
+    expect(requests.filter((request) => !isPing(request))).toHaveLength(3);
   });
 });
 
@@ -280,7 +365,9 @@ describe("the credentials of a role", () => {
 
   test("must come within the deadline", async () => {
     const loadChain = (): { defaultProvider: () => () => Promise<never> } => ({ defaultProvider: () => () => new Promise(() => {}) });
-    await expect(read((await scripted([silence], { query, loadChain, times: { wholeMs: 10 } })).store)).rejects.toThrow("took longer");
+    await expect(read((await scripted([silence], { query, loadChain, times: { credentialsMs: 10 } })).store)).rejects.toThrow(
+      "took longer",
+    );
   });
 
   test("need a package", () => {

@@ -5,13 +5,11 @@ import { assertObjectKey, isObjectKey } from "../../../object-key.ts";
 import { S3Client, type S3Options } from "./s3-client.ts";
 import { elements, isDocument, textOf } from "./xml.ts";
 
-const MAX_OBJECT_BYTES = 1024 * 1024 * 1024;
 /** The limit of DeleteObjects. */
 const MAX_BATCH_KEYS = 1000;
 const PARALLEL_DELETES = 16;
 /** The answers of servers without DeleteObjects. */
 const NO_BATCHES_STATUSES = [400, 405, 501];
-const RANGE_AFTER_END_STATUS = 416;
 
 interface Page {
   readonly objects: readonly ListedObject[];
@@ -44,18 +42,7 @@ export class S3Store implements ObjectStore {
 
   async get(key: string, range: ByteRange | null, signal: AbortSignal): Promise<Uint8Array> {
     assert(range === null || range.length > 0, "A range must have at least one byte");
-    return await this.#client.send(
-      {
-        what: `read ${key}`,
-        method: "GET",
-        key: this.#fullKey(key),
-        range,
-        maxBytes: MAX_OBJECT_BYTES,
-        alsoAccepted: range === null ? [] : [RANGE_AFTER_END_STATUS],
-        read: ({ status, body }) => (status === RANGE_AFTER_END_STATUS ? new Uint8Array(0) : body),
-      },
-      signal,
-    );
+    return await this.#client.download(`read ${key}`, this.#fullKey(key), range, signal);
   }
 
   async *list(prefix: string, after: string, signal: AbortSignal): AsyncIterable<ListedObject> {
