@@ -5,8 +5,10 @@ import { DamagedObjectError } from "./errors.ts";
 /** Returns the verified bytes of a blob, from a store or a cache. A missing reference is an empty blob. */
 export type BlobReader = (blob: pb.BlobRef | undefined) => Promise<Uint8Array>;
 
+type Source = Pick<ObjectStore, "url" | "get">;
+
 /** The reader throws DamagedObjectError, also for a missing object; ObjectStoreError; or the signal's reason. */
-export function blobReader(store: ObjectStore, signal: AbortSignal): BlobReader {
+export function blobReader(store: Source, signal: AbortSignal): BlobReader {
   return async (blob) => {
     if (blob === undefined || blob.length === 0) return new Uint8Array(0);
     const { key, position, length, crc } = blob;
@@ -18,7 +20,7 @@ export function blobReader(store: ObjectStore, signal: AbortSignal): BlobReader 
   };
 }
 
-async function getNeeded(store: ObjectStore, key: string, range: ByteRange, signal: AbortSignal): Promise<Uint8Array> {
+async function getNeeded(store: Source, key: string, range: ByteRange, signal: AbortSignal): Promise<Uint8Array> {
   try {
     return await store.get(key, range, signal);
   } catch (error) {

@@ -27,6 +27,7 @@ export { logPrefix, LOGS, newDataKey, PACKS, type PointName } from "./keys.ts";
 export { abortedText, type LocalCopy, mendChain, writeExtent } from "./mend.ts";
 export { ObjectWriter } from "./object-writer.ts";
 export { type IsCommitted, outcomesAt } from "./outcomes.ts";
+export { PacedDownloads } from "./paced-downloads.ts";
 export { type PointTopic, topicsOf } from "./point-topics.ts";
 export { cutOf, type ListedPoint, listPoints, readPoint, writePoint } from "./points.ts";
 export { openObjectStore } from "./open-store.ts";

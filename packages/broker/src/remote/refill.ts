@@ -1,7 +1,7 @@
 import { delay, doublingMs, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
-import { abortedText, blobReader, covers, Downloads, formatRange, isLost, type Ranges, Salvage, without } from "@ottla/remote";
+import { abortedText, covers, Downloads, formatRange, isLost, PacedDownloads, type Ranges, Salvage, without } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";
@@ -19,7 +19,7 @@ const { signal: NEVER } = new AbortController();
 const NO_STORE = "this broker has no object store; set remote.storage.url and restart it";
 
 export interface RefillsOptions {
-  readonly host: Pick<Host, "codecs" | "random">;
+  readonly host: Pick<Host, "clock" | "codecs" | "random">;
   readonly image: ClusterImage;
   /** Null without remote.storage.url. */
   readonly store: ObjectStore | null;
@@ -29,6 +29,8 @@ export interface RefillsOptions {
 interface Shared extends RefillsOptions {
   readonly slots: Limiter;
   readonly downloads: Downloads;
+  /** Null without a store. */
+  readonly paced: PacedDownloads | null;
 }
 
 type Salvaged = Awaited<ReturnType<Salvage["partition"]>> & { readonly store: ObjectStore };
@@ -38,7 +40,8 @@ export class Refills implements PartitionRefills {
   readonly #shared: Shared;
 
   constructor(options: RefillsOptions) {
-    this.#shared = { ...options, slots: new Limiter(LOGS_AT_ONCE), downloads: new Downloads() };
+    const paced = options.store && new PacedDownloads(options.store, options.host.clock);
+    this.#shared = { ...options, slots: new Limiter(LOGS_AT_ONCE), downloads: new Downloads(), paced };
   }
 
   startIfNeeded(replica: Replica, leaderEpoch: number, onDone: () => void): PartitionRefill | null {
@@ -125,7 +128,9 @@ class Refill implements PartitionRefill {
     const { signal } = this.#stop;
     const replica = this.#replica;
     const { log } = replica;
-    const read = store === null ? () => Promise.reject(new Error(NO_STORE)) : blobReader(store, signal);
+    // A salvage has a store of its own, with the objects that it has rewritten.
+    const paced = store === this.#shared.store ? this.#shared.paced : store && new PacedDownloads(store, this.#shared.host.clock);
+    const read = paced?.reader(signal) ?? (() => Promise.reject(new Error(NO_STORE)));
     await refillLog(replica, remoteLog, { upload, read, downloads: this.#shared.downloads, signal });
     assert(
       !lacksRemoteLog(remoteLog, log),

@@ -33,9 +33,19 @@ test("a download whose reader keeps asking stays for that reader", async () => {
 
 test("a reader does not wait for the room that a blob takes which was only read ahead", async () => {
   const { clock } = memoryHost({ seed: 1 });
-  const cache = new BlobCache(clock, (ref) => delay(clock, 100).then(() => new Uint8Array(ref!.length)), 1024);
+  const cache = new BlobCache(clock, (ref) => delay(clock, 100).then(() => new Uint8Array(ref.length)), 1024);
   expect(cache.readAhead(pb.BlobRef.create({ key: "later", length: 300 }))).not.toBe(null);
   const wanted = cache.hold(blob("wanted"));
   await clock.advance(300);
   expect(wanted.bytes).toHaveLength(1000);
+});
+
+test("a download counts as awaited once a reader reaches the blob that was read ahead", () => {
+  const { clock } = memoryHost({ seed: 1 });
+  const running: (() => boolean)[] = [];
+  const cache = new BlobCache(clock, (_, isAwaited) => new Promise(() => running.push(isAwaited)), 1 << 20);
+  for (const key of ["a", "b", "c"]) cache.readAhead(blob(key));
+  cache.touch(blob("b"));
+  void cache.read(blob("c"));
+  expect(running.map((isAwaited) => isAwaited())).toEqual([false, true, true]);
 });

@@ -5,6 +5,8 @@ import type { BlobReader } from "@ottla/remote";
 /** Every blob counts as at least this fraction of the cache, which bounds the number of entries. */
 const ENTRIES_MAX = 4096;
 const REQUESTS_MAX = 48;
+/** Reading ahead leaves some of those to the blobs that readers wait for. */
+const AHEAD_REQUESTS_MAX = 40;
 /** How long a held blob cannot be evicted after it has arrived. Without this, downloads could evict each other before any is read. */
 const HOLD_MS = 5000;
 /** The same if nobody has asked for the blob within HOLD_MS: its reader is woken by the arrival, or has left and must not delay the queue. */
@@ -16,6 +18,9 @@ const RETRY_ADMISSION_MS = 250;
 const HELD_SHARE = 7 / 8;
 /** Reading ahead stops when this share of the cache is still to be read. */
 const UNREAD_SHARE = 1 / 2;
+
+/** @param isAwaited whether a reader waits for the blob. That may change during the download */
+export type BlobSource = (blob: pb.BlobRef, isAwaited: () => boolean) => Promise<Uint8Array>;
 
 /** A blob that is queued, being downloaded, or cached. */
 export interface Download {
@@ -42,6 +47,8 @@ class Entry implements Download {
   heldUntilMs = 0;
   /** Whether a reader has got as far as this blob. One that is only read ahead makes room for those that readers wait for. */
   isReached = false;
+  /** Whether a caller of {@link BlobCache.read} has asked for it. */
+  isRead = false;
   usedMs = 0;
 
   constructor(id: string, blob: pb.BlobRef, chargedBytes: number) {
@@ -62,7 +69,7 @@ export class BlobCache {
   readonly counts = { requests: 0, failedRequests: 0, downloadedBytes: 0 };
   readonly capacityBytes: number;
   readonly #clock: Clock;
-  readonly #download: BlobReader;
+  readonly #download: BlobSource;
   /** The least recently used first. */
   readonly #entries = new Map<string, Entry>();
   readonly #reads = new Fifo<Entry>();
@@ -72,7 +79,7 @@ export class BlobCache {
   #timer: Timer | null = null;
   #closed: Error | null = null;
 
-  constructor(clock: Clock, download: BlobReader, capacityBytes: number) {
+  constructor(clock: Clock, download: BlobSource, capacityBytes: number) {
     this.#clock = clock;
     this.#download = download;
     this.capacityBytes = capacityBytes;
@@ -87,8 +94,12 @@ export class BlobCache {
   }
 
   /** For a caller that waits for the bytes. It goes before the queued calls of {@link hold}. */
-  readonly read: BlobReader = (blob) =>
-    blob === undefined || blob.length === 0 ? Promise.resolve(new Uint8Array(0)) : this.#request(blob, this.#reads).done;
+  readonly read: BlobReader = (blob) => {
+    if (blob === undefined || blob.length === 0) return Promise.resolve(new Uint8Array(0));
+    const entry = this.#request(blob, this.#reads);
+    entry.isRead = true;
+    return entry.done;
+  };
 
   /** Downloads a blob for a reader that comes back later, and keeps it until {@link release}, or for some seconds. */
   hold(blob: pb.BlobRef): Download {
@@ -99,7 +110,7 @@ export class BlobCache {
 
   /** Like {@link hold}, but returns null if the blob would have to wait, or would push out one that is still being read. */
   readAhead(blob: pb.BlobRef): Download | null {
-    if (this.queuedCount > 0 || this.#running >= REQUESTS_MAX) return null;
+    if (this.queuedCount > 0 || this.#running >= AHEAD_REQUESTS_MAX) return null;
     const nowMs = this.#clock.monotonicMs();
     const unreadBytes = this.#bytesOf((entry) => !isSpent(entry, nowMs));
     return unreadBytes + this.#charge(blob) > this.capacityBytes * UNREAD_SHARE ? null : this.#hold(blob);
@@ -201,7 +212,7 @@ export class BlobCache {
     this.#running++;
     this.counts.requests++;
     try {
-      entry.bytes = await this.#download(entry.blob);
+      entry.bytes = await this.#download(entry.blob, () => entry.isRead || entry.isReached);
       this.counts.downloadedBytes += entry.bytes.length;
       const askedMs = entry.usedMs;
       this.#touch(entry);

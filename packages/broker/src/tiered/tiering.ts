@@ -12,14 +12,14 @@ import {
 } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import type { pb, Uuid } from "@ottla/protocol";
-import { type BlobReader, blobReader } from "@ottla/remote";
+import { PacedDownloads } from "@ottla/remote";
 import type { NodeConfig } from "@ottla/settings";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTiering } from "../partition/environment.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partition } from "../partition/partition.ts";
-import { BlobCache } from "./blob-cache.ts";
+import { BlobCache, type BlobSource } from "./blob-cache.ts";
 import { localLimits, localStartAfterRetention } from "../partition/cleanup/tiered-retention.ts";
 import { TieredLeader, type TieredLeaderComponents } from "./tiered-leader.ts";
 
@@ -62,10 +62,13 @@ export class Tiering implements PartitionTiering {
   constructor(components: TieringComponents) {
     const { clock, logger, config, store, controllerLink } = components;
     const { signal } = this.#stop;
-    const noStore: BlobReader = () => Promise.reject(new Error("this broker has no object store; set remote.storage.url and restart it"));
+    const downloads = store && new PacedDownloads(store, clock);
+    const download: BlobSource = (blob, isAwaited) =>
+      downloads?.reader(signal, isAwaited)(blob) ??
+      Promise.reject(new Error("this broker has no object store; set remote.storage.url and restart it"));
     this.#components = components;
     this.#shared = {
-      cache: new BlobCache(clock, store === null ? noStore : blobReader(store, signal), config.remoteStorageCacheBytes),
+      cache: new BlobCache(clock, download, config.remoteStorageCacheBytes),
       warnings: new ClientWarnings(clock, logger, WARN_EVERY_MS),
       counts: { readBytes: 0 },
       controllerLink,
@@ -115,8 +118,8 @@ export class Tiering implements PartitionTiering {
     return [
       counter("ottla_tiered_read_bytes_total", "Bytes of records that were read from tiered storage for clients", counts.readBytes),
       counter("ottla_tiered_downloaded_bytes_total", "Bytes that were downloaded for tiered topics", cache.counts.downloadedBytes),
-      counter("ottla_tiered_downloads_total", "Read requests to the object store for tiered topics", cache.counts.requests),
-      counter("ottla_tiered_failed_downloads_total", "Read requests for tiered topics that failed", cache.counts.failedRequests),
+      counter("ottla_tiered_downloads_total", "Downloads from the object store for tiered topics", cache.counts.requests),
+      counter("ottla_tiered_failed_downloads_total", "Downloads for tiered topics that failed", cache.counts.failedRequests),
       gauge("ottla_tiered_cache_bytes", "Memory of cached and running downloads; at most remote.storage.cache.bytes", cache.usedBytes),
       gauge("ottla_tiered_queued_downloads", "Downloads that wait for room in the cache", cache.queuedCount),
       gauge("ottla_tiered_overdue_partitions", "Replicas that exceed their local retention until more is uploaded", this.#overdue.length),

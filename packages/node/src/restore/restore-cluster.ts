@@ -6,6 +6,7 @@ import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
 import {
   BackupError,
   blobReader,
+  PacedDownloads,
   choosePoint,
   type MissingOffsets,
   openObjectStore,
@@ -263,7 +264,7 @@ class Restore {
       directory: join(dataDir, LOG),
       isCommitted: outcomesAt(point),
       brokerEpoch: RestoredState.brokerEpoch,
-      reader: (stop) => blobReader(source, stop),
+      reader: (stop) => new PacedDownloads(source, host.clock).reader(stop),
       onPlanned: async (missingBytes) => {
         if (isResumed) await this.#checkSpace(missingBytes, state);
         advance("totalBytes", missingBytes + lengthOf([...objects.values()].flat()));
