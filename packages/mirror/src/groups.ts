@@ -51,7 +51,7 @@ export async function assessGroups(route: Route, pairs: readonly Pair[]): Promis
 /** Kafka's clients may commit under the empty group id, which gRPC neither lists by default nor accepts. */
 export async function assessEmptyId({ source, includesGroup }: Route): Promise<GroupStatus[]> {
   if (!includesGroup("") || !source.cluster.isOttla) return [];
-  const { groups } = await source.cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: true } }, source.limits);
+  const { groups } = await source.cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: true } }, source.callLimits);
   const detail = `a group with an empty id cannot be copied; set its offsets with a Kafka client if it needs them, and ${leaveOut("")}`;
   try {
     if (groups.some(({ group }) => group === "")) await source.groupOffsets("");

@@ -1,11 +1,12 @@
 import type { Admin, Ottla } from "@ottla/client";
 import { type Cluster, errorOfResponse, listOffsets, type PartitionRequest, type TopicInfo } from "@ottla/client/internal";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { abortable, type Clock, splitBySize } from "@ottla/runtime";
+import { abortable, AdaptiveWindow, type Clock, splitBySize } from "@ottla/runtime";
 
 /** A response has the documentation of each setting, about 15 kB for a topic. */
 const TOPICS_PER_REQUEST = 100;
 const PARTITIONS_PER_REQUEST = 5_000;
+const FETCH_WINDOW_BYTES = 8 << 20;
 /** Partitions without a leader hold up the others for this long. */
 const OFFSETS_TIMEOUT_MS = 5_000;
 /** The arguments of ListOffsets. `stable` is the end without open transactions. */
@@ -38,6 +39,10 @@ export class Side {
   readonly cluster: Cluster;
   readonly clock: Clock;
   readonly limits: { readonly signal: AbortSignal };
+  /** For calls that fail only on silence. A response may have megabytes, and shares its link with the records that are being copied. */
+  readonly callLimits: { readonly signal: AbortSignal; readonly timeoutMs: number; readonly silenceMs: number };
+  /** Sizes the fetches that read a range of one partition. The copier has windows of its own. */
+  readonly fetchWindow = new AdaptiveWindow({ maxBytes: FETCH_WINDOW_BYTES });
   /** Known after {@link topics}. */
   clusterId = "";
   /** All that {@link topics} has last seen, whether included or not. */
@@ -50,11 +55,12 @@ export class Side {
     this.cluster = ottla.context.cluster;
     this.clock = this.cluster.host.clock;
     this.limits = { signal };
+    this.callLimits = { signal, timeoutMs: Infinity, silenceMs: this.cluster.requestTimeoutMs };
   }
 
   /** Describes the included topics, and keeps track of their leaders from now on. */
   async topics(includes: (name: string) => boolean): Promise<Map<string, Topic | ProtocolError>> {
-    const { cluster, limits } = this;
+    const { cluster, callLimits: limits } = this;
     const value = pb.MetadataCall.create({ allTopics: true });
     const listed = await cluster.call("metadata", { case: "metadata", value }, limits);
     this.clusterId = listed.clusterId;
@@ -73,7 +79,7 @@ export class Side {
   async offsets(partitions: readonly PartitionRequest[], bound: keyof typeof BOUNDS): Promise<Offsets> {
     const { timestamp, isolation } = BOUNDS[bound];
     const requests = partitions.map(({ topic, partition }) => ({ topic, partition, timestamp }));
-    const listed = await listOffsets(this.cluster, requests, isolation, { ...this.limits, timeoutMs: OFFSETS_TIMEOUT_MS });
+    const listed = await listOffsets(this.cluster, requests, isolation, { ...this.callLimits, silenceMs: OFFSETS_TIMEOUT_MS });
     return new Map(Array.from(listed, ([request, found]) => [keyOf(request), found instanceof ProtocolError ? found : found.offset]));
   }
 
@@ -84,7 +90,11 @@ export class Side {
 
   /** By {@link keyOf}. */
   async groupOffsets(group: string): Promise<Map<string, pb.FetchedOffset>> {
-    const { offsets } = await this.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } }, this.limits);
+    const { offsets } = await this.cluster.call(
+      "fetchOffsets",
+      { case: "fetchOffsets", value: { group, partitions: [] } },
+      this.callLimits,
+    );
     return new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [keyOfResponse(each), each]));
   }
 
@@ -92,7 +102,7 @@ export class Side {
   async hasPendingOffset(group: string, among: readonly PartitionRequest[]): Promise<boolean> {
     for (const some of splitBySize(among, PARTITIONS_PER_REQUEST, () => 1)) {
       const value = { group, partitions: some.map(({ topic, partition }) => ({ topicId: topic.idBytes, partition })) };
-      const { offsets } = await this.cluster.call("fetchOffsets", { case: "fetchOffsets", value }, this.limits);
+      const { offsets } = await this.cluster.call("fetchOffsets", { case: "fetchOffsets", value }, this.callLimits);
       if (offsets.some(({ pending }) => pending)) return true;
     }
     return false;

@@ -75,7 +75,7 @@ async function comparePartition(route: Route, pair: MirroredPair, each: Partitio
   if (copyStart > start && !isFinished) return failed(`the target has deleted offsets ${start} to ${copyStart - 1}, which the source has`);
   const range = { ...each, from: Math.max(start, copyStart), until };
   const mayLackRecords = isCompacted(pair.source) || isCompacted(pair.target);
-  const { equalRecords, difference } = await compareRange(route, range, mayLackRecords, onRead);
+  const { equalRecords, difference } = await compareRange(route, range, { isCompacted: mayLackRecords, onRead });
   const mayLackKeys = isFinished && source.clock.wallMs() - syncedMs(pair.target) > tombstoneRetentionMs(pair.target);
   const found = difference ?? (mayLackRecords ? await compareKeys(route, range, equalRecords, { mayLackKeys }) : null);
   return { equalRecords, difference: found === null || isFinished ? found : `${found}; ${COPY_AGAIN}` };

@@ -103,9 +103,9 @@ export class TwoClusters {
   }
 
   /** Starts both clusters, and lets time pass until the work is done. */
-  async run(work: (clusters: TwoClusters) => Promise<void>): Promise<void> {
+  async run(work: (clusters: TwoClusters) => Promise<void>, limitMs?: number): Promise<void> {
     try {
-      await this.driver.clock.run(Promise.race([this.#failed, this.#start().then(() => work(this))]));
+      await this.driver.clock.run(Promise.race([this.#failed, this.#start().then(() => work(this))]), limitMs);
     } finally {
       for (const { cluster } of [this.source, this.target])
         for (const machine of [...cluster.machines, ...cluster.programMachines]) machine.kill();

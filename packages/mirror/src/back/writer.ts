@@ -1,12 +1,14 @@
 import type { Producer, Transaction } from "@ottla/client";
 import type { BatchHeader, DecodedRecord } from "@ottla/protocol";
-import { getOrCreate } from "@ottla/runtime";
+import { AdaptiveWindow, getOrCreate } from "@ottla/runtime";
 import type { OnRecords } from "../records/compare.ts";
 import type { Route } from "../route.ts";
 import type { Checkpoint, OffsetMap, Run } from "./offset-map.ts";
 import { COPY_WHOLE, type PartitionBack } from "./partition.ts";
 
-const TRANSACTION_BYTES = 8 << 20;
+const TRANSACTION_BYTES = 16 << 20;
+/** On a slow link a transaction takes no more bytes than are sure to be sent in this time, because it is aborted after 60 seconds. */
+const TRANSACTION_SEND_MS = 45_000;
 /** Even with a run for each, an entry stays below Kafka's 1 MB. */
 const TRANSACTION_RECORDS = 20_000;
 const TRANSACTION_PARTITIONS = 200;
@@ -33,6 +35,8 @@ interface Chunk {
 export class BackWriter {
   readonly #options: BackOptions;
   readonly #chunks = new Map<PartitionBack, Chunk>();
+  /** Only measures the rate of the transactions. */
+  readonly #window = new AdaptiveWindow({ maxBytes: TRANSACTION_BYTES });
   #size = { records: 0, bytes: 0 };
 
   constructor(options: BackOptions) {
@@ -40,6 +44,7 @@ export class BackWriter {
   }
 
   get isFull(): boolean {
+    if (this.#window.transferMs(this.#size.bytes) >= TRANSACTION_SEND_MS) return true;
     return (
       this.#size.bytes >= TRANSACTION_BYTES || this.#size.records >= TRANSACTION_RECORDS || this.#chunks.size >= TRANSACTION_PARTITIONS
     );
@@ -64,11 +69,14 @@ export class BackWriter {
     const { producer, onRecords, route } = this.#options;
     if (this.#chunks.size === 0) return;
     route.source.limits.signal.throwIfAborted();
+    const { clock } = route.target;
+    const transfer = this.#window.begin(this.#size.bytes, clock.monotonicMs());
     const written = await producer.transaction((transaction) =>
       Promise.all(
         Array.from(this.#chunks, async ([back, chunk]) => ({ back, chunk, checkpoint: await this.#send(transaction, back, chunk) })),
       ),
     );
+    this.#window.complete(transfer, clock.monotonicMs());
     for (const { back, chunk, checkpoint } of written) {
       back.moveTo(checkpoint);
       back.copiedRecords += chunk.records.length;

@@ -1,9 +1,9 @@
 import { errorOfResponse } from "@ottla/client/internal";
 import { assert, type pb } from "@ottla/protocol";
-import { backoffMs, delay, groupBy } from "@ottla/runtime";
+import { AdaptiveWindow, backoffMs, delay, getOrCreate, groupBy } from "@ottla/runtime";
 import { MirrorError } from "../errors.ts";
 import { DivergedError, type Import, planImport } from "../records/plan-import.ts";
-import { batchesOf, endsInGap, fetchFrom } from "../records/read.ts";
+import { batchesOf, endsInGap, fetchFrom, MAX_FETCH_BYTES, nextFetchBytes } from "../records/read.ts";
 import type { Route } from "../route.ts";
 import { keyOf, keyOfResponse, offsetIn } from "../side.ts";
 import { importBatches, requireImportable } from "./import.ts";
@@ -12,7 +12,6 @@ import type { Located, PartitionCopy } from "./partition-copy.ts";
 
 /** While the records of one fetch are imported, another is under way, and a third may wait for idle partitions. */
 const TRANSFERS_PER_BROKER = 3;
-const MAX_FETCH_BYTES = 4 << 20;
 /** What all transfers hold together, whatever the number of brokers and partitions. A larger batch is still fetched whole. */
 const BUFFER_BYTES = 12 << 20;
 const PARTITIONS_PER_REQUEST = 5_000;
@@ -28,6 +27,16 @@ interface PlannedImport extends Import {
   readonly from: Located;
 }
 
+/** The transfers from one broker of the source. */
+interface Lane {
+  running: number;
+  /**
+   * Holds a transfer of a backlog from its fetch to the end of its import, and so follows the slower of the two links. Other fetches stay
+   * out of it, because they may wait for new records.
+   */
+  readonly window: AdaptiveWindow;
+}
+
 /** Moves the batches of all partitions. A transfer is one fetch from a broker of the source, and the import of what it has brought. */
 export class Copier {
   copiedBytes = 0;
@@ -36,8 +45,8 @@ export class Copier {
   /** The partitions that are in no transfer, backoff or search, those that have waited longest first. */
   readonly #ready = new Set<PartitionCopy>();
 
-  /** How many run, by broker. */
-  readonly #transfers = new Map<number, number>();
+  /** By broker. */
+  readonly #lanes = new Map<number, Lane>();
   #isLocating = false;
   #isScheduled = false;
   /** The monotonic time until which the bytes so far use up the rate. */
@@ -70,7 +79,7 @@ export class Copier {
       state.kind === "unlocated" ? null : (metadata.partition(topic.id, partition)?.leader ?? -1),
     );
     for (const [node, all] of byLeader) {
-      if (node === null ? this.#isLocating : (this.#transfers.get(node) ?? 0) >= TRANSFERS_PER_BROKER) continue;
+      if (node === null ? this.#isLocating : isFull(this.#laneOf(node))) continue;
       const starved = node === null ? [] : all.filter(({ source }) => source.passedOver >= MAX_PASSED_OVER);
       if (starved.length > 0) this.#schedule();
       const due = starved.length > 0 ? starved : all;
@@ -99,14 +108,26 @@ export class Copier {
   }
 
   async #transfer(node: number, partitions: readonly PartitionCopy[]): Promise<void> {
-    this.#transfers.set(node, (this.#transfers.get(node) ?? 0) + 1);
-    await this.#import(await this.#fetch(node, partitions));
-    this.#transfers.set(node, (this.#transfers.get(node) ?? 0) - 1);
+    const { clock } = this.#route.source;
+    const lane = this.#laneOf(node);
+    const { window } = lane;
+    const hasBacklog = partitions.some((each) => each.hasBacklog);
+    const maxBytes = Math.min(nextFetchBytes(window), this.#maxFetchBytes(lane, hasBacklog));
+    const transfer = hasBacklog ? window.begin(maxBytes, clock.monotonicMs()) : null;
+    lane.running++;
+    const importedBytes = await this.#import(await this.#fetch(node, partitions, maxBytes), window);
+    lane.running--;
+    if (transfer !== null && importedBytes > 0) window.complete(transfer, clock.monotonicMs(), importedBytes);
+    else if (transfer !== null) window.abandon(transfer);
     this.#schedule();
   }
 
+  #laneOf(node: number): Lane {
+    return getOrCreate(this.#lanes, node, () => ({ running: 0, window: new AdaptiveWindow({ maxBytes: BUFFER_BYTES }) }));
+  }
+
   /** The partitions without anything to import are ready again afterwards. */
-  async #fetch(node: number, partitions: readonly PartitionCopy[]): Promise<Map<PartitionCopy, PlannedImport>> {
+  async #fetch(node: number, partitions: readonly PartitionCopy[], maxBytes: number): Promise<Map<PartitionCopy, PlannedImport>> {
     const { source } = this.#route;
     const imports = new Map<PartitionCopy, PlannedImport>();
     const positions = partitions.map((each) => {
@@ -116,7 +137,7 @@ export class Copier {
     });
     let responses: Map<string, pb.FetchedPartition>;
     try {
-      const fetched = await fetchFrom(source, node, positions, { ...source.limits, maxBytes: this.#fetchBytes });
+      const fetched = await fetchFrom(source, node, positions, { ...source.limits, maxBytes });
       responses = new Map(fetched.map((each) => [keyOfResponse(each), each]));
       await this.#throttle(fetched.reduce((sum, { records }) => sum + records.length, 0));
     } catch (error) {
@@ -177,20 +198,24 @@ export class Copier {
     return planned;
   }
 
-  async #import(imports: ReadonlyMap<PartitionCopy, PlannedImport>): Promise<void> {
-    if (imports.size === 0) return;
+  /** @returns the bytes that the target has accepted */
+  async #import(imports: ReadonlyMap<PartitionCopy, PlannedImport>, window: AdaptiveWindow): Promise<number> {
+    if (imports.size === 0) return 0;
     const requests = Array.from(imports, ([{ topic, partition }, { from, bytes }]) => ({
       topic,
       partition,
       expectedEndOffset: from.endOffset,
       batches: bytes,
     }));
-    const imported = importBatches(this.#route.target, requests);
+    const bytes = requests.reduce((sum, { batches }) => sum + batches.length, 0);
+    const imported = importBatches(this.#route.target, requests, window.transferMs(Math.max(bytes, window.inFlightBytes)));
+    let importedBytes = 0;
     for (const [each, planned] of imports)
       try {
         // Another end means that a second mirror was faster, or that the target has lost records.
         if (offsetIn(await imported, each) === planned.endOffset) {
           this.copiedBytes += planned.bytes.length;
+          importedBytes += planned.bytes.length;
           each.onImported(planned.from, planned);
         } else each.locateAgain();
         this.add(each);
@@ -198,15 +223,17 @@ export class Copier {
         each.locateAgain();
         this.#retry(each, error);
       }
+    return importedBytes;
   }
 
-  get #fetchBytes(): number {
+  /** Backlogs share the buffer only among the brokers that have one, because a single partition needs large fetches on a long link. */
+  #maxFetchBytes(lane: Lane, hasBacklog: boolean): number {
     const { source, target } = this.#route;
-    const transfers = TRANSFERS_PER_BROKER * Math.max(1, source.cluster.metadata.brokers.size);
+    const allBrokers = Math.max(1, source.cluster.metadata.brokers.size);
+    const busyBrokers = [...this.#lanes.values()].filter((each) => each === lane || each.window.inFlightBytes > 0).length;
+    const brokerBytes = Math.min(BUFFER_BYTES / (hasBacklog ? busyBrokers : allBrokers), this.#bytesPerSecond / allBrokers);
     // An empty batch may come before each fetched one.
-    return Math.ceil(
-      Math.min(MAX_FETCH_BYTES, Math.min(BUFFER_BYTES, this.#bytesPerSecond) / transfers, target.cluster.maxRequestBytes / 3),
-    );
+    return Math.ceil(Math.min(MAX_FETCH_BYTES, brokerBytes / TRANSFERS_PER_BROKER, target.cluster.maxRequestBytes / 3));
   }
 
   async #throttle(bytes: number): Promise<void> {
@@ -233,4 +260,8 @@ export class Copier {
       () => {},
     );
   }
+}
+
+function isFull({ running, window }: Lane): boolean {
+  return running >= TRANSFERS_PER_BROKER || window.roomBytes <= 0;
 }

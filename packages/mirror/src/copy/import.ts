@@ -5,6 +5,8 @@ import { keyOf, type Offsets, type Side } from "../side.ts";
 
 /** A partition that cannot be written holds up the others of its fetch for this long, once. */
 const TIMEOUT_MS = 6_000;
+/** How long the target may be silent during an import. The bytes of the import may take any time, as long as they move. */
+const SILENCE_MS = 5_000;
 const PARTITION_OVERHEAD_BYTES = 64;
 
 export interface ImportRequest extends PartitionRequest {
@@ -12,12 +14,17 @@ export interface ImportRequest extends PartitionRequest {
   readonly batches: Uint8Array;
 }
 
-/** @returns the committed end offsets */
-export async function importBatches({ cluster, limits }: Side, requests: readonly ImportRequest[]): Promise<Offsets> {
+/** @param transferMs how long the batches may take to reach a target that does not confirm bytes while they arrive
+ * @returns the committed end offsets */
+export async function importBatches({ cluster, limits }: Side, requests: readonly ImportRequest[], transferMs = 0): Promise<Offsets> {
   const responses = await requestFromLeaders(
     cluster,
     requests,
-    async (some, limitsOfNode) => {
+    async (some, { node = -1, signal }) => {
+      const connection = cluster.connection(node);
+      if (connection === undefined) throw new ProtocolError("LEADER_NOT_AVAILABLE", "the partition has no reachable leader");
+      // Not `cluster.call`, which cannot pass on `transferMs`.
+      const attempt = { timeoutMs: SILENCE_MS, transferMs, signal };
       const all = some.map(({ topic, partition, expectedEndOffset, batches }) => ({
         topicId: topic.idBytes,
         partition,
@@ -26,7 +33,9 @@ export async function importBatches({ cluster, limits }: Side, requests: readonl
       }));
       const imported: pb.ImportedPartition[] = [];
       for (const partitions of splitBySize(all, cluster.maxRequestBytes, ({ batches }) => batches.length + PARTITION_OVERHEAD_BYTES))
-        imported.push(...(await cluster.call("importBatches", { case: "importBatches", value: { partitions } }, limitsOfNode)).partitions);
+        imported.push(
+          ...(await connection.transport.call("importBatches", { case: "importBatches", value: { partitions } }, attempt)).partitions,
+        );
       return imported;
     },
     { ...limits, timeoutMs: TIMEOUT_MS },

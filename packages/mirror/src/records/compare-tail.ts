@@ -1,11 +1,13 @@
 import type { Route } from "../route.ts";
 import { isCompacted, type Topic } from "../side.ts";
 import { compareKeys } from "./compare-keys.ts";
-import { compareRange } from "./compare.ts";
+import { compareRange, type Comparison } from "./compare.ts";
 import { DivergedError } from "./plan-import.ts";
 import type { Range } from "./read.ts";
 
 const FIRST_TAIL_OFFSETS = 32;
+/** If those offsets hold more than this, only the last record is compared, or each check would take minutes on a slow link. */
+const FIRST_TAIL_BYTES = 64 * 1024;
 const TAIL_GROWTH = 16;
 const LOST = "the source has lost records that were copied";
 
@@ -16,17 +18,11 @@ const LOST = "the source has lost records that were copied";
  * @throws DivergedError
  */
 export async function requireSameTail(route: Route, topic: Topic, range: Range): Promise<number | undefined> {
-  for (let offsets = FIRST_TAIL_OFFSETS; ; offsets *= TAIL_GROWTH) {
-    const tail = { ...range, from: Math.max(range.from, range.until - offsets) };
-    let records = 0;
-    const compared = await compareRange(route, tail, isCompacted(topic), (count) => (records += count));
-    if (compared.difference !== null) throw new DivergedError(`${LOST}: ${compared.difference}`);
-    if (compared.equalRecords === 0 && tail.from > range.from) continue;
-    // Compaction explains a record that only one side has, unless it is the latest of its key.
-    const difference = compared.endsUnmatched ? await compareKeys(route, tail, records) : null;
-    if (difference !== null) throw new DivergedError(`${LOST}, or has removed a tombstone before it was copied: ${difference}`);
-    return compared.lastEpoch;
-  }
+  const { compared, tail, records } = await compareTail(route, range, isCompacted(topic), range.from);
+  // Compaction explains a record that only one side has, unless it is the latest of its key.
+  const difference = compared.endsUnmatched ? await compareKeys(route, tail, records) : null;
+  if (difference !== null) throw new DivergedError(`${LOST}, or has removed a tombstone before it was copied: ${difference}`);
+  return compared.lastEpoch;
 }
 
 /**
@@ -34,6 +30,25 @@ export async function requireSameTail(route: Route, topic: Topic, range: Range):
  * @throws DivergedError
  */
 export async function requireSameEnd(route: Route, range: Range): Promise<void> {
-  const { difference } = await compareRange(route, { ...range, from: Math.max(range.from, range.until - FIRST_TAIL_OFFSETS) }, true);
-  if (difference !== null) throw new DivergedError(`${LOST}: ${difference}`);
+  await compareTail(route, range, true, Math.max(range.from, range.until - FIRST_TAIL_OFFSETS));
+}
+
+/** Compares ever longer tails of the range, until a tail has a record that both sides have, or begins at `lowestOffset`.
+ * @returns the last comparison, its range, and how many records the source has in it
+ * @throws DivergedError */
+async function compareTail(
+  route: Route,
+  range: Range,
+  mayLackRecords: boolean,
+  lowestOffset: number,
+): Promise<{ compared: Comparison; tail: Range; records: number }> {
+  for (let offsets = FIRST_TAIL_OFFSETS, maxBytes = FIRST_TAIL_BYTES; ; maxBytes = Infinity) {
+    const tail = { ...range, from: Math.max(lowestOffset, range.until - offsets) };
+    let records = 0;
+    const compared = await compareRange(route, tail, { isCompacted: mayLackRecords, maxBytes, onRead: (count) => (records += count) });
+    if (compared.difference !== null) throw new DivergedError(`${LOST}: ${compared.difference}`);
+    if (compared.isCutShort) offsets = 1;
+    else if (compared.equalRecords > 0 || tail.from === lowestOffset) return { compared, tail, records };
+    else offsets *= offsets < FIRST_TAIL_OFFSETS ? 2 : TAIL_GROWTH;
+  }
 }

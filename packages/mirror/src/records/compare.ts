@@ -16,11 +16,22 @@ export interface Comparison {
   difference: string | null;
   /** The source's leader epoch at the range's last offset, unless compaction has removed that batch. */
   lastEpoch: number | undefined;
+  /** Whether the comparison has stopped at {@link CompareOptions.maxBytes}, before the end of the range. */
+  isCutShort: boolean;
 }
 
-/** @param isCompacted lets either side lack records, because each compacts by itself */
-export async function compareRange({ source, target }: Route, range: Range, isCompacted: boolean, onRead?: OnRecords): Promise<Comparison> {
-  const result: Comparison = { equalRecords: 0, endsUnmatched: false, difference: null, lastEpoch: undefined };
+interface CompareOptions {
+  /** Lets either side lack records, because each compacts by itself. */
+  readonly isCompacted: boolean;
+  readonly onRead?: OnRecords;
+  /** No further batch is read once the source's batches have this size. */
+  readonly maxBytes?: number;
+}
+
+export async function compareRange({ source, target }: Route, range: Range, options: CompareOptions): Promise<Comparison> {
+  const { isCompacted, onRead, maxBytes = Infinity } = options;
+  const result: Comparison = { equalRecords: 0, endsUnmatched: false, difference: null, lastEpoch: undefined, isCutShort: false };
+  let comparedBytes = 0;
   const { codecs } = source.cluster.host;
   const [sources, targets] = [readRange(source, range), readRange(target, range)];
   const next = async (batches: AsyncGenerator<ReadBatch>): Promise<ReadBatch | null> => {
@@ -44,6 +55,10 @@ export async function compareRange({ source, target }: Route, range: Range, isCo
     } else if (one?.lastOffset !== other?.lastOffset) result.difference = `the batches at offset ${one?.baseOffset} differ`;
     else if (isSameBytes(original.bytes, copy.bytes)) countEqual(result, original.header.recordCount);
     else await compareRecords([original, copy], { range, codecs, isCompacted }, result);
+    if (original !== null && !isTargetBehind) {
+      comparedBytes += original.bytes.length;
+      if (comparedBytes >= maxBytes && original.header.lastOffset < range.until - 1) return { ...result, isCutShort: true };
+    }
     if (!isTargetBehind) original = await next(sources);
     if (!isSourceBehind) copy = await next(targets);
   }

@@ -1,12 +1,14 @@
 // Reads committed batches without decoding them.
 import { AbortedRecords, errorOfResponse, type PartitionRequest, requestFromLeaders } from "@ottla/client/internal";
 import { assert, batches, detachBatch, type ImportedBatch, isGapMarker, type pb, ProtocolError } from "@ottla/protocol";
-import { createChildSignal, delay } from "@ottla/runtime";
+import { type AdaptiveWindow, createChildSignal, delay } from "@ottla/runtime";
 import { isCompacted, type Side, type Topic } from "../side.ts";
 
 const READ_COMMITTED = 1;
-/** Enough for a full response from another continent. */
+/** How long a broker may be silent during a fetch. */
 const FETCH_TIMEOUT_MS = 30_000;
+const MIN_FETCH_BYTES = 64 << 10;
+export const MAX_FETCH_BYTES = 4 << 20;
 const MAX_WAIT_MS = 250;
 const EMPTY_FETCHES_OF_GAP = 12;
 /** Settings that show a broker with another storage than Apache Kafka's. */
@@ -25,6 +27,11 @@ export interface ReadBatch extends ImportedBatch {
   readonly hasRecords: boolean;
   /** Whether compaction has removed records from it, or just before it. */
   readonly followsCompaction: boolean;
+}
+
+/** The room of a window, unless that is too little to be worth a request. */
+export function nextFetchBytes(window: AdaptiveWindow): number {
+  return Math.max(MIN_FETCH_BYTES, window.roomBytes);
 }
 
 /** One attempt.
@@ -49,7 +56,7 @@ export async function fetchFrom(
   return response.partitions;
 }
 
-/** From the partition's leader, with retries.
+/** From the partition's leader, with retries. It asks for less than `maxBytes` if the link is slow.
  * @throws ProtocolError */
 export async function fetchAt(
   side: Side,
@@ -61,7 +68,16 @@ export async function fetchAt(
     positions: readonly Position[],
     { node = -1, signal }: { node?: number; signal?: AbortSignal | undefined },
   ): Promise<pb.FetchedPartition[]> => {
-    const fetched = await fetchFrom(side, node, positions, { maxBytes, signal });
+    const { clock, fetchWindow: window } = side;
+    const transfer = window.begin(Math.min(maxBytes, nextFetchBytes(window)), clock.monotonicMs());
+    let fetched: pb.FetchedPartition[] = [];
+    try {
+      fetched = await fetchFrom(side, node, positions, { maxBytes: transfer.bytes, signal });
+    } finally {
+      const bytes = fetched[0]?.records.length ?? 0;
+      if (bytes > 0) window.complete(transfer, clock.monotonicMs(), bytes);
+      else window.abandon(transfer);
+    }
     if (fetched.length === 0) throw new ProtocolError("REQUEST_TIMED_OUT", "the broker throttles this client");
     return fetched;
   };
@@ -113,7 +129,10 @@ export interface Range extends PartitionRequest {
 
 /** Yields the batches that overlap the range. If it ends in a gap, the batch after that comes last.
  * @throws ProtocolError, also if the leader sends nothing for a request's timeout */
-export async function* readRange(side: Side, { topic, partition, from, until, maxBytes = 1 << 20 }: Range): AsyncGenerator<ReadBatch> {
+export async function* readRange(
+  side: Side,
+  { topic, partition, from, until, maxBytes = MAX_FETCH_BYTES }: Range,
+): AsyncGenerator<ReadBatch> {
   const { cluster, clock, limits } = side;
   let progressMs = clock.monotonicMs();
   for (let offset = from, emptyFetches = 0; offset < until;) {
