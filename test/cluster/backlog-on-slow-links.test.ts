@@ -60,6 +60,23 @@ describe("a consumer", { tags: ["slow"] }, () => {
     expect(await rig.secondsFor(readAll())).toBeLessThan(3);
   });
 
+  test("fetches bursts in one partition once, although the long polls of its quiet partitions end meanwhile", async () => {
+    await createTopic(2);
+    rig.setLink(edge);
+    let received = 0;
+    void rig.far.consumer({ assign: ["t"], offsetReset: "earliest" }).run({ eachRecord: () => void received++ });
+    await rig.clock.advance(30_000);
+    const producer = rig.near.producer();
+    const beforeBytes = rig.carriedBytes();
+    for (let burst = 0; burst < 20; burst++) {
+      await rig.run(producer.send("t", { partition: 0, value: new Uint8Array(300_000) }));
+      await rig.clock.advance(burst % 2 === 0 ? 100 : 7_000);
+    }
+    await rig.clock.advance(10_000);
+    expect(received).toBe(20);
+    expect((rig.carriedBytes() - beforeBytes) / (20 * 300_000)).toBeLessThan(1.02);
+  });
+
   test("passes no more to eachBatch when its fetches have grown", async () => {
     await createTopic(1);
     await rig.run(rig.near.producer().sendAll("t", recordsOf(30e6, 50_000)));
