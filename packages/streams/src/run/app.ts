@@ -32,8 +32,8 @@ const FIRST_RETRY_MS = 200;
 const MAX_RETRY_MS = 10_000;
 /** The program fails after this many consecutive transaction timeouts, because its steps evidently always take too long. */
 const MAX_SLOW_TRANSACTIONS = 3;
-/** How long to look for a deleted topic after a session has failed. */
-const FIND_TOPIC_TIMEOUT_MS = 5_000;
+/** How long the search for a deleted topic after a failed session waits without progress. */
+const FIND_TOPIC_SILENCE_MS = 5_000;
 
 interface AppDependencies extends Pick<ProcessParts, "ottla" | "logger" | "settings" | "plan" | "layout"> {
   readonly host: Host;
@@ -308,7 +308,7 @@ export class App implements AsyncDisposable {
    */
   async #findLostTopic(): Promise<LostTopicError | null> {
     const { ottla, settings } = this.#dependencies;
-    const options = { timeoutMs: FIND_TOPIC_TIMEOUT_MS, signal: this.#closing.signal };
+    const options = { silenceMs: FIND_TOPIC_SILENCE_MS, signal: this.#closing.signal };
     const admin = ottla.admin();
     const present = await admin.describeTopics(undefined, options).catch(() => null);
     return present && findLostTopic(present, this.#layout.ownTopicIds, settings.id);

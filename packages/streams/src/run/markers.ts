@@ -5,7 +5,7 @@ import { partitionName } from "../task/input.ts";
 /** A transaction that is still open looks the same as one without markers, and may stay open for minutes. */
 const MAX_WAIT_MS = 1_000;
 const RETRY_MS = 20;
-const REQUEST_TIMEOUT_MS = 5_000;
+const MAX_SILENCE_MS = 5_000;
 
 /**
  * Waits briefly until all present records of the topics can be read. Kafka responds to a commit before it writes the markers, so a table
@@ -13,7 +13,7 @@ const REQUEST_TIMEOUT_MS = 5_000;
  * @throws ProtocolError
  */
 export async function waitForMarkers(admin: Admin, clock: Clock, topics: readonly string[]): Promise<void> {
-  const limits = { timeoutMs: REQUEST_TIMEOUT_MS };
+  const limits = { silenceMs: MAX_SILENCE_MS };
   const queries = (await admin.describeTopics(topics, limits)).flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partition }) => ({ topic, partition, at: "latest" as const })),
   );

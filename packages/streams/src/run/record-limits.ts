@@ -6,7 +6,7 @@ import { type LimitedRecord, type LimitSettings, TopicLimits } from "./topic-lim
 
 /** How often known limits are read again, so that a raised one takes effect. */
 const REFRESH_MS = 5_000;
-const READ_TIMEOUT_MS = 10_000;
+const READ_SILENCE_MS = 10_000;
 /** The default of `message.timestamp.after.max.ms`. */
 const DEFAULT_AFTER_MS = 3_600_000;
 /** The default of `retention.ms`. */
@@ -88,7 +88,7 @@ export class RecordLimits implements AsyncDisposable {
   }
 
   async #settingsOf(topic: string): Promise<LimitSettings> {
-    const options = { timeoutMs: READ_TIMEOUT_MS, signal: this.#ending.signal };
+    const options = { silenceMs: READ_SILENCE_MS, signal: this.#ending.signal };
     const configs = await this.#configsOf(topic, options);
     const numberOf = (name: string): number => Number(configs?.get(name) ?? Infinity);
     const policy = configs?.get("cleanup.policy") ?? "";

@@ -14,8 +14,8 @@ const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|for
 /** A restore may take this long. */
 const MIN_TOMBSTONE_RETENTION_MS = 3_600_000;
 
-/** The timeout of each request that checks for removed records at startup. */
-const LOOKUP_TIMEOUT_MS = 5_000;
+/** How long a request that checks for removed records at startup waits without progress. */
+const LOOKUP_SILENCE_MS = 5_000;
 
 /**
  * Logs a warning that the user should see even without a logger of their own. The default logger shows only errors, so it gets the text as
@@ -69,7 +69,7 @@ export type RemovedRecordsOptions = Pick<ProcessParts, "ottla" | "layout" | "log
  */
 export async function warnOfRemovedRecords({ ottla, layout, logger, id }: RemovedRecordsOptions): Promise<void> {
   const admin = ottla.admin();
-  const limits = { timeoutMs: LOOKUP_TIMEOUT_MS };
+  const limits = { silenceMs: LOOKUP_SILENCE_MS };
   const committedOffsets = await admin.fetchGroupOffsets(id, [], limits);
   // Internal topics, which the program creates to repartition records, are left out.
   const inputs = committedOffsets.filter(({ topic }) => layout.inputs.get(topic)?.isInternal === false);
