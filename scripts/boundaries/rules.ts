@@ -57,6 +57,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
       "@ottla/broker",
       "@ottla/client",
       "@ottla/streams",
+      "@ottla/mirror",
       "@ottla/remote",
       "@ottla/node",
       "@ottla/testbed",

@@ -1,6 +1,7 @@
 import type { runSeed } from "../../packages/quorum/src/raft/simulation/index.ts";
 import { withoutGuard } from "../../scripts/raft-guards.ts";
 import { INCIDENT_SABOTAGES } from "./incident-sabotages.ts";
+import { LINK_SABOTAGES, sabotageTransfers } from "./link-sabotages.ts";
 import { REMOTE_SABOTAGES } from "./remote-sabotages.ts";
 import {
   kafkaSabotages,
@@ -69,6 +70,7 @@ const CLUSTER_GUARDS = [
   "time-of-the-fastest",
   ...REMOTE_SABOTAGES,
   ...INCIDENT_SABOTAGES,
+  ...LINK_SABOTAGES,
 ] as const satisfies readonly SabotageName[];
 
 export const GUARDS: readonly string[] = [...RAFT_GUARDS, ...CLUSTER_GUARDS];
@@ -130,7 +132,7 @@ async function withoutClusterGuard(name: SabotageName, first: number, count: num
   const work = async (): Promise<void> => {
     while (finding === null && performance.now() - startedMs < LIMIT_MS) {
       const report = await workers.run({ seed: next++, nodes: 3, faultsMs: 60_000, without: [], listen: false, ...loadFor(name) });
-      finding ??= typeof report === "string" ? null : (report.findings.find(({ kind }) => isSafetyViolation(kind))?.text ?? null);
+      finding ??= typeof report === "string" ? null : (report.findings.find(({ kind }) => isViolation(kind))?.text ?? null);
     }
   };
   await Promise.all(Array.from({ length: count }, work));
@@ -139,6 +141,8 @@ async function withoutClusterGuard(name: SabotageName, first: number, count: num
 
 /** The faults and programs with which the missing safety check is noticed soon. */
 function loadFor(name: SabotageName): Load & Pick<Job, "only"> {
+  const transfers = sabotageTransfers[name];
+  if (transfers !== undefined) return { bulk: true, transfers };
   const only = sabotageFaults[name];
   const journalBytes = sabotageJournalBytes[name];
   return {
@@ -157,8 +161,8 @@ function loadFor(name: SabotageName): Load & Pick<Job, "only"> {
 }
 
 /**
- * Whether a finding is a violated safety invariant, and not a crash, a run that differs when repeated, or a recovery that took too long.
+ * Whether a finding is a violated invariant, and not a crash, a run that differs when repeated, or a recovery that took too long.
  */
-export function isSafetyViolation(kind: string): boolean {
+export function isViolation(kind: string): boolean {
   return kind !== "hangs" && kind !== "stopped" && kind !== "not repeatable" && !/^L\d/.test(kind);
 }

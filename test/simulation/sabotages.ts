@@ -1,6 +1,7 @@
 import type { SimulationOptions } from "@ottla/simulator";
 import type { Edit } from "../support/edited-source.ts";
 import { incidentSabotages } from "./incident-sabotages.ts";
+import { linkSabotages } from "./link-sabotages.ts";
 import { remoteSabotages } from "./remote-sabotages.ts";
 
 /** Edits that each remove one safety check from the product. The simulator must notice that it is missing. */
@@ -386,6 +387,7 @@ export const sabotages = {
   ],
   ...remoteSabotages,
   ...incidentSabotages,
+  ...linkSabotages,
 } satisfies Record<string, readonly Edit[]>;
 
 /** The kinds of faults to inject, where a random mix of all kinds would need too many seeds. */

@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { parseArgs } from "node:util";
 import { linkChoices, type SimulationReport, transferKinds } from "@ottla/simulator";
 import { wholeNumber } from "../support/whole-number.ts";
-import { checkGuards, GUARDS, isSafetyViolation } from "./guards.ts";
+import { checkGuards, GUARDS, isViolation } from "./guards.ts";
 import { commandFor, type Load, mixedLoad, seedsFrom } from "./seeds.ts";
 import { SABOTAGE_NAMES, sabotageFaults, sabotageJournalBytes } from "./sabotages.ts";
 import { bundleSimulator } from "./simulator-bundle.ts";
@@ -220,7 +220,7 @@ async function main(): Promise<number> {
   await Promise.all(Array.from({ length: count }, work));
   printTotals();
   if (sabotage === null) return totals.failed === 0 ? 0 : 1;
-  const isNoticed = [...totals.kinds.keys()].some(isSafetyViolation);
+  const isNoticed = [...totals.kinds.keys()].some(isViolation);
   console.log(`The simulator ${isNoticed ? "noticed" : "did NOT notice"} the sabotage ${sabotage}`);
   return isNoticed ? 0 : 1;
 }
