@@ -1,3 +1,5 @@
+import { SLOWEST_BYTES_PER_MS } from "./traffic.ts";
+
 /** How long data may wait in the queues of a link, and so how long it delays a heartbeat behind it. */
 const MOMENT_MS = 250;
 /**
@@ -9,8 +11,6 @@ const SINGLE_MESSAGE_MS = 2_500;
 const MAX_GROWTH = 4;
 /** Crosses the slowest supported link in well under a second. */
 const DEFAULT_MIN_BYTES = 64 << 10;
-/** The rate that is assumed until one is measured, and the lowest that is ever assumed: a tenth of the slowest supported link. */
-const SLOWEST_BYTES_PER_MS = 10;
 /** A link may suddenly have to be shared, so a transfer gets this many times as long as the measured rate says. */
 const TRANSFER_TIME_FACTOR = 3;
 

@@ -19,7 +19,9 @@ export interface Traffic {
 /** One round trip is for the response. The other is for a packet that was lost and sent again. */
 const ALLOWED_ROUND_TRIPS = 2;
 /** A longer round trip is that of a peer that was paused, not that of a link. */
-const MAX_ROUND_TRIP_MS = 2_000;
+export const MAX_ROUND_TRIP_MS = 2_000;
+/** The lowest rate that is ever assumed for a link: a tenth of that of the slowest supported one. */
+export const SLOWEST_BYTES_PER_MS = 10;
 
 /**
  * How much longer the peer may stay silent. It has stalled if the result is 0 or less.

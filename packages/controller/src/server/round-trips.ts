@@ -1,7 +1,4 @@
-import type { Traffic } from "@ottla/host";
-
-/** A longer round trip is that of a node that was paused, not that of a link. */
-const ROUND_TRIP_MAX_MS = 2000;
+import { MAX_ROUND_TRIP_MS, type Traffic } from "@ottla/host";
 
 /** The round trips between this controller and other nodes. They are remembered after the sessions that measured them have ended. */
 export class RoundTrips {
@@ -17,7 +14,7 @@ export class RoundTrips {
     const node = this.#nodes.get(nodeId);
     if (node === undefined) return null;
     // A new session reports 0 until it has measured its round trip.
-    return Math.min(ROUND_TRIP_MAX_MS, node.traffic.roundTripMs > 0 ? node.traffic.roundTripMs : node.earlierMs);
+    return Math.min(MAX_ROUND_TRIP_MS, node.traffic.roundTripMs > 0 ? node.traffic.roundTripMs : node.earlierMs);
   }
 
   longestMs(nodes: readonly { readonly nodeId: number }[]): number {

@@ -1,5 +1,5 @@
 import type { Http2Session } from "node:http2";
-import { patienceLeftMs } from "../../traffic.ts";
+import { patienceLeftMs, SLOWEST_BYTES_PER_MS } from "../../traffic.ts";
 import { bytesTakenBySystem } from "./socket-progress.ts";
 
 /** The time from the acknowledgement of one ping to the next ping. */
@@ -12,8 +12,7 @@ const CHECK_INTERVAL_MS = 500;
 const MAX_UNANSWERED_PINGS = 10;
 /** The round trip is the quickest of this many pings. The others may have waited behind data. */
 const ROUND_TRIP_SAMPLES = 3;
-/** A peer without receipts may be silent while it receives our data. It gets time for that data at this rate, up to the limit below. */
-const SLOWEST_BYTES_PER_MS = 10;
+/** A peer without receipts may be silent while it receives our data. It gets time for that data at the slowest rate, up to this limit. */
 const MAX_TRANSFER_MS = 30_000;
 /** More than pings and heartbeats bring between two checks. */
 const BULK_BYTES = 4096;
