@@ -17,7 +17,8 @@ test("a producer keeps the VPN link from a leader to its follower busy", { tags:
   expect(20_000 / (clock.monotonicMs() - startedMs)).toBeGreaterThan(0.7);
 });
 
-test("a partition that waits for its follower does not hold up a producer's other partitions", { tags: ["slow"] }, async () => {
+// The times are just after the producer has filled its window, and after a late acknowledgement has lowered the measured rate.
+test.each([50, 9_000])("a partition that has waited %i ms for its follower holds up no other partition", { tags: ["slow"] }, async (ms) => {
   await using nodes = new SimulatedNodes();
   const { clock } = nodes;
   await nodes.start([1, 2, 3]);
@@ -31,8 +32,8 @@ test("a partition that waits for its follower does not hold up a producer's othe
   for (const { name } of topics) await clock.run(producer.sendAll(name, recordsOf(20_000)));
   nodes.host(2).disk.latencyMs = (operation) => (operation === "sync" ? 8_000 : 0);
   const waiting = producer.sendAll("waiting", recordsOf(2e6));
-  await clock.advance(4_000);
-  await expect(clock.run(producer.send("working", { value: "1" }), 2_000)).resolves.toMatchObject({ topic: "working" });
+  await clock.advance(ms);
+  await expect(clock.run(producer.send("working", { value: "1" }), 100)).resolves.toMatchObject({ topic: "working" });
   nodes.host(2).disk.latencyMs = () => 0;
   await clock.run(waiting);
 });

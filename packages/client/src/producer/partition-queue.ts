@@ -73,6 +73,12 @@ export class PartitionQueue {
     return this.openBatch === null && this.#sealed.length + this.#sent.length + this.#toResequence.length === 0;
   }
 
+  get batchesInFlight(): number {
+    let count = 0;
+    for (const batch of this.#sent) if (batch.inFlight) count++;
+    return count;
+  }
+
   /** All batches without an outcome, oldest first. */
   *batches(): Generator<Batch> {
     yield* this.#toResequence;
@@ -126,9 +132,7 @@ export class PartitionQueue {
   take(nowMs: number, wantedBytes: number): Batch | null {
     if (nowMs < this.retryAtMs) return null;
     const maxInFlight = this.idempotent && this.#producerIdKnown ? MAX_IN_FLIGHT : 1;
-    let inFlight = 0;
-    for (const batch of this.#sent) if (batch.inFlight) inFlight++;
-    if (inFlight >= maxInFlight) return null;
+    if (this.batchesInFlight >= maxInFlight) return null;
     // Before any new batch comes one that was handed out earlier: it has to be retried, or was being compressed then.
     const pending = this.#sent.find((batch) => !batch.inFlight && !batch.acknowledged);
     // A batch that is still being compressed does not hold up the next one, so that several can be compressed at the same time.

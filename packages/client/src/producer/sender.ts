@@ -4,7 +4,7 @@ import type { BrokerConnection } from "../connection/broker-connection.ts";
 import { ConnectionError, connectionError } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 import type { PartitionQueue } from "./partition-queue.ts";
-import { ProduceWindow } from "./produce-window.ts";
+import { BYPASS_BYTES, ProduceWindow } from "./produce-window.ts";
 import { maxBatchBytesIn, PARTITION_OVERHEAD_BYTES } from "./request-size.ts";
 import { MAX_RECORD_BYTES } from "./settings.ts";
 import { UnacknowledgedBatches } from "./unacknowledged.ts";
@@ -72,6 +72,8 @@ export class Sender {
   #requestsBeingWritten = 0;
   #lossCheck: { readonly timer: Timer; readonly connection: BrokerConnection } | null = null;
   readonly #window = new ProduceWindow();
+  /** Runs while the window holds the next request back. */
+  #windowTimer: Timer | null = null;
   #closed = false;
 
   constructor(options: SenderOptions) {
@@ -87,6 +89,7 @@ export class Sender {
   close(): void {
     this.#closed = true;
     this.#ready.clear();
+    this.#windowTimer?.cancel();
     if (this.#lossCheck === null) return;
     this.#lossCheck.timer.cancel();
     this.#checkForLoss(this.#lossCheck.connection);
@@ -112,12 +115,16 @@ export class Sender {
     const mayHaveBacklog = this.#requestsBeingWritten > 0 || UnacknowledgedBatches.of(connection).areInDoubt;
     const probe = this.#options.retriesEarly || mayHaveBacklog ? null : connection.produce.probeIfIdle?.();
     if (probe) return void probe.then(() => this.#schedule());
-    while (this.#maySend && this.#sendOne(connection));
+    while (this.#requestsInFlight < MAX_REQUESTS && this.#requestsBeingWritten < MAX_WRITING) {
+      const waitMs = this.#window.waitMs(this.#options.clock.monotonicMs());
+      if (waitMs > 0) return this.#runAfter(waitMs);
+      if (!this.#sendOne(connection)) return;
+    }
   }
 
-  get #maySend(): boolean {
-    if (this.#requestsInFlight >= MAX_REQUESTS || this.#requestsBeingWritten >= MAX_WRITING) return false;
-    return this.#options.acks === 0 || this.#window.hasRoom(this.#options.clock.monotonicMs());
+  #runAfter(delayMs: number): void {
+    this.#windowTimer?.cancel();
+    this.#windowTimer = this.#options.clock.after(delayMs, () => this.#run());
   }
 
   #connect(connection: BrokerConnection): void {
@@ -151,12 +158,14 @@ export class Sender {
     const batches: SentBatch[] = [];
     const maxBytes = maxBatchBytesIn(connection.produce.maxRequestBytes);
     // Without responses the rate is unknown, so only the connection's flow control limits requests with `acks: 0`.
-    const wantedBytes = this.#options.acks === 0 ? Number.POSITIVE_INFINITY : this.#window.limitBytes;
+    const { isFull: isBypass, limitBytes } = this.#window;
+    const wantedBytes = this.#options.acks === 0 ? Number.POSITIVE_INFINITY : isBypass ? BYPASS_BYTES : limitBytes;
     let bytes = 0;
     // Queues that are added again come up again in the loop, so it counts them.
     let queuesLeft = this.#ready.size;
     for (const queue of this.#ready) {
       if (queuesLeft-- === 0 || bytes >= Math.min(REQUEST_BYTES, wantedBytes)) break;
+      if (isBypass && queue.batchesInFlight > 0) continue;
       this.#ready.delete(queue);
       const batch = this.#options.nextBatch(queue, wantedBytes);
       if (batch?.encoded == null) continue;
@@ -227,6 +236,8 @@ export class Sender {
         ? connection.produce.post(request).then(() => null)
         : connection.produce.request(request, { timeoutMs: waitMs, transferMs: window.transferMs, what: "Produce", onWritten: written });
     const ended = (): void => {
+      // The timer would keep the process alive. Its work is done by `written`, which runs the sender again.
+      this.#windowTimer?.cancel();
       this.#requestsInFlight--;
       this.#options.onRequestEnded();
       written();
