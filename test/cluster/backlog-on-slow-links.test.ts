@@ -1,4 +1,4 @@
-import type { ConsumerOptions, ProducerOptions } from "@ottla/client";
+import type { Consumer, ConsumerOptions, ConsumerRecord, ProducerOptions, Transaction } from "@ottla/client";
 import { linkProfiles } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeBehindLink, recordsOf } from "./client-link.test.kit.ts";
@@ -156,5 +156,31 @@ describe("a producer", { tags: ["slow"] }, () => {
     await rig.run(producer.sendAll("t", recordsOf(10e6)));
     rig.disk.latencyMs = (operation) => (operation === "sync" ? 600 : 0);
     expect(await rig.secondsFor(producer.sendAll("t", recordsOf(60e6)))).toBeLessThan(25);
+  });
+});
+
+describe("runExactlyOnce, whose output takes the edge link longer than a transaction may", { tags: ["slow"] }, () => {
+  const copy = (tx: Transaction, value: Uint8Array | null) => tx.sendAll("out", [{ value }, { value }, { value }, { value }]);
+
+  async function outputOf(run: (consumer: Consumer<ConsumerRecord>) => Promise<void>): Promise<number> {
+    await createTopic(1, 2e6);
+    await rig.run(rig.near.admin().createTopic({ name: "out", partitions: 1 }));
+    rig.setLink(linkProfiles.edge);
+    await rig.run(run(rig.far.consumer({ group: "g", topics: ["t"], offsetReset: "earliest", until: "end" })));
+    let count = 0;
+    await rig.run(rig.near.consumer({ assign: ["out"], until: "end" }).run({ eachRecord: () => void count++ }));
+    return count;
+  }
+
+  test("finishes with eachRecord, and repeats nothing", async () => {
+    const count = await outputOf((consumer) => consumer.runExactlyOnce({ eachRecord: ({ value }, tx) => copy(tx, value) }));
+    expect([count, rig.warnings]).toEqual([4_000, []]);
+  });
+
+  test("finishes with eachBatch, in smaller batches after a timeout", async () => {
+    const count = await outputOf((consumer) =>
+      consumer.runExactlyOnce({ eachBatch: ({ records }, tx) => Promise.all(records.map(({ value }) => copy(tx, value))) }),
+    );
+    expect(count).toBe(4_000);
   });
 });

@@ -11,6 +11,7 @@ import type { DeliveryTracker } from "../delivery-tracker.ts";
 import type { Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import type { ExactlyOnceSettings } from "./settings.ts";
+import { TransactionRecords } from "./transaction-records.ts";
 
 /**
  * No further record is added to a transaction after this time, so that consumers see its results soon, and slow callbacks do not exceed the
@@ -47,6 +48,7 @@ export class ExactlyOnceRun {
   readonly #options: ExactlyOnceRunOptions;
   readonly #ending = new AbortController();
   readonly #producer: Producer;
+  readonly #records: TransactionRecords;
   /** Failed attempts since the last processed batch. They lengthen the backoff. */
   #failures = 0;
   /** How many of these failures were transaction timeouts. */
@@ -55,6 +57,7 @@ export class ExactlyOnceRun {
   constructor(options: ExactlyOnceRunOptions) {
     this.#options = options;
     const { client, transactionalId, settings } = options;
+    this.#records = new TransactionRecords(settings.each, settings.transactionTimeoutMs);
     // No linger: a callback that awaits its sends would otherwise be delayed each time.
     this.#producer = new Producer(client, { transactionalId, transactionTimeoutMs: settings.transactionTimeoutMs, lingerMs: 0 }, () => {});
   }
@@ -80,7 +83,7 @@ export class ExactlyOnceRun {
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
       while (!signal.aborted) {
-        const batch = delivery.nextBatch();
+        const batch = delivery.nextBatch(() => this.#records.limit);
         if (batch !== undefined) await this.#process(batch);
         else if (delivery.hasBadRecord) {
           if (await delivery.handleBadRecord(signal)) await this.#process(null);
@@ -94,16 +97,20 @@ export class ExactlyOnceRun {
 
   /** @param batch null for a record that cannot be decoded: only its offset is committed */
   async #process(batch: ConsumerBatch<unknown> | null): Promise<void> {
-    const { delivery, commits } = this.#options;
+    const { client, delivery, commits } = this.#options;
+    const { clock } = client.cluster.host;
+    const startedMs = clock.monotonicMs();
     // The generation of a partition changes with each seek, and when the consumer gives the partition up.
     const { partition, generation } = delivery.inProgress;
     try {
       await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
       delivery.markProcessed();
+      if (batch !== null) this.#records.onCommitted(batch.records.length, clock.monotonicMs() - startedMs);
       this.#failures = 0;
       this.#timeouts = 0;
     } catch (error) {
       delivery.undo();
+      if (batch !== null && hasRunOutOfTime(error)) this.#records.onTimedOut(batch.records.length);
       // After a seek, or once the group has given the partition to another consumer, the batch is obsolete: ignore the error and do not
       // retry.
       if (partition.generation !== generation) return;
@@ -183,7 +190,7 @@ export class ExactlyOnceRun {
    * @throws the error if no retry can help */
   async #backOffOrThrow(failure: unknown): Promise<void> {
     const { client, transactionalId } = this.#options;
-    const ranOutOfTime = failure instanceof TransactionError && failure.error === "TRANSACTION_ABORTABLE";
+    const ranOutOfTime = hasRunOutOfTime(failure);
     // A transaction timeout is not a retriable error, but the next attempt may be faster. So it ends the run only after `MAX_TIMEOUTS` of
     // them.
     if (isPermanent(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;
@@ -206,6 +213,10 @@ const membershipErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "ILLEGAL_GENERATION",
   "REBALANCE_IN_PROGRESS",
 ]);
+
+function hasRunOutOfTime(error: unknown): boolean {
+  return error instanceof TransactionError && error.error === "TRANSACTION_ABORTABLE";
+}
 
 /** Whether running the transaction again cannot help. */
 function isPermanent(error: unknown): boolean {
