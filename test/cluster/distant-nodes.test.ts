@@ -73,6 +73,29 @@ test("a broker stays live while a large command and a large reply cross its edge
   expect(await nodes.clock.run(disturbances(near))).toEqual([]);
 });
 
+test("a broker on an edge link writes a large dead letter once", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start([1]);
+  await nodes.start([2], [], joining);
+  const ottla = nodes.client();
+  const admin = ottla.admin();
+  const topics = [
+    { name: "jobs", assignments: [[1]] },
+    { name: "dlq.jobs", assignments: [[1, 2]], configs: { "errors.deadletterqueue.group.enable": "true" } },
+  ];
+  await nodes.clock.run(admin.createTopics(topics));
+  await nodes.clock.run(ottla.producer().send("jobs", { value: new Uint8Array(990_000) }));
+  link(nodes, linkProfiles.edge, [1, 2]);
+  const settings = { "errors.deadletterqueue.topic.name": "dlq.jobs", "errors.deadletterqueue.copy.record.enable": "true" };
+  await nodes.clock.run(admin.alterGroupConfigs("workers", settings));
+  const worker = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });
+  const working = worker.run({ retry: { attempts: 1 }, eachRecord: () => Promise.reject(new Error("No address")) });
+  await nodes.clock.advance(120_000);
+  await nodes.clock.run(Promise.all([worker.close(), working]));
+  const ends = await nodes.clock.run(admin.listOffsets([{ topic: "dlq.jobs", partition: 0, at: "latest" }]));
+  expect(ends).toMatchObject([{ offset: 1 }]);
+});
+
 test("a new broker on an edge link receives a large metadata image", async () => {
   await using nodes = new SimulatedNodes();
   link(nodes, linkProfiles.edge, [4], VOTERS);

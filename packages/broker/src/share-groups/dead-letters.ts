@@ -1,4 +1,4 @@
-import { type Clock, type Codecs, delay, type Logger, messageOf } from "@ottla/host";
+import { type Clock, type Codecs, delay, type Logger, messageOf, SLOWEST_BYTES_PER_MS } from "@ottla/host";
 import type { ClusterImage, Topic } from "@ottla/metadata";
 import { encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
 import { groupConfig, type NodeConfig } from "@ottla/settings";
@@ -15,6 +15,8 @@ import type { SharePartition } from "./share-partition.ts";
 /** Limit on the dead letters in one batch. */
 const RECORDS_MAX = 500;
 const TIMEOUT_MS = 8_000;
+/** Lets the leader respond when its own timeout expires. */
+const RESPONSE_SLACK_MS = 2_000;
 /** The backoff before each retry of a failed write. If the last retry fails too, the records are skipped without a dead letter. */
 const RETRY_PAUSES_MS = [1_000, 2_000, 4_000, 8_000, 16_000];
 const WARN_EVERY_MS = 60_000;
@@ -144,8 +146,16 @@ export class DeadLetters {
     const leader = topic.partitions[partition]?.leader ?? -1;
     if (leader < 0) throw new ProtocolError("LEADER_NOT_AVAILABLE", `Partition ${partition} of "${topic.name}" has no leader`);
     const partitions = [{ topicId: topic.idBytes, partition, records }];
-    const request = pb.ProduceRequest.encode({ correlationId: 1, acks: -1, timeoutMs: TIMEOUT_MS, partitions, transactionalId: "" });
-    const answer = await this.#components.askBroker(leader, services.produce, [request], this.#closed.signal);
+    // The leader is silent while the batch crosses the links to its followers, and a retry would write the letters twice.
+    const timeoutMs = TIMEOUT_MS + Math.ceil(records.length / SLOWEST_BYTES_PER_MS);
+    const request = pb.ProduceRequest.encode({ correlationId: 1, acks: -1, timeoutMs, partitions, transactionalId: "" });
+    const answer = await this.#components.askBroker(
+      leader,
+      services.produce,
+      [request],
+      this.#closed.signal,
+      timeoutMs + RESPONSE_SLACK_MS,
+    );
     const { errorCode = -1, errorMessage = "" } = pb.ProduceResponse.decode(answer).partitions[0] ?? {};
     if (errorCode !== 0) throw new ProtocolError(errorName(errorCode), errorMessage);
   }
