@@ -6,14 +6,19 @@ import { CommandQueue } from "./commands.ts";
 
 const listGroups: pb.Command["command"] = { case: "listGroups", value: { withEmptyId: false } };
 
-function openCommands({ clock } = memoryHost()): CommandQueue {
-  return new CommandQueue(
-    clock,
-    new Timeouts(clock),
-    () => {},
-    () => ["node 2: nothing listens there"],
-  );
+function openCommands({ clock } = memoryHost(), isReceiving = () => false): CommandQueue {
+  return new CommandQueue(clock, new Timeouts(clock), { onQueued() {}, failures: () => ["node 2: nothing listens there"], isReceiving });
 }
+
+test("a command outlasts its timeout while a large message arrives, and no longer", async () => {
+  const host = memoryHost();
+  const commands = openCommands(host, () => host.clock.monotonicMs() < arrivesAtMs);
+  const arrivesAtMs = host.clock.monotonicMs() + 10_000;
+  const asked = commands.ask(listGroups, 1_000);
+  commands.takeQueued();
+  await expect(host.clock.run(asked)).rejects.toThrow("the controller did not answer");
+  expect(host.clock.monotonicMs()).toBeGreaterThanOrEqual(arrivesAtMs);
+});
 
 test("a command for which no controller was reachable in time fails with the reason", async () => {
   const host = memoryHost();

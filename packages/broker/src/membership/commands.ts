@@ -15,6 +15,8 @@ const UNANSWERED_MAX = 500;
 const POSTPONE_MAX_MS = 2000;
 /** Limit on commands that wait to be sent; more are refused. */
 const QUEUED_MAX = 10_000;
+/** A command does not expire while a large message arrives, which may have its reply or be ahead of it. This is the time to the next look. */
+const RECEIVING_CHECK_MS = 500;
 
 export type CommandKind = NonNullable<pb.Command["command"]["case"]>;
 export type CommandOf<K extends CommandKind> = Extract<pb.Command["command"], { case: K }>;
@@ -55,6 +57,16 @@ export interface CommandOptions {
   readonly waitMs?: number;
 }
 
+/** What the queue needs of the link to the controllers. */
+export interface CommandLink {
+  /** Called when there are commands to send. */
+  onQueued(): void;
+  /** The reasons why no controller can be reached, for error messages. */
+  failures(): readonly string[];
+  /** Whether a part of a message has arrived, and the rest has not. */
+  isReceiving(): boolean;
+}
+
 /**
  * The queue of this broker's commands to the controllers. A command gets a sequence number when it is first sent, and keeps it when it is
  * resent after a broken session, so that the controllers execute it only once.
@@ -62,21 +74,17 @@ export interface CommandOptions {
 export class CommandQueue {
   readonly #clock: Clock;
   readonly #timeouts: Timeouts;
-  readonly #onQueued: () => void;
-  readonly #failures: () => readonly string[];
+  readonly #link: CommandLink;
   #queue: PendingCommand[] = [];
   readonly #sent = new Map<number, PendingCommand>();
   /** Commands that the controllers have postponed, by sequence number. They are sent again as new commands. */
   readonly #postponed = new Map<number, PendingCommand>();
   #nextSequence = 1;
 
-  /** @param onQueued called when there are commands to send
-   * @param failures returns the reasons why no controller can be reached, for error messages */
-  constructor(clock: Clock, timeouts: Timeouts, onQueued: () => void, failures: () => readonly string[]) {
+  constructor(clock: Clock, timeouts: Timeouts, link: CommandLink) {
     this.#clock = clock;
     this.#timeouts = timeouts;
-    this.#onQueued = onQueued;
-    this.#failures = failures;
+    this.#link = link;
   }
 
   get unanswered(): number {
@@ -129,7 +137,7 @@ export class CommandQueue {
       pending.timer = this.#timeouts.after(timeoutMs, () => this.#expire(pending, timeoutMs));
       if (atFront) this.#queue.unshift(pending);
       else this.#queue.push(pending);
-      this.#onQueued();
+      this.#link.onQueued();
     });
   }
 
@@ -182,7 +190,7 @@ export class CommandQueue {
       pending.sequence = 0;
       this.#queue.push(pending);
     }
-    if (this.#queue.length > 0) this.#onQueued();
+    if (this.#queue.length > 0) this.#link.onQueued();
   }
 
   close(reason: ProtocolError): void {
@@ -194,7 +202,11 @@ export class CommandQueue {
   }
 
   #expire(pending: PendingCommand, timeoutMs: number): void {
-    const failures = this.#failures();
+    if (this.#sent.has(pending.sequence) && this.#link.isReceiving()) {
+      pending.timer = this.#timeouts.after(RECEIVING_CHECK_MS, () => this.#expire(pending, timeoutMs));
+      return;
+    }
+    const failures = this.#link.failures();
     const why = failures.length === 0 ? "" : ` (${failures.join("; ")})`;
     const what =
       pending.sequence === 0 ? `no controller could be reached${why}` : "the controller did not answer; the command may still take effect";

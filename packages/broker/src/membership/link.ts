@@ -52,6 +52,8 @@ export class ControllerLink {
   readonly #duplicateNodeId: Debounced;
   readonly #catchUp = new CoalescedJob(() => this.#catchUpOnce());
   #session: Session | null = null;
+  /** What the session had received when its last whole message arrived. */
+  #bytesAtLastMessage = 0;
   readonly #watchdog: ResponseWatchdog;
   #sendTimer: Timer | null = null;
   #heartbeat: Timer | null = null;
@@ -67,12 +69,12 @@ export class ControllerLink {
     this.#options = options;
     this.contact = new ControllerContact(clock, nodeId, sessionTimeoutMs, () => this.#roundTripMs ?? 0);
     this.#duplicateNodeId = duplicateNodeIdDebouncer(clock, sessionTimeoutMs);
-    this.#commands = new CommandQueue(
-      clock,
-      timeouts,
-      () => this.#sendSoon(),
-      () => this.failures,
-    );
+    this.#commands = new CommandQueue(clock, timeouts, {
+      onQueued: () => this.#sendSoon(),
+      failures: () => this.failures,
+      // The watchdog ends a session on which the rest does not come.
+      isReceiving: () => (this.#session?.traffic.receivedBytes ?? 0) > this.#bytesAtLastMessage,
+    });
     this.#watchdog = new ResponseWatchdog(clock, heartbeatIntervalMs);
     this.#registration = new Registration({
       ...options,
@@ -181,6 +183,7 @@ export class ControllerLink {
   async #serve(session: Session, nodeId: number): Promise<boolean> {
     const { clock, logger, onCommitted, onTransactionsEnded } = this.#options;
     this.#session = session;
+    this.#bytesAtLastMessage = session.traffic.receivedBytes;
     this.#watchdog.restart();
     // The listeners are open by now, so the endpoints to register are known.
     this.#registration.begin();
@@ -191,6 +194,7 @@ export class ControllerLink {
       this.#scheduleHeartbeat(session);
       for await (const frame of session.frames) {
         this.#watchdog.responseReceived();
+        this.#bytesAtLastMessage = session.traffic.receivedBytes;
         const message = pb.SessionReply.decode(frame);
         for (const reply of message.replies) this.#commands.handleReply(reply);
         this.#commands.requeuePostponed(message.ready);
