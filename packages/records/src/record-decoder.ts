@@ -100,8 +100,8 @@ export class RecordDecoder {
   async #learn(id: SchemaId, subject: string, fetched: Promise<void>, signal: AbortSignal): Promise<void> {
     let facts: IdFacts;
     try {
-      const learned = fetched.then(() => this.#versionsOf(id, subject, signal));
-      facts = { versions: await (this.#isRegistryOptional ? this.#withTimeout(learned) : learned) };
+      await this.#withTimeout(fetched);
+      facts = { versions: await this.#withTimeout(this.#versionsOf(id, subject, signal)) };
     } catch (error) {
       if (!(error instanceof this.#schemas.SchemaRegistryError)) throw error;
       // Otherwise one record that names a schema of another team would keep the user from reading the rest of the topic.
@@ -115,6 +115,7 @@ export class RecordDecoder {
   }
 
   async #withTimeout<T>(response: Promise<T>): Promise<T> {
+    if (!this.#isRegistryOptional) return await response;
     let timer: NodeJS.Timeout | undefined;
     const timeout = new Promise<never>((_, reject) => {
       const message = `The schema registry did not respond within ${OPTIONAL_REGISTRY_TIMEOUT_MS} ms`;

@@ -488,7 +488,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   async #commitLast(): Promise<void> {
     if (!this.#settings.autoCommit) return;
     const { host, logger } = this.#cluster;
-    const limit = deadline(host.clock, LAST_COMMIT_TIMEOUT_MS, "the last commit");
+    const limit = deadline(host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
     try {
       await this.#storeProcessed(limit.signal);
     } catch (error) {

@@ -19,7 +19,7 @@ export async function measureLag(
   closing: AbortSignal,
 ): Promise<PartitionValue[]> {
   using ended = createChildSignal(closing);
-  const limit = deadline(cluster.host.clock, MEASURE_TIMEOUT_MS, "Measuring the lag", ended.signal);
+  const limit = deadline(cluster.host.clock, cluster.withRoundTrips(MEASURE_TIMEOUT_MS), "Measuring the lag", ended.signal);
   const requests = partitions.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
   const ends = await abortable(offsetsAt(cluster, requests, isolation, limit.signal), limit.signal).catch(() => null);
   limit.cancel();

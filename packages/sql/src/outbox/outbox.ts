@@ -10,7 +10,7 @@ import { rejectUnknownOptions, wholeNumberOption } from "@ottla/client/internal"
 import type { Database } from "../database.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { runRelay } from "./election.ts";
-import { BATCH_ROWS, OutboxRows, type OutboxStatus } from "./rows.ts";
+import { FIRST_BATCH_ROWS, OutboxRows, type OutboxStatus } from "./rows.ts";
 import { type AnyRecord, type AnyTopic, Sender } from "./sender.ts";
 
 export interface OutboxOptions {
@@ -86,7 +86,7 @@ export class Outbox<Tx> {
         unit: "ms",
       }),
     };
-    await runRelay({ ottla: this.#ottla, sql: this.#sql, settings, limit: BATCH_ROWS }, this.#sender.monitor, signal);
+    await runRelay({ ottla: this.#ottla, sql: this.#sql, settings, limit: FIRST_BATCH_ROWS }, this.#sender.monitor, signal);
   }
 
   status(): Promise<OutboxStatus> {

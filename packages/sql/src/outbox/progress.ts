@@ -1,7 +1,7 @@
 // How far the relay has come, in the database and in the cluster (ADR 0028).
 import type { Ottla, OutgoingRecord, Producer } from "@ottla/client";
 import { murmur2 } from "@ottla/protocol";
-import { asBuffer, deadline, hashOf } from "@ottla/runtime";
+import { asBuffer, hashOf, stallDeadline } from "@ottla/runtime";
 import { AFTER_A_WIPE, SqlError } from "../errors.ts";
 import { textOf, textOrNull } from "../sql/columns.ts";
 import type { Executor } from "../sql/executor.ts";
@@ -81,12 +81,13 @@ async function lastReceiptWithin(
   parent: AbortSignal,
 ): Promise<string | null> {
   const { host, requestTimeoutMs } = ottla.context.cluster;
-  const { signal, cancel } = deadline(host.clock, requestTimeoutMs, `Reading "${topic}"`, parent);
+  const { signal, cancel, onProgress } = stallDeadline(host.clock, requestTimeoutMs, `Reading "${topic}"`, parent);
   try {
     await using consumer = ottla.consumer({ assign: [{ topic, partition: 0, offset: from }], offsetReset: "earliest", signal });
     let last: string | null = null;
     for await (const { offset, key, value } of consumer) {
       if (offset >= until) return last;
+      onProgress();
       if (String(key) === RECEIPT_KEY) last = String(value);
     }
     throw signal.reason ?? new Error("the client is closing");

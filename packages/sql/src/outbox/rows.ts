@@ -9,6 +9,8 @@ import type { Executor } from "../sql/executor.ts";
 import type { Mark } from "./marks.ts";
 
 export const BATCH_ROWS = 4_000;
+/** The first batch is small enough for a slow link. Each quick one doubles the limit. */
+export const FIRST_BATCH_ROWS = 125;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;

@@ -30,7 +30,7 @@ export async function watchOwnTopics(
   for (;;) {
     await delay(clock, CHECK_MS, signal);
     try {
-      const present = await admin.describeTopics([...ownTopicIds.keys()], { signal, timeoutMs: CHECK_MS });
+      const present = await admin.describeTopics([...ownTopicIds.keys()], { signal, silenceMs: CHECK_MS });
       const lost = findLostTopic(present, ownTopicIds, id);
       if (lost !== null) return lost;
       isFailing = false;
