@@ -77,7 +77,7 @@ describe("a consumer", { tags: ["slow"] }, () => {
     expect((rig.carriedBytes() - beforeBytes) / (20 * 300_000)).toBeLessThan(1.02);
   });
 
-  test("passes no more to eachBatch when its fetches have grown", async () => {
+  test("passes at most 2 MiB to each call of eachBatch, even when its fetches have grown", async () => {
     await createTopic(1);
     await rig.run(rig.near.producer().sendAll("t", recordsOf(30e6, 50_000)));
     rig.setLink(region);

@@ -86,7 +86,7 @@ describe.each([
     await using nodes = await DistantCluster.start();
     const topics = Array.from({ length: 200 }, (_unused, at) => ({ name: `${at}-`.padEnd(240, "x"), partitions: 1, replicationFactor: 1 }));
     await nodes.run(nodes.client().admin().createTopics(topics));
-    // About 60 kB, which take 6 s of the 15.
+    // The metadata response has about 60 kB, which take 6 s on this link. The call's timeout is 15 s.
     const admin = nodes.distantClient({ ...linkProfiles.edge, bytesPerSecond: 10_000 }, port).admin();
     expect(await nodes.run(admin.describeTopics(undefined, { timeoutMs: 15_000 }))).toHaveLength(200);
     expect(nodes.logged).toEqual([]);

@@ -4,7 +4,7 @@ import { type LinkProfile, linkProfiles } from "@ottla/host";
 const HOST = "127.0.0.1";
 /** How often a busy link passes bytes on. */
 const TICK_MS = 4;
-/** A late timer is made up for by at most this long, so that an idle link saves up no burst. */
+/** After a late timer, the link uses the bandwidth of at most this much past time, so that an idle link saves up no burst. */
 const MAX_CATCH_UP_MS = 40;
 /** Bytes leave in pieces of at least one packet. */
 const PACKET_BYTES = 1_400;

@@ -8,12 +8,13 @@ const MAX_LOG_BYTES = 64 << 20;
  * Removes the entries before `beforeIndex` from the log, except:
  * - the last entry that was delivered to the listener, and all later ones;
  * - those after a snapshot that is being sent, because its receiver needs them next;
- * - on the leader, those that other controllers lack. While the log is too large, the controller that lags the most loses its entries,
- *   and gets a snapshot.
+ * - on the leader, those that other controllers lack. While the log is too large, the leader stops keeping entries for the controller that
+ *   lags the most, and sends it a snapshot instead.
  */
 export async function trimLog(engine: Engine, snapshots: Snapshots, beforeIndex: number): Promise<void> {
   const { raft, log } = engine;
-  // A controller that has received a snapshot acknowledges nothing until it has restarted, and a learner is not even a follower then.
+  // A controller that has received a snapshot acknowledges nothing until it has restarted. Meanwhile a learner is also missing
+  // from `raft.followers`. So the entries after each recent snapshot are kept too.
   const keepFrom = new Map(Array.from(snapshots.recentIndexes(), ([nodeId, index]) => [nodeId, index + 1]));
   for (const { peer, matchIndex } of raft.followers) keepFrom.set(peer.nodeId, Math.max(matchIndex, keepFrom.get(peer.nodeId) ?? 0));
   for (const index of [...[...keepFrom.values()].toSorted((one, other) => one - other), beforeIndex]) {

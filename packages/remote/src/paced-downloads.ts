@@ -5,7 +5,7 @@ import { type BlobReader, blobReader } from "./blobs.ts";
 const MIN_REQUEST_BYTES = 64 * 1024;
 /** A store limits the rate of each connection, so the window is spread over this many requests. */
 const REQUESTS_PER_WINDOW = 16;
-/** The shortest time for which requests that may hang keep all others waiting. */
+/** While the window is full, at least this much time passes before one more request is sent, in case the requests in flight hang. */
 const MIN_BLOCKED_MS = 1000;
 
 interface Download {

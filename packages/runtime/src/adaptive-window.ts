@@ -41,7 +41,7 @@ interface AdaptiveWindowOptions {
 export class AdaptiveWindow {
   readonly #minBytes: number;
   readonly #maxBytes: number;
-  /** How much longer than the latency a message may take, as a multiple of it, if that is more than a moment. */
+  /** A message may take longer than `#latencyMs` by this multiple of `#latencyMs`, or by {@link MOMENT_MS} if that is more. */
   readonly #slack: number;
   #limitBytes: number;
   #inFlightBytes = 0;

@@ -9,7 +9,7 @@ const POLL_EVERY_MS = 100;
 const WAIT_MS = 30_000;
 const RUN_MS = 1_800_000;
 
-/** The time and the chance of a part of a seed that has clusters of its own: its incidents, or its bulk transfers. */
+/** The clock and the random numbers for a part of a seed's run that has clusters of its own: the incidents, or the bulk transfers. */
 export class SideRun {
   readonly driver: MemoryHost;
   readonly random: SeededRandom;
@@ -86,7 +86,7 @@ export class SideRun {
     const untilMs = clock.monotonicMs() + WAIT_MS;
     for (let why = await whyNot(); why !== null; why = await whyNot()) {
       if (clock.monotonicMs() > untilMs) throw new Violation(invariant, `${why}, even after ${WAIT_MS} ms`);
-      // A condition that takes long is mostly violated, and some are costly to ask for.
+      // Poll less often as time passes: a condition that has not held for long will probably never hold, and some checks are costly.
       await this.pause(Math.max(POLL_EVERY_MS, (clock.monotonicMs() + WAIT_MS - untilMs) / 10));
     }
   }

@@ -43,7 +43,7 @@ test.each(["request", "response"] as const)("a %s that moves a few bytes now and
   }
 });
 
-test("a client that holds little memory keeps its time while others wait, because the system takes its bytes in large steps", () => {
+test("a client that holds little memory may stall for the full 30 s, even while other clients wait for memory", () => {
   expect(secondsUntilClosed("response", { bytes: 1 << 20, step: [200_000, 20], waiting: others })).toBeNull();
   expect(secondsUntilClosed("request", { bytes: 1000, step: [0, 1], waiting: others })).toBe(30);
 });

@@ -94,7 +94,7 @@ export class FetchWindow {
     else this.#window.complete(fetch.transfer, nowMs, bytes);
   }
 
-  /** With less than `minBytes`, a Kafka broker would hold every fetch for `maxWaitMs`. */
+  /** One fetch's share of the window. It is at least `minBytes`, or a Kafka broker would hold every fetch for `maxWaitMs`. */
   #shareBytes(fetches: number): number {
     return Math.max(MIN_FETCH_BYTES, this.#limits.minBytes, Math.ceil(this.#window.limitBytes / fetches));
   }

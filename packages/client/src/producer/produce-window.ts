@@ -2,7 +2,7 @@ import { AdaptiveWindow, type Transfer } from "@ottla/runtime";
 
 /** The most bytes that the buffers of the OS and of HTTP/2 usually hold for one connection. */
 const MAX_BUFFERED_BYTES = 8 << 20;
-/** The size of a request that passes a full window. It crosses the slowest supported link in well under a second. */
+/** The size of a request that bypasses a full window. It crosses the slowest supported link in well under a second. */
 export const BYPASS_BYTES = 64 << 10;
 
 /**
@@ -69,7 +69,7 @@ export class ProduceWindow {
   }
 }
 
-/** The sender's limit of requests bounds the window from above. */
+/** The window needs no maximum of its own, because the sender limits the number of requests in flight. */
 function newWindow(): AdaptiveWindow {
   return new AdaptiveWindow({ maxBytes: Number.POSITIVE_INFINITY, completesInRounds: true });
 }

@@ -4,7 +4,7 @@ import type { RequestOptions } from "./pending-requests.ts";
 import { MAX_FRAME_BYTES, RequestStream } from "./request-stream.ts";
 
 const LOOPBACK = { roundTripMs: 0, bytesPerSecond: 1e9 };
-/** A request with this size of response gets none. */
+/** The server does not respond to a request that asks for a response of this size. */
 const IGNORED = 0;
 
 /** A stream to a server that responds to each request with as many bytes as the request names. */
@@ -89,7 +89,7 @@ test.each([
   expect(stream.isOpen).toBe(true);
 });
 
-test("a large request that is overtaken after its upload still gets its whole timeout", async () => {
+test("a large request gets its whole timeout after its upload, even if a later request gets its response first", async () => {
   const { clock, request } = await streamOver({ ...linkProfiles.edge, roundTripMs: 0 });
   const [ignored] = await clock.run(Promise.all([request(1_000_000, IGNORED, { timeoutMs: 3_000 }), request(8, 8)]));
   expect(ignored).toEqual({ outcome: "timed out", seconds: 13 });

@@ -87,7 +87,7 @@ export class Snapshots {
     const { clock, logger } = this.#options;
     const previous = this.#sending.get(peer.nodeId);
     if (previous?.peer.directoryId === peer.directoryId) return previous.isInterrupted ? previous.resume() : undefined;
-    previous?.end("it has another directory now");
+    previous?.end("its directory id has changed");
     this.#retries.get(peer.nodeId)?.cancel();
     const source = this.#options.source();
     logger.info(

@@ -12,8 +12,8 @@ const DROP_MS = 30_000;
 /** Below this, heartbeats and metadata would be much of what a link carries. */
 const MIN_BYTES_PER_SECOND = 25_000;
 /**
- * A transfer with resets gets one whenever its link has carried another such share of the useful bytes. Work that begins again after each
- * reset then exceeds twice the useful bytes, and work that continues does not.
+ * In a transfer with resets, the connections are reset each time the link has carried this fraction of the useful bytes. Work that begins
+ * again after each reset then exceeds twice the useful bytes, and work that continues does not.
  */
 const RESET_EVERY_SHARE = 0.4;
 const RESETS = 3;

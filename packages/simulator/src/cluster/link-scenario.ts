@@ -28,7 +28,7 @@ const ROUND_TRIPS_PER_LIMIT = 15;
 const fastLinks: LinkScenario = { clients: null, nodes: null, store: null };
 
 /**
- * Draws from a stream of its own, so that a seed has the same faults on all links.
+ * Uses its own random number generator, so that a seed has the same faults whichever links are chosen.
  * @param choice by default one seed in four has slow links
  */
 export function drawLinks(seed: number, choice: LinkChoice | undefined, hasStore: boolean): LinkScenario {

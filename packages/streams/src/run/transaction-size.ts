@@ -3,7 +3,7 @@ import type { Output } from "../task/outbox.ts";
 
 /** After this many records, processing yields to the event loop so that network I/O can run. */
 const MAX_SLICE_RECORDS = 1_000;
-/** What a record is assumed to write until some were processed. It is high, so that the first slice is short. */
+/** The assumed output of one input record, until it has been measured. It is high, so that the first slice has few records. */
 const FIRST_BYTES_PER_RECORD = 1_024;
 /** The size of a record without its key, value and headers. */
 const RECORD_OVERHEAD_BYTES = 10;

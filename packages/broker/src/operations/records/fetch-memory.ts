@@ -4,7 +4,7 @@ import { MemoryReservation } from "../memory-reservation.ts";
 import type { FetchPartition } from "./fetch.ts";
 import type { PartitionView } from "./partition-view.ts";
 
-/** A fetch that finds no more than this is small. It has a budget of its own for the time when the one for all responses is used up. */
+/** A fetch that finds no more than this is small. When the memory budget for all responses is used up, it uses a separate budget. */
 const SMALL_FETCH_BYTES = 64 << 10;
 /** A fetch takes at most an eighth of the free memory. So responses shrink as memory gets short, and fetches seldom have to wait. */
 const FREE_MEMORY_DIVISOR = 8;

@@ -19,10 +19,11 @@ interface MeasuredResponse {
 /**
  * How many bytes of records one connection gets in a response. The limit begins small and follows what the client takes in a few seconds.
  *
- * The broker gets no acknowledgement for a response, so it watches two times. The write shows a slow link directly, unless the buffers of
- * the operating system or of a proxy take the whole response. The time until the next fetch includes the link in any case, but also the
- * client's own work. So the time that the client needs for the smallest response is not held against it: a consumer that spends a minute on
- * each response, whatever its size, gets large responses. `AdaptiveWindow` would take such a consumer for a slow link.
+ * The broker gets no acknowledgement for a response, so it measures two durations. The duration of the write shows a slow link directly,
+ * unless the buffers of the operating system or of a proxy take the whole response. The time until the next fetch includes the link in any
+ * case, but also the client's own work. So the time that the client needs even for the smallest response does not lower the limit: a
+ * consumer that spends a minute on each response, whatever its size, gets large responses. `AdaptiveWindow` would take such a consumer for
+ * a slow link.
  */
 export class FetchSize {
   #limitBytes = FETCH_MIN_BYTES;

@@ -12,7 +12,7 @@ const CHECK_INTERVAL_MS = 500;
 const MAX_UNANSWERED_PINGS = 10;
 /** The round trip is the quickest of this many pings. The others may have waited behind data. */
 const ROUND_TRIP_SAMPLES = 3;
-/** A peer without receipts may be silent while it receives our data. It gets time for that data at the slowest rate, up to this limit. */
+/** A peer without receipts may be silent while it receives our data. It gets time for that data at `SLOWEST_BYTES_PER_MS`, up to this limit. */
 const MAX_TRANSFER_MS = 30_000;
 /** More than pings and heartbeats bring between two checks. */
 const BULK_BYTES = 4096;
@@ -100,7 +100,8 @@ export class Keepalive {
       this.hasTimedOut = true;
       return this.#options.onTimeout();
     }
-    // The peer's own ping may be waiting behind its data too. A stream whose reader is slow sends no receipts, so a ping stands in for them.
+    // The peer's own ping may be waiting behind the data that it sends us, so it needs other bytes from us to see that we are alive.
+    // We send no receipts on a stream that we read slowly, so we send a ping instead.
     const owesReceipt = bytesRead - before.bytesRead >= BULK_BYTES && sentBytes === before.sentBytes;
     if (owesReceipt && this.#unansweredPings < MAX_UNANSWERED_PINGS) this.#ping();
     this.#after(CHECK_INTERVAL_MS, () => this.#check());

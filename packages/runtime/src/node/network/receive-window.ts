@@ -2,7 +2,7 @@ import type { Http2Session } from "node:http2";
 
 /** Lets a link with a round trip of 80 ms carry about 50 MB/s. */
 const MAX_WINDOW_BYTES = 8 << 20;
-/** Below this round trip the first window is no limit, and a ping measures mostly how busy the two processes are. */
+/** With a shorter round trip the initial window does not slow the sender, and a ping measures mostly how busy the two processes are. */
 const MIN_ROUND_TRIP_MS = 10;
 /**
  * HTTP/2 opens a window again when half of it is used, so a window that limits the sender is used up every two round trips. It is doubled
