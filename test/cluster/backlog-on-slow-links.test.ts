@@ -1,4 +1,4 @@
-import type { Consumer, ConsumerOptions, ConsumerRecord, ProducerOptions, Transaction } from "@ottla/client";
+import { type Consumer, type ConsumerOptions, type ConsumerRecord, Ottla, type ProducerOptions, type Transaction } from "@ottla/client";
 import { linkProfiles } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeBehindLink, recordsOf } from "./client-link.test.kit.ts";
@@ -45,6 +45,17 @@ describe("a consumer", { tags: ["slow"] }, () => {
     expect([sum(await reading), rig.warnings]).toEqual([cell.bytes, []]);
     expect(cell.bytes / seconds / linkProfiles[cell.link].bytesPerSecond).toBeGreaterThan(cell.target);
     expect(rig.carriedBytes() / cell.bytes).toBeLessThan(1.05);
+  });
+
+  test("does not time out behind the large response of another client on the same host", async () => {
+    await rig.run(rig.near.admin().createTopic({ name: "t", partitions: 1 }));
+    await rig.run(rig.near.producer().send("t", { value: new Uint8Array(990_000) }));
+    rig.setLink(edge);
+    await using other = new Ottla(rig.options);
+    const read = (ottla: Ottla) => ottla.consumer({ assign: ["t"], until: "end" }).run({ eachBatch: () => {} });
+    await rig.run(Promise.all([read(rig.far), read(other)]));
+    await rig.run(other.close());
+    expect(rig.warnings).toEqual([]);
   });
 
   test("gets its first records on the edge link without waiting for a large response", async () => {

@@ -24,6 +24,8 @@ interface GrpcTransportOptions {
   readonly security: Security;
 }
 
+let transportCount = 0;
+
 /**
  * Three gRPC streams to one broker: produce, fetch, and one for all other calls. Each has a TCP connection of its own (a lane), so that
  * heartbeats, commits and metadata do not wait behind records.
@@ -33,6 +35,7 @@ export class GrpcTransport implements Transport {
   readonly calls: RequestStream<pb.CallResponse>;
   readonly streams: Transport["streams"];
   readonly #fetches: RequestStream<pb.FetchResponse>;
+  readonly #number = ++transportCount;
   readonly #link: BrokerLink;
   readonly #options: GrpcTransportOptions;
 
@@ -98,7 +101,8 @@ export class GrpcTransport implements Transport {
     const session = await host.network.dial(address, service, {
       attributes,
       maxFrameBytes: MAX_FRAME_BYTES,
-      lane: service,
+      // Clients that share a `host` must not wait behind each other's records, because they would not see those move.
+      lane: service === services.call ? service : `${service} ${this.#number}`,
       signal,
       onProgress,
       ...(security.tls === null ? {} : { tls: security.tls }),
