@@ -37,6 +37,19 @@ test.each([1, 12])(
   },
 );
 
+test("a program on the edge link commits a record that takes the link 10 s", { tags: ["slow"] }, async () => {
+  await fillInput(1, 0);
+  await rig.run(rig.near.producer().send("in", { value: new Uint8Array(990_000) }));
+  rig.setLink(linkProfiles.edge);
+  const app = await rig.run(run(stream("in", bytes()).to("out"), { ...rig.options, id: "copy", stateDirectory: "/state" }));
+  try {
+    await Promise.race([waitForOutput(1), app.finished]);
+    expect(rig.warnings).toEqual([]);
+  } finally {
+    await rig.run(app.close());
+  }
+});
+
 test("a program restores its state over the edge link without reporting a stall", { tags: ["slow"] }, async () => {
   await fillInput(4, 12e6);
   const program = stream("in", string())

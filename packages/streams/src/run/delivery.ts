@@ -1,4 +1,5 @@
 import type { Consumer, Ottla, OutgoingRecord, Producer, RecordMetadata, TopicPartitionOffset } from "@ottla/client";
+import { MAX_ROUND_TRIP_MS } from "@ottla/host";
 
 export type Send = (topic: string, records: readonly OutgoingRecord[]) => Promise<readonly RecordMetadata[]>;
 
@@ -32,6 +33,11 @@ export interface Delivery extends AsyncDisposable {
 
 /** The transaction timeout is three commit intervals plus this margin. */
 const EXTRA_TIMEOUT_MS = 10_000;
+/**
+ * A transaction with a distant cluster gets a second more for each such part of the round trip. It takes about twenty round trips if it has
+ * to connect to brokers, and to add its partitions first.
+ */
+const ROUND_TRIP_MS_PER_SECOND = 50;
 
 export interface DeliveryOptions {
   readonly ottla: Ottla;
@@ -106,5 +112,7 @@ export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: Deli
  * after the timeout.
  */
 function transactionalProducer(ottla: Ottla, transactionalId: string, commitMs: number): Producer {
-  return ottla.producer({ transactionalId, transactionTimeoutMs: EXTRA_TIMEOUT_MS + 3 * commitMs, lingerMs: 0 });
+  const roundTripMs = Math.min(MAX_ROUND_TRIP_MS, ottla.context.cluster.progress.roundTripMs);
+  const distanceMs = 1_000 * Math.floor(roundTripMs / ROUND_TRIP_MS_PER_SECOND);
+  return ottla.producer({ transactionalId, transactionTimeoutMs: EXTRA_TIMEOUT_MS + distanceMs + 3 * commitMs, lingerMs: 0 });
 }
