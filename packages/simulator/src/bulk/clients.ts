@@ -3,6 +3,9 @@ import { backlogSize, readBacklog, writeBacklog } from "./backlog.ts";
 import { FAR_CLIENT } from "./bulk-cluster.ts";
 import { pathTo, type Stage } from "./stage.ts";
 
+/** A mirror first describes the topics, their settings and their offsets on both sides, and creates its own. */
+const MIRROR_SETUP_ROUND_TRIPS = 15;
+
 /** Producers that share a slow link send a backlog. */
 export async function produce(stage: Stage): Promise<void> {
   const { transfer, counts } = stage;
@@ -55,6 +58,7 @@ export async function mirror(stage: Stage): Promise<void> {
   };
   await stage.watch(isSourceFar ? pathTo(source.cluster, FAR_CLIENT, ["node1"]) : pathTo(target.cluster, "node1", [FAR_CLIENT]), {
     ...backlogSize(transfer, transfer.partitions),
+    setupRoundTrips: MIRROR_SETUP_ROUND_TRIPS,
     start,
     isDone: () => target.recordsAt(1) === transfer.records,
     progress: () => target.recordsAt(1),

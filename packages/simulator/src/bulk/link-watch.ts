@@ -15,6 +15,8 @@ export interface WorkSize {
   readonly usefulBytes: number;
   /** The most of it that can be on its way before any progress shows, such as one batch for each client. */
   readonly stepBytes: number;
+  /** The round trips that the work needs before it can begin, besides those for connecting. */
+  readonly setupRoundTrips?: number;
 }
 
 /** What was observed after some more time. */
@@ -43,7 +45,7 @@ export class LinkWatch {
   constructor({ roundTripMs, queueMs, bytesPerSecond }: SlowLink, size: WorkSize) {
     this.#size = size;
     this.#graceBytesPerConnect = (bytesPerSecond * (GRACE_MS + GRACE_ROUND_TRIPS * (roundTripMs + queueMs))) / 1000;
-    this.#graceBytes = this.#graceBytesPerConnect;
+    this.#graceBytes = this.#graceBytesPerConnect + (bytesPerSecond * (size.setupRoundTrips ?? 0) * roundTripMs) / 1000;
   }
 
   /** Called when the connections were reset. The work has to connect and start small again. */

@@ -2,6 +2,7 @@ import { ProtocolError } from "@ottla/client";
 import { type Clock, delay, messageOf, type Random } from "@ottla/host";
 import { type App, type ProgramPart, run } from "@ottla/streams";
 import type { Cluster } from "../cluster/cluster.ts";
+import { limitOnLinksMs } from "../cluster/link-scenario.ts";
 import { SESSION_TIMEOUT_MS } from "../cluster/settings.ts";
 import { drawKeepUnsynced } from "../faults/fault.ts";
 import type { ProgramMachine } from "../machine/program-machine.ts";
@@ -111,7 +112,7 @@ export class ProgramProcess {
       if (this.#losesDisk) await host.disk.removeDirectory(STATE_DIRECTORY);
       this.#losesDisk = false;
       const { access } = cluster;
-      const session = access.protocol === "kafka" ? { sessionTimeoutMs: SESSION_TIMEOUT_MS } : {};
+      const session = access.protocol === "kafka" ? { sessionTimeoutMs: limitOnLinksMs(SESSION_TIMEOUT_MS, cluster.roundTripMs) } : {};
       const logger = trace.logger(machine.hostName);
       const app = await run(program, {
         host,
