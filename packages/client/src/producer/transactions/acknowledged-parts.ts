@@ -80,8 +80,15 @@ export class AcknowledgedParts implements RestoreCheck {
       const countAtStart = cluster.connectionFailureCount;
       const stored = await unlessRejected(this.#coordinator.describe(limits));
       // With another identity the transaction has ended, and the response to its commit says how.
-      if (stored?.producerId === this.#producer.producerId && stored.producerEpoch === this.#producer.producerEpoch)
-        this.lost = (await this.#findLostOffsets(stored.groups, limits)) ?? (await this.#findLostBatch(limits));
+      if (stored?.producerId === this.#producer.producerId && stored.producerEpoch === this.#producer.producerEpoch) {
+        // Side by side, because the transaction's timeout runs, and each request takes a distant client about a second.
+        const found = await Promise.all([
+          this.#findLostOffsets(stored.groups, limits),
+          this.#findShortLog(limits),
+          this.#findLostBatch(limits),
+        ]);
+        this.lost = found.find((part) => part !== null) ?? null;
+      }
       this.#checkedAt = clock.monotonicMs() - startedMs < QUICK_CHECK_MS ? cluster.connectionFailureCount : countAtStart;
     }
   }
@@ -105,12 +112,15 @@ export class AcknowledgedParts implements RestoreCheck {
     return answer?.offsets.every(({ errorCode }) => errorCode === 0) === true;
   }
 
-  async #findLostBatch(limits: CallLimits): Promise<string | null> {
-    const places = [...this.#ends.values()];
-    // Unlike a record, the end of a log needs no permission to read.
-    for (const [place, end] of await this.#list(places, LATEST_TIMESTAMP, limits))
+  /** Unlike a record, the end of a log needs no permission to read. */
+  async #findShortLog(limits: CallLimits): Promise<string | null> {
+    for (const [place, end] of await this.#list([...this.#ends.values()], LATEST_TIMESTAMP, limits))
       if (end.offset <= place.last.offset) return recordAt(place, place.last);
-    const batches = places.flatMap((place) =>
+    return null;
+  }
+
+  async #findLostBatch(limits: CallLimits): Promise<string | null> {
+    const batches = [...this.#ends.values()].flatMap((place) =>
       Array.from(new Set([place.first, place.last]), (batch) => ({ ...place, atOffset: batch.offset, batch })),
     );
     for (const [{ topic, partition, batch }, found] of await this.#list(batches, LATEST_TIMESTAMP, limits)) {
