@@ -58,6 +58,12 @@ describe("a consumer", { tags: ["slow"] }, () => {
     expect(rig.warnings).toEqual([]);
   });
 
+  test("with minBytes does not wait for maxWaitMs while it has a backlog", async () => {
+    await createTopic(1, 10e6, { batchBytes: 16_384 });
+    const consumer = rig.far.consumer({ assign: ["t"], offsetReset: "earliest", count: 4_000, minBytes: 500_000, maxWaitMs: 5_000 });
+    expect(await rig.secondsFor(consumer.run({ eachBatch: () => {} }))).toBeLessThan(5);
+  });
+
   test("gets its first records on the edge link without waiting for a large response", async () => {
     await createTopic(1, 2e6, { batchBytes: 10_000 });
     await rig.run(rig.far.connect());

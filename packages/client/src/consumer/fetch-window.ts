@@ -94,8 +94,8 @@ export class FetchWindow {
     else this.#window.complete(fetch.transfer, nowMs, bytes);
   }
 
-  /** One fetch's share of the window. It is at least `minBytes`, or a Kafka broker would hold every fetch for `maxWaitMs`. */
+  /** A broker holds a fetch for `maxWaitMs` while it has less than `minBytes`. Whole batches seldom fill a limit, so it is twice that. */
   #shareBytes(fetches: number): number {
-    return Math.max(MIN_FETCH_BYTES, this.#limits.minBytes, Math.ceil(this.#window.limitBytes / fetches));
+    return Math.max(MIN_FETCH_BYTES, 2 * this.#limits.minBytes, Math.ceil(this.#window.limitBytes / fetches));
   }
 }
