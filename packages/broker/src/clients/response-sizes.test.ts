@@ -1,4 +1,4 @@
-import { batches, kafka } from "@ottla/protocol";
+import { batches, encodeBatchSync, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { batchOf } from "../partition/partition.test.kit.ts";
 import { KafkaClient, type KafkaRig, kafkaRig, produceOf } from "./kafka/apis/kafka-client.test.kit.ts";
@@ -73,6 +73,24 @@ test("a fetch does not wait for min_bytes when fetch.max.bytes has no room for a
   const beganMs = rig.host.clock.monotonicMs();
   expect(await consume(rig.kafkaClient, [0], { minBytes: 1 << 20, maxWaitMs: 10_000 })).toEqual([3]);
   expect(rig.host.clock.monotonicMs() - beganMs).toBeLessThan(1000);
+});
+
+// kafkajs takes its position from records. Without the next batch it would pass the removed records one offset at a time.
+test("a fetch from the removed end of a compacted batch also gets the next batch, although that exceeds the limit", async () => {
+  const configs = { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0" };
+  const rig = await kafkaRig({ configs });
+  const write = (keys: readonly string[], valueBytes: number) => {
+    const records = keys.map((key) => ({ key: Buffer.from(key), value: new Uint8Array(valueBytes), timestamp: rig.host.clock.wallMs() }));
+    return rig.kafkaClient.ask(produce, 7, produceOf([{ index: 0, records: encodeBatchSync(records) }]));
+  };
+  await write(["kept", "a", "b"], 10);
+  await write(["a", "b"], 100_000);
+  await rig.host.clock.advance(2_000);
+  await write(["begins a segment"], 10);
+  await rig.host.clock.advance(20_000);
+  const { responses } = await rig.kafkaClient.ask(fetch, 11, fetchOf([1]));
+  const fetched = [...batches(responses[0]?.partitions[0]?.records ?? new Uint8Array())];
+  expect(fetched.slice(0, 2).map(({ header }) => header.recordCount)).toEqual([1, 2]);
 });
 
 test("a client that always names its partitions in the same order gets each in turn, also one with a batch above the limit", async () => {
