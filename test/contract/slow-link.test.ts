@@ -26,11 +26,11 @@ async function listenBehind(linkName: LinkName) {
       onProgress,
     });
   /** Opens a stream as a gRPC client of another language does, which knows no receipts. */
-  const dialAsForeignClient = () => {
+  const dialAsForeignClient = (extraHeaders = {}) => {
     const connection = http2.connect(`http://${HOST}:${port}`, { settings: { initialWindowSize: 8 << 20 } });
     connection.on("error", () => {}).once("connect", () => connection.setLocalWindowSize(8 << 20));
     const headers = { ":method": "POST", ":path": `/${SERVICE}`, "content-type": "application/grpc", te: "trailers" };
-    return { connection, stream: connection.request(headers).on("error", () => {}) };
+    return { connection, stream: connection.request({ ...headers, ...extraHeaders }).on("error", () => {}) };
   };
   return {
     accepted,
@@ -95,17 +95,37 @@ test.concurrent("a client without receipts keeps its connection while a large re
   connection.destroy();
 });
 
-test.concurrent("an upload over the region link gets a larger window, and a foreign client gets no receipts", async ({ expect }) => {
+test.concurrent("closing the network does not deliver the messages of a session that was closed with an error", async ({ expect }) => {
+  await using server = await listenBehind("edge");
+  const session = await server.dial();
+  void session.send([new Uint8Array(4 * MESSAGE_BYTES)]).catch(() => {});
+  session.close({ code: "CANCELLED", message: "the caller has given up" });
+  await server.dialling.close();
+  expect(await sizesOfFrames(await server.accepted).catch(() => [])).toEqual([]);
+});
+
+// Its pings would wait behind a larger window, and it would take the server for dead.
+test.concurrent("a client without receipts gets none, and keeps the first window on the region link", async ({ expect }) => {
   await using server = await listenBehind("region");
   const { connection, stream } = server.dialAsForeignClient();
   let receivedBytes = 0;
   stream.on("data", ({ length }: Buffer) => (receivedBytes += length));
+  const reading = sizesOfFrames(await server.accepted, 30);
+  for (let sent = 0; sent < 30; sent++) if (!stream.write(grpcMessage(1 << 20))) await once(stream, "drain");
+  await reading;
+  expect([connection.remoteSettings.initialWindowSize, receivedBytes]).toEqual([1 << 20, 0]);
+  connection.destroy();
+});
+
+test.concurrent("an upload with receipts gets a larger window on the region link", async ({ expect }) => {
+  await using server = await listenBehind("region");
+  const { connection, stream } = server.dialAsForeignClient({ "ottla-receipts": "1", "ottla-farewell": "ab".repeat(16) });
+  stream.resume();
   const session = await server.accepted;
   const reading = sizesOfFrames(session);
   for (let sent = 0; sent < 200 && (connection.remoteSettings.initialWindowSize ?? 0) <= 1 << 20; sent++)
     if (!stream.write(grpcMessage(1 << 20))) await once(stream, "drain");
   expect(connection.remoteSettings.initialWindowSize).toBeGreaterThan(1 << 20);
-  expect(receivedBytes).toBe(0);
   connection.destroy();
   await reading;
 });

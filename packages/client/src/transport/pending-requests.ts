@@ -145,6 +145,10 @@ export class PendingRequests<A> {
     return this.#requests.size === 0;
   }
 
+  get hasLargeRequest(): boolean {
+    return [...this.#requests.values()].some(({ bytes }) => bytes >= BULK_BYTES);
+  }
+
   get(id: number): PendingRequest<A> | undefined {
     return this.#requests.get(id);
   }

@@ -154,7 +154,8 @@ export class RequestStream<A extends { correlationId: number }> {
     this.#pause?.timer.cancel();
     const session = this.#session;
     this.#session = null;
-    session?.close();
+    // After an orderly close the network would go on uploading requests that are reported as failed below.
+    session?.close(this.#pending.hasLargeRequest ? { code: "CANCELLED", message: "the client was closed" } : undefined);
     for (const [id, request] of this.#pending) {
       this.#pending.fail(
         id,

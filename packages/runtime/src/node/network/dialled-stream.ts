@@ -72,7 +72,7 @@ export function dialStream(
         const { [RECEIPTS_ATTRIBUTE]: receipts, ...attributes } = readAttributes(answer);
         const http2 = dialledHttp2Stream(call);
         shared = http2.session === undefined ? null : state.sharedBy(http2.session);
-        const stream = new DialledStream(call, token, { http2, connection: shared, receipt: receipts === undefined ? null : token });
+        const stream = new DialledStream(call, { http2, connection: shared, token, hasReceipts: receipts !== undefined });
         session = new GrpcSession(service, peer, attributes, stream, state.certificate());
         session.start();
         resolve({ session, streamClosed, cancel: () => call.cancelWithStatus(grpc.status.CANCELLED, "closed") });
@@ -96,18 +96,18 @@ export function dialStream(
 class DialledStream implements Stream {
   readonly http2: Http2Stream;
   readonly connection: SharedConnection | null;
-  readonly receipt: Buffer | null;
+  readonly token: Buffer;
+  readonly hasReceipts: boolean;
   readonly #call: Call;
-  readonly #token: Buffer;
   #pendingWrites = 0;
   #finishing = false;
 
-  constructor(call: Call, token: Buffer, { http2, connection, receipt }: StreamFields) {
+  constructor(call: Call, { http2, connection, token, hasReceipts }: StreamFields & { readonly token: Buffer }) {
     this.http2 = http2;
     this.connection = connection;
-    this.receipt = receipt;
+    this.token = token;
+    this.hasReceipts = hasReceipts;
     this.#call = call;
-    this.#token = token;
   }
 
   read(): void {
@@ -133,7 +133,7 @@ class DialledStream implements Stream {
 
   /** Ends the stream with an error, which is sent as a last message that begins with the close token. */
   fail(reason: { code: string; message: string }): void {
-    const closeMessage = [this.#token, Buffer.from(JSON.stringify([reason.code, reason.message]))];
+    const closeMessage = [this.token, Buffer.from(JSON.stringify([reason.code, reason.message]))];
     this.write(new MessageParts(closeMessage, () => {}), () => {});
     this.finish();
   }

@@ -180,6 +180,7 @@ async function closeGracefully({ session, streamClosed }: DialledSession): Promi
   for (let receipts = -1; receipts < session.receiptCount;) {
     receipts = session.receiptCount;
     await waitAtMost(waitMs, streamClosed);
+    if (session.hasFailed) return;
   }
 }
 

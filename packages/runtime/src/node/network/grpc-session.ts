@@ -25,8 +25,10 @@ export interface StreamFields {
   readonly http2: Http2Stream;
   /** Null if the connection ended before the session began. */
   readonly connection: SharedConnection | null;
-  /** The message that is a receipt; null if the peer does not know receipts. */
-  readonly receipt: Buffer | null;
+  /** The session's close token, which is also the message of a receipt; null on the accepting side of a session without receipts. */
+  readonly token: Buffer | null;
+  /** Whether the peer knows receipts. */
+  readonly hasReceipts: boolean;
 }
 
 /** One bidirectional gRPC stream, seen from either end. */
@@ -52,6 +54,8 @@ export class GrpcSession extends WindowedSession {
   readonly traffic: TrafficMeter;
   /** How many receipts the peer has sent. */
   receiptCount = 0;
+  /** Whether this side has closed the session with an error. Nobody then waits for the delivery of its last messages. */
+  hasFailed = false;
   readonly #stream: Stream;
   /** The bytes of all messages that were sent, of those that have left this process whole, and of those that have left it in part too. */
   #queuedBytes = 0;
@@ -88,8 +92,9 @@ export class GrpcSession extends WindowedSession {
   onMessage({ buffer, byteOffset, byteLength }: Uint8Array): void {
     this.#reading = false;
     const frame = new Uint8Array(buffer, byteOffset, byteLength);
-    const { receipt } = this.#stream;
-    if (receipt?.length === byteLength && receipt.equals(frame)) this.receiptCount++;
+    // Also without `hasReceipts`, because a proxy may have dropped only the header with which the peer has agreed.
+    const { token } = this.#stream;
+    if (token?.length === byteLength && token.equals(frame)) this.receiptCount++;
     else if (this.endReason === null) this.inbox.push(frame);
     this.#requestNextMessage();
   }
@@ -119,6 +124,7 @@ export class GrpcSession extends WindowedSession {
   }
 
   protected sendClose(reason: { code: string; message: string } | undefined): void {
+    this.hasFailed = reason !== undefined;
     if (reason === undefined) this.#stream.finish();
     else this.#stream.fail(reason);
     // Messages that still arrive are dropped, but they must be read to get to the end of the stream.
@@ -126,11 +132,12 @@ export class GrpcSession extends WindowedSession {
   }
 
   #onData(bytes: number): void {
-    const { connection, receipt } = this.#stream;
+    const { connection, token, hasReceipts } = this.#stream;
     this.traffic.onReceived(bytes);
+    // A peer without receipts keeps its window: it needs its pings acknowledged in time, and they would wait behind more of its data.
+    if (!hasReceipts || token === null) return;
     connection?.window.onReceived(bytes, plainClock.monotonicMs(), connection.keepalive);
-    if (receipt !== null && this.endReason === null && this.traffic.takeReceipt())
-      this.#stream.write(new MessageParts([receipt], () => {}), () => {});
+    if (this.endReason === null && this.traffic.takeReceipt()) this.#stream.write(new MessageParts([token], () => {}), () => {});
   }
 
   /** HTTP/2 reports only whole writes. Until then, a message advances with the bytes that its connection sends. */
