@@ -38,7 +38,13 @@ const RECEIPT_INTERVAL_MS = 250;
 const RECEIPT_MIN_BYTES = 4096;
 
 /** What only the transport can tell about its stream. */
-export type TrafficSource = Pick<Traffic, "sentBytes" | "roundTripMs">;
+export type TrafficSource = Pick<Traffic, "sentBytes" | "roundTripMs"> & {
+  /** Whether the transport does not read at the moment, so that it would not see the peer's bytes. */
+  readonly isDeaf?: boolean;
+};
+
+/** The operating system takes a blocked write within a few round trips. So many are not counted as silence while a transport is deaf. */
+const DEAF_ROUND_TRIPS = 8;
 
 /** Counts what arrives on a stream. Each transport has one for each stream, and hands it out as its {@link Traffic}. */
 export class TrafficMeter implements Traffic {
@@ -64,7 +70,9 @@ export class TrafficMeter implements Traffic {
   }
 
   get silentMs(): number {
-    return this.#clock === null ? Infinity : this.#clock.monotonicMs() - this.#progressMs;
+    if (this.#clock === null) return Infinity;
+    const unheardMs = this.#source.isDeaf === true ? DEAF_ROUND_TRIPS * Math.min(this.roundTripMs, MAX_ROUND_TRIP_MS) : 0;
+    return Math.max(0, this.#clock.monotonicMs() - this.#progressMs - unheardMs);
   }
 
   /** Call this with each piece of a message that arrives, and with 0 for a receipt. */

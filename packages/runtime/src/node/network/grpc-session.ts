@@ -79,6 +79,9 @@ export class GrpcSession extends WindowedSession {
       get roundTripMs() {
         return stream.connection?.keepalive.roundTripMs ?? 0;
       },
+      get isDeaf() {
+        return stream.connection?.keepalive.isDeaf ?? false;
+      },
     });
   }
 

@@ -1,11 +1,18 @@
 import type { Http2Session } from "node:http2";
-import { patienceLeftMs, SLOWEST_BYTES_PER_MS } from "../../traffic.ts";
-import { bytesTakenBySystem } from "./socket-progress.ts";
+import { MAX_ROUND_TRIP_MS, SLOWEST_BYTES_PER_MS } from "../../traffic.ts";
+import { bytesTakenBySystem, hasBlockedWrite } from "./socket-progress.ts";
 
 /** The time from the acknowledgement of one ping to the next ping. */
 const PING_INTERVAL_MS = 2000;
 /** A peer is dead if nothing at all arrives from it for this long while a ping is unanswered. */
 const SILENCE_MS = 2000;
+/**
+ * A distant peer gets this many round trips more. Other connections may fill the link's queue, where the ping then waits or is lost, and
+ * TCP takes several such round trips to send it again. Failovers do not wait for this limit.
+ */
+const ALLOWED_ROUND_TRIPS = 10;
+/** Assumed until the first ping is acknowledged: the round trip of the edge link. */
+const UNKNOWN_ROUND_TRIP_MS = 600;
 /** Silence is counted in checks, not on the clock, so that a pause of this process does not count against the peer. */
 const CHECK_INTERVAL_MS = 500;
 /** Node.js rejects further pings while this many are unanswered. */
@@ -39,6 +46,8 @@ export class Keepalive {
   #timer: NodeJS.Timeout | undefined;
   #unansweredPings = 0;
   #silentMs = 0;
+  /** For how long the operating system has taken nothing of a blocked write. */
+  #blockedMs = 0;
   /** The counters of the socket at the last check. */
   #checked = { bytesRead: 0, sentBytes: 0 };
   /** How many bytes were written before the last ping that the peer has acknowledged, and so have reached the peer. */
@@ -58,6 +67,11 @@ export class Keepalive {
   /** The bytes of all streams that the operating system has taken; 0 once the connection has ended. */
   get sentBytes(): number {
     return this.#isOpen ? bytesTakenBySystem(this.#connection.socket) : 0;
+  }
+
+  /** Node.js does not read an HTTP/2 connection while a write waits for room. Receipts and acknowledgements stay unseen until then. */
+  get isDeaf(): boolean {
+    return this.#isOpen && hasBlockedWrite(this.#connection.socket);
   }
 
   get #isOpen(): boolean {
@@ -91,11 +105,16 @@ export class Keepalive {
     const { sentBytes } = this;
     const before = this.#checked;
     this.#checked = { bytesRead, sentBytes };
-    this.#silentMs = bytesRead > before.bytesRead ? 0 : this.#silentMs + CHECK_INTERVAL_MS;
+    const { isDeaf } = this;
+    // The system makes room in large steps, which are many seconds apart after the bandwidth has dropped.
+    this.#blockedMs = isDeaf && sentBytes === before.sentBytes ? this.#blockedMs + CHECK_INTERVAL_MS : 0;
+    if (bytesRead > before.bytesRead) this.#silentMs = 0;
+    else if (!isDeaf || this.#blockedMs > MAX_TRANSFER_MS) this.#silentMs += CHECK_INTERVAL_MS;
     const transferMs = this.#options.expectsReceipts()
       ? 0
       : Math.min(MAX_TRANSFER_MS, (sentBytes - this.#confirmedBytes) / SLOWEST_BYTES_PER_MS);
-    const leftMs = patienceLeftMs({ silentMs: this.#silentMs, roundTripMs: this.roundTripMs }, SILENCE_MS + transferMs);
+    const roundTripMs = this.#roundTripsMs.length === 0 ? Math.max(this.roundTripMs, UNKNOWN_ROUND_TRIP_MS) : this.roundTripMs;
+    const leftMs = SILENCE_MS + transferMs + ALLOWED_ROUND_TRIPS * Math.min(roundTripMs, MAX_ROUND_TRIP_MS) - this.#silentMs;
     if (leftMs < CHECK_INTERVAL_MS / 2) {
       this.hasTimedOut = true;
       return this.#options.onTimeout();

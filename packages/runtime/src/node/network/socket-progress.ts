@@ -12,8 +12,17 @@ interface Handle {
  * whether a large write advances. Only the private handle does. Bun and Deno lack its fields, so there only whole writes count.
  */
 export function bytesTakenBySystem(socket: net.Socket): number {
-  const handle: Handle | null | undefined = Reflect.get(socket, "_handle");
-  const { bytesWritten, writeQueueSize } = handle?.["_parent"] ?? handle ?? {};
+  const { bytesWritten, writeQueueSize } = handleOf(socket);
   if (bytesWritten === undefined || writeQueueSize === undefined) return socket.bytesWritten - socket.writableLength;
   return bytesWritten - writeQueueSize;
+}
+
+/** Whether a write waits because the send buffer of the operating system is full. */
+export function hasBlockedWrite(socket: net.Socket): boolean {
+  return (handleOf(socket).writeQueueSize ?? 0) > 0;
+}
+
+function handleOf(socket: net.Socket): Handle {
+  const handle: Handle | null | undefined = Reflect.get(socket, "_handle");
+  return handle?.["_parent"] ?? handle ?? {};
 }
