@@ -50,6 +50,21 @@ test("a program on the edge link commits a record that takes the link 10 s", { t
   }
 });
 
+test("a program with small values in its state does not overestimate the edge link", { tags: ["slow"] }, async () => {
+  await fillInput(12, 16e6);
+  rig.setLink(linkProfiles.edge);
+  const input = stream("in", bytes());
+  const program = [input.group().count().to("counts"), input.to("out")];
+  await rig.run(rig.near.admin().createTopic({ name: "counts", partitions: 1 }));
+  const app = await rig.run(run(program, { ...rig.options, id: "count", stateDirectory: "/state" }));
+  try {
+    await Promise.race([waitForOutput(8_000), app.finished]);
+    expect(rig.warnings).toEqual([]);
+  } finally {
+    await rig.run(app.close());
+  }
+});
+
 test("a program restores its state over the edge link without reporting a stall", { tags: ["slow"] }, async () => {
   await fillInput(4, 12e6);
   const program = stream("in", string())

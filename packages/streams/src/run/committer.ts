@@ -104,11 +104,13 @@ export class Committer {
       const sendOutput: SendOutput = (topic, outputs) =>
         !delivery.isAtomic && outputs[0]?.isTransactional === true ? sendChanges(topic, outputs) : send(topic, outputs);
       const advanced = await this.#work(sendOutput, tasks, waitsForInputs);
-      sent = { changedBytes: changedBytesOf(tasks), fromMs: clock.monotonicMs() };
+      const fromMs = clock.monotonicMs();
       // With at-least-once delivery, wait until the output is acknowledged before sending the state changes. Those changes may mark the
       // result of a closed window as emitted, so if its send failed afterwards, the result would be lost.
       if (!delivery.isAtomic) await Promise.all(this.#sending);
       for (const { task } of tasks) logged.push(...this.#sendToChangelogs(sendChanges, task));
+      // Only encoding the changes tells their size. Before that, a new store assumes 32 KiB for each value.
+      sent = { changedBytes: changedBytesOf(tasks), fromMs };
       offsets = await this.#offsetsOf(tasks, advanced);
       if (this.failure !== null) throw this.failure.error;
       if (savedOffsets !== null && offsets.length > 0) sendChanges(savedOffsets.topic, savedOffsets.recordsOf(offsets)).catch(() => {}); // the commit reports the error
