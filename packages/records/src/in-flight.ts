@@ -4,10 +4,12 @@ import { AdaptiveWindow, type Clock, type Transfer } from "@ottla/host";
 /** Reading the input pauses while this many records or bytes are sent and not yet acknowledged. */
 const MAX_RECORDS = 20_000;
 const MAX_BYTES = 64 * 1024 * 1024;
-/** This much may always be in flight. It crosses the slowest supported link in about ten seconds. */
-const MIN_BYTES = 1024 * 1024;
+/** This much may always be in flight. It crosses the slowest supported link in a few seconds. */
+const MIN_BYTES = 256 * 1024;
 /** Beyond that, reading pauses once the records in flight may take this long, which is well within a delivery timeout. */
 const MAX_TRANSFER_MS = 10_000;
+/** Records that linger look like a slow link. The limit allows this many lingers more, so that the records in flight can still multiply. */
+const ALLOWED_LINGERS = 12;
 /** The memory that a header takes besides its text. */
 const HEADER_BYTES = 200;
 
@@ -24,11 +26,13 @@ function memoryOf({ key, value, headers }: OutgoingRecord): number {
 export class InFlight {
   readonly #clock: Clock;
   readonly #window = new AdaptiveWindow({ maxBytes: MAX_BYTES });
+  readonly #maxTransferMs: number;
   #records = 0;
   #wake = (): void => {};
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, { lingerMs = 0 } = {}) {
     this.#clock = clock;
+    this.#maxTransferMs = MAX_TRANSFER_MS + ALLOWED_LINGERS * lingerMs;
   }
 
   /** @returns the value to pass to `settle` */
@@ -58,7 +62,7 @@ export class InFlight {
   #isFull(inputs: number): boolean {
     const bytes = this.#window.inFlightBytes;
     if (this.#records >= MAX_RECORDS / inputs || bytes >= MAX_BYTES / inputs) return true;
-    return bytes >= MIN_BYTES && this.#window.transferMs(bytes) >= MAX_TRANSFER_MS;
+    return bytes >= MIN_BYTES && this.#window.transferMs(bytes) >= this.#maxTransferMs;
   }
 
   #settled(): Promise<void> {

@@ -142,6 +142,7 @@ export function produceCommand(context: CommandContext): Command {
           format,
           encoder,
           rateLimit,
+          lingerMs,
           files: options.file,
           printOffsets: options.printOffsets,
           cluster,
@@ -186,6 +187,7 @@ interface ProduceJob {
   readonly format: InputFormat;
   readonly encoder: RecordEncoder | null;
   readonly rateLimit: RateLimit;
+  readonly lingerMs: number;
   readonly files: readonly string[];
   readonly printOffsets: boolean;
   readonly cluster: ClusterOptions;
@@ -224,7 +226,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
   const retention = new RetentionWarning(ottla, topic, terminal);
   // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
   const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
-  const inFlight = new InFlight(nodeClock);
+  const inFlight = new InFlight(nodeClock, { lingerMs: job.lingerMs });
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
   // Aborts at the first failure to read or send a record, with that error as its reason.
