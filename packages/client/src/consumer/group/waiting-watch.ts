@@ -7,6 +7,8 @@ import type { GroupSettings } from "./settings.ts";
  * died.
  */
 const REPORT_AFTER_MS = 2_000;
+/** A distant consumer waits this many round trips longer, in which the previous owner commits and the group rebalances twice. */
+const REBALANCE_ROUND_TRIPS = 20;
 /** How many members the message names. */
 const MAX_NAMED_MEMBERS = 3;
 
@@ -40,7 +42,7 @@ export class NoPartitionsWatch {
     const { host, logger } = this.#cluster;
     const { group } = this.#group;
     if (!this.#isWaiting()) return;
-    await delay(host.clock, REPORT_AFTER_MS, signal);
+    await delay(host.clock, REPORT_AFTER_MS + REBALANCE_ROUND_TRIPS * this.#cluster.progress.roundTripMs, signal);
     if (!this.#isWaiting()) return;
     const { groups } = await this.#cluster.call("describeGroups", { case: "describeGroups", value: { groups: [group] } }, { signal });
     const owners = (groups[0]?.members ?? [])
