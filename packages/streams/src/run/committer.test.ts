@@ -52,7 +52,7 @@ function counting(clock: Clock, idleMs = Infinity) {
       skipOffsetGaps: () => Promise.resolve(),
       resumeReading: () => {},
     },
-    delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1 }),
+    delivery: atLeastOnce({ ottla, consumer, transactionalId: "counting-1", commitMs: 1, roundTripMs: 0 }),
     layout: {
       traits: traitsOf("grpc"),
       savesOffsets: false,

@@ -46,11 +46,14 @@ export interface DeliveryOptions {
   readonly transactionalId: string;
   /** The commit interval. */
   readonly commitMs: number;
+  /** The round trip to the cluster. */
+  readonly roundTripMs: number;
 }
 
 /** Output, changes and offsets are committed in one transaction. */
-export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: DeliveryOptions): Delivery {
-  const producer = transactionalProducer(ottla, transactionalId, commitMs);
+export function exactlyOnce(options: DeliveryOptions): Delivery {
+  const { consumer, transactionalId } = options;
+  const producer = transactionalProducer(options);
   return {
     isAtomic: true,
     transactionalId,
@@ -71,9 +74,10 @@ export function exactlyOnce({ ottla, consumer, transactionalId, commitMs }: Deli
  * Output is sent outside the transaction and is visible at once. After it is acknowledged, state changes and offsets are committed in one
  * transaction. The group rejects that transaction if the process has lost its partitions, so that it cannot overwrite newer state.
  */
-export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: DeliveryOptions): Delivery {
+export function atLeastOnce(options: DeliveryOptions): Delivery {
+  const { ottla, consumer, transactionalId } = options;
   const producer = ottla.producer({ lingerMs: 0 });
-  const changesProducer = transactionalId === "" ? null : transactionalProducer(ottla, transactionalId, commitMs);
+  const changesProducer = transactionalId === "" ? null : transactionalProducer(options);
   /** Runs `work` and waits until its output is acknowledged. A stateless program has no transactions, and omits `sendChanges`. */
   const deliver = async (work: Work, sendChanges?: Send): Promise<readonly TopicPartitionOffset[]> => {
     const sent: Promise<unknown>[] = [];
@@ -111,8 +115,7 @@ export function atLeastOnce({ ottla, consumer, transactionalId, commitMs }: Deli
  * If the process is killed, its open transaction is aborted by the next process with the same transactional id, or else by the cluster
  * after the timeout.
  */
-function transactionalProducer(ottla: Ottla, transactionalId: string, commitMs: number): Producer {
-  const roundTripMs = Math.min(MAX_ROUND_TRIP_MS, ottla.context.cluster.progress.roundTripMs);
-  const distanceMs = 1_000 * Math.floor(roundTripMs / ROUND_TRIP_MS_PER_SECOND);
+function transactionalProducer({ ottla, transactionalId, commitMs, roundTripMs }: DeliveryOptions): Producer {
+  const distanceMs = 1_000 * Math.floor(Math.min(MAX_ROUND_TRIP_MS, roundTripMs) / ROUND_TRIP_MS_PER_SECOND);
   return ottla.producer({ transactionalId, transactionTimeoutMs: EXTRA_TIMEOUT_MS + distanceMs + 3 * commitMs, lingerMs: 0 });
 }

@@ -170,7 +170,14 @@ export class Session implements AsyncDisposable {
     const { exactlyOnce: isExactlyOnce } = settings;
     // An at-least-once program needs a transactional id only if it has state. The empty string stands for none.
     const transactionalId = isExactlyOnce || plan.stages.some(({ stores }) => stores.length > 0) ? `${id}-${name}` : "";
-    const delivery = (isExactlyOnce ? exactlyOnce : atLeastOnce)({ ottla, consumer: this.#consumer, transactionalId, commitMs });
+    const { roundTripMs } = ottla.context.cluster.progress;
+    const delivery = (isExactlyOnce ? exactlyOnce : atLeastOnce)({
+      ottla,
+      consumer: this.#consumer,
+      transactionalId,
+      commitMs,
+      roundTripMs,
+    });
     this.#delivery = withStuckTopicErrors(delivery, id, clock, logger, layout.traits);
     const outbox = new Outbox();
     this.#committer = new Committer({

@@ -64,8 +64,10 @@ export class StallWatch implements Disposable {
       const name = partitionName(input);
       const before = previous.get(name);
       const progress = input.progress ?? before?.progress ?? null;
-      const sinceMs = before?.progress === progress ? before.sinceMs : nowMs;
-      const isReported = nowMs - sinceMs >= STALLED_MS && (input.isReceiving !== true || before?.isReported === true);
+      // The time in which records are on their way does not count, or the first check after their arrival would report it.
+      const isUnderWay = input.isReceiving === true && before?.isReported !== true;
+      const sinceMs = before?.progress === progress && !isUnderWay ? before.sinceMs : nowMs;
+      const isReported = nowMs - sinceMs >= STALLED_MS;
       this.#watched.set(name, { ...input, progress, sinceMs, isReported });
       if (isReported && before?.isReported === false) newlyStalled.set(input.reason, [...(newlyStalled.get(input.reason) ?? []), name]);
     }
