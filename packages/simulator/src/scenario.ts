@@ -114,6 +114,7 @@ function drawKafka(seed: number): KafkaScenario {
   const assignor = random.below(3) === 0 ? "range" : "cooperative-sticky";
   const saslSessionMs = random.below(3) === 0 ? 4_000 : undefined;
   const hasLongTransactions = random.below(3) > 0;
+  const drawnLinks = drawLinks(seed, links, remote);
   return { imitate, idleMs, saslSessionMs, hasLongTransactions, classicAssignor: imitate === "kafka-4" ? null : assignor };
 }
 
@@ -138,8 +139,8 @@ export function drawScenario({
   const drawn = {
     nodes,
     kafka: transport === "kafka" ? drawKafka(seed) : null,
-    remote: remote ? drawRemote(seed, faultsMs) : null,
-    links: drawLinks(seed, links, remote),
+    remote: remote ? drawRemote(seed, faultsMs, drawnLinks) : null,
+    links: drawnLinks,
     partitions: 2 + random.below(4),
     programs: 2,
     workers,

@@ -186,7 +186,9 @@ export class RemoteLoad {
         await this.#rereader.readAll(ottla, topic, partition);
     });
     // A time from a clock that was ahead keeps its restore point, and postpones collection, for up to an hour.
-    const collects = remote.retentionMs <= AWAITED_RETENTION_MS && scenario.faults.every(({ kind }) => kind !== "clock jump");
+    const clocksAgree = scenario.faults.every(({ kind }) => kind !== "clock jump");
+    // Between distant nodes a barrier takes longer than such a retention, which looks like a jump of the clock each time (B17).
+    const collects = remote.retentionMs <= AWAITED_RETENTION_MS && clocksAgree && scenario.links.nodes === null;
     let quiet = { uploads: -1, since: 0 };
     const isIdle = (): boolean => {
       if (checks.uploads !== quiet.uploads) quiet = { uploads: checks.uploads, since: checks.completedBarrier };
