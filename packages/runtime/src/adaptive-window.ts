@@ -2,6 +2,8 @@ import { SLOWEST_BYTES_PER_MS } from "./traffic.ts";
 
 /** How long data may wait in the queues of a link, and so how long it delays a heartbeat behind it. */
 const MOMENT_MS = 250;
+/** The same for messages that travel side by side. */
+const SIDE_BY_SIDE_MS = 1_000;
 /**
  * How long a message may take if no other is in flight. The link is idle for a round trip between two such messages, so they must take
  * several round trips to keep it busy.
@@ -32,6 +34,11 @@ interface AdaptiveWindowOptions {
    * as the quickest one, which must not look like a full link.
    */
   readonly completesInRounds?: boolean;
+  /**
+   * Whether each message has a connection of its own. Such messages share the link and end together, after which it is idle for a round
+   * trip, so they must take longer to keep it busy.
+   */
+  readonly travelsSideBySide?: boolean;
 }
 
 /**
@@ -43,6 +50,7 @@ export class AdaptiveWindow {
   readonly #maxBytes: number;
   /** A message may take longer than `#latencyMs` by this multiple of `#latencyMs`, or by {@link MOMENT_MS} if that is more. */
   readonly #slack: number;
+  readonly #momentMs: number;
   #limitBytes: number;
   #inFlightBytes = 0;
   #deliveredBytes = 0;
@@ -50,8 +58,9 @@ export class AdaptiveWindow {
   #latencyMs = Infinity;
   #bytesPerMs = SLOWEST_BYTES_PER_MS;
 
-  constructor({ minBytes = DEFAULT_MIN_BYTES, maxBytes, completesInRounds = false }: AdaptiveWindowOptions) {
+  constructor({ minBytes = DEFAULT_MIN_BYTES, maxBytes, completesInRounds = false, travelsSideBySide = false }: AdaptiveWindowOptions) {
     this.#slack = completesInRounds ? 2 : 0.5;
+    this.#momentMs = travelsSideBySide ? SIDE_BY_SIDE_MS : MOMENT_MS;
     this.#minBytes = Math.min(minBytes, maxBytes);
     this.#maxBytes = maxBytes;
     this.#limitBytes = this.#minBytes;
@@ -89,7 +98,7 @@ export class AdaptiveWindow {
     const hasQueued = transfer.bytesAhead + bytes > this.#minBytes;
     const isAtMinimum = this.#limitBytes === this.#minBytes && transfer.bytesAhead === 0;
     this.#latencyMs = hasQueued && !isAtMinimum ? Math.min(this.#latencyMs, elapsedMs) : elapsedMs;
-    const allowedMs = Math.max(this.#latencyMs + Math.max(MOMENT_MS, this.#slack * this.#latencyMs), wasAlone ? SINGLE_MESSAGE_MS : 0);
+    const allowedMs = Math.max(this.#latencyMs + Math.max(this.#momentMs, this.#slack * this.#latencyMs), wasAlone ? SINGLE_MESSAGE_MS : 0);
     const carriedBytes = this.#deliveredBytes - transfer.deliveredBefore;
     const bytesPerMs = carriedBytes / elapsedMs;
     const fittingBytes = Math.floor(Math.min(bytesPerMs * allowedMs, MAX_GROWTH * carriedBytes));

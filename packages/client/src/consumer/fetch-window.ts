@@ -29,9 +29,10 @@ export class FetchWindow {
   /** The size of the last response with records, if it exceeded its limit. A broker always returns the first batch whole. */
   #oversizeBytes = 0;
 
-  constructor(limits: Limits) {
+  /** @param travelsSideBySide whether each fetch has a connection of its own */
+  constructor(limits: Limits, travelsSideBySide: boolean) {
     this.#limits = limits;
-    this.#window = new AdaptiveWindow({ minBytes: MIN_FETCH_BYTES, maxBytes: limits.prefetchBytes });
+    this.#window = new AdaptiveWindow({ minBytes: MIN_FETCH_BYTES, maxBytes: limits.prefetchBytes, travelsSideBySide });
   }
 
   /** Whether another fetch of a backlog may be sent. */

@@ -256,7 +256,8 @@ export class Fetcher {
   }
 
   #windowOf(node: number): FetchWindow {
-    const window = this.#windows.get(node) ?? new FetchWindow(this.#options.settings);
+    const { cluster, settings } = this.#options;
+    const window = this.#windows.get(node) ?? new FetchWindow(settings, cluster.traits.longPollOccupiesConnection);
     this.#windows.set(node, window);
     return window;
   }
