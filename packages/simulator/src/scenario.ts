@@ -114,7 +114,6 @@ function drawKafka(seed: number): KafkaScenario {
   const assignor = random.below(3) === 0 ? "range" : "cooperative-sticky";
   const saslSessionMs = random.below(3) === 0 ? 4_000 : undefined;
   const hasLongTransactions = random.below(3) > 0;
-  const drawnLinks = drawLinks(seed, links, remote);
   return { imitate, idleMs, saslSessionMs, hasLongTransactions, classicAssignor: imitate === "kafka-4" ? null : assignor };
 }
 
@@ -134,6 +133,7 @@ export function drawScenario({
   faultsMs = 60_000,
   only,
 }: ScenarioOptions): Scenario {
+  const drawnLinks = drawLinks(seed, links, remote);
   if (transport === "kafka" && sharers > 0) throw new Error("Cannot simulate a share group on the Kafka transport, which has none");
   const random = new SeededRandom(seed).fork();
   const drawn = {
