@@ -48,6 +48,29 @@ test("a broker that comes back while the controllers are too busy to fence it st
   expect(state.brokers.get(1)?.fenced).toBe(true);
 });
 
+test("a killed broker whose listener outlives its session by a moment is fenced without the session timeout", async () => {
+  const host = memoryHost();
+  const decisions = new Decisions();
+  const { state, environment } = decisions;
+  const brokerEpoch = decisions.broker(1, 1);
+  const address = { host: host.network.hostName, port: 9095 };
+  const listener = await host.network.listen(address, [], { maxFrameBytes: 1, maxSessions: 1 });
+  const endpoints = [{ listener: "NODE", ...address }];
+  decisions.entry((entry) => entry.write({ case: "broker", value: pb.BrokerRecord.create({ nodeId: 1, brokerEpoch, endpoints }) }));
+  const proposer = { decide: (run: (entry: PendingEntry) => void) => void decisions.entry(run) };
+  const timing = { sessionTimeoutMs: 2_500, tickMs: 100, roundTrips: new RoundTrips() };
+  const watch = new BrokerWatch({ host, state, proposer, environment, ...timing, onUnfenced: () => {} });
+  const [, accepting] = createSessionPair(services.session, {}, {}, { dialling: "broker 1", accepting: "controller 1" }, host.clock);
+  const session = new BrokerSession(accepting, 1, host.clock, 1, () => ({ committedIndex: 0, leaderless: false, quorumRoundTripMs: 0 }));
+  watch.onHeartbeat(session, brokerEpoch, 0);
+  session.close();
+  watch.onSessionClosed(session);
+  await host.clock.advance(5);
+  await host.clock.run(listener.close(0));
+  await host.clock.advance(100);
+  expect(state.brokers.get(1)?.fenced).toBe(true);
+});
+
 test.each([
   ["nearby", 0, 1_000],
   ["distant", 300, 2_800],

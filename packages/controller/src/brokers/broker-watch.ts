@@ -1,4 +1,4 @@
-import { type Address, deadline, type Host, NetworkError, patienceLeftMs } from "@ottla/host";
+import { type Address, deadline, delay, type Host, NetworkError, patienceLeftMs } from "@ottla/host";
 import type { Environment } from "../commands/context.ts";
 import type { IncarnationStatus } from "./registration.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -20,6 +20,8 @@ const ROUND_TRIPS_AFTER_ELECTION = 6;
 const ROUND_TRIPS_AFTER_SESSION = 3;
 /** A message may arrive this long after the process that sent it has exited. */
 const MAX_DELIVERY_MS = 200;
+/** A process that is killed closes its sockets one after the other, so its listener may still accept the first probe. */
+const SECOND_PROBE_MS = 50;
 /** The delay before fencing is retried when its records could not be appended, as with a full disk. */
 const RETRY_MS = 1000;
 
@@ -187,12 +189,15 @@ export class BrokerWatch {
     };
     if (!address) return fenceAsDead();
     const leftMs = this.#liveness.remainingMs(nodeId, this.#host.clock.monotonicMs());
-    void refusesConnections(this.#host, address, leftMs, signal).then((refuses) => {
+    void refusesConnections(this.#host, address, leftMs, signal).then(async (refuses) => {
       if (refuses) return fenceAsDead();
       // For a broker that this controller has never heard from, the time that the probe took is the only measure of its link.
       const probedMs = clock.monotonicMs() - startedMs;
       if (knownMs === null && !signal.aborted && probedMs < leftMs && !this.isConnected(nodeId))
         this.#liveness.extend(nodeId, roundTripCount * Math.max(0, probedMs - assumedMs));
+      await delay(clock, SECOND_PROBE_MS, signal).catch(() => {});
+      if (signal.aborted || this.isConnected(nodeId) || this.#state.brokers.get(nodeId)?.fenced !== false) return;
+      if (await refusesConnections(this.#host, address, leftMs, signal)) fenceAsDead();
     });
   }
 
