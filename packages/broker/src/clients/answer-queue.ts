@@ -1,4 +1,4 @@
-import type { Frame } from "@ottla/host";
+import { canReadIntoBuffers, type Frame } from "@ottla/host";
 import type { Transport } from "./client-protocol.ts";
 import type { StallDetector } from "./client-watch.ts";
 import type { PendingRequest } from "./pending-request.ts";
@@ -80,7 +80,12 @@ export class AnswerQueue {
       stallDetector.answerRead(sentMs, bytes);
       onRequestDone(request);
     };
+    const written = (): void => {
+      // Only Node.js is known to report a write when the socket is done with its memory.
+      request.isAnswerUnused = canReadIntoBuffers;
+      sent();
+    };
     // An answer to a disconnected client is dropped.
-    transport.send(answer).then(sent, sent);
+    transport.send(answer).then(written, sent);
   }
 }

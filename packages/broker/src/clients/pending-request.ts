@@ -26,12 +26,14 @@ export class PendingRequest {
   readonly arrivedMs: number;
   /** Undefined until the answer is ready; null for a request that gets none, such as Produce with acks=0. */
   answer: Frame | null | undefined = undefined;
+  /** Whether the transport is known to be done with the memory of the answer. */
+  isAnswerUnused = false;
   /** Called when all earlier requests of the connection are answered. */
   onTurn: (() => void) | null = null;
   #reservedMessageBytes = 0;
   #holdsSlot = false;
   #reservedAnswerBytes = 0;
-  #whenSent: (() => void)[] | null = null;
+  #whenSent: ((isUnused: boolean) => void)[] | null = null;
 
   constructor(connection: ClientConnection, bytes: number, arrivedMs: number) {
     this.connection = connection;
@@ -113,7 +115,7 @@ export class PendingRequest {
 
   /** Registers a function that runs once the answer is sent or dropped, to release memory that was reserved for it.
    * @param bytes the amount of that memory */
-  whenSent(run: () => void, bytes: number): void {
+  whenSent(run: (isUnused: boolean) => void, bytes: number): void {
     this.#reservedAnswerBytes += bytes;
     (this.#whenSent ??= []).push(run);
   }
@@ -133,6 +135,6 @@ export class PendingRequest {
   end(): void {
     this.releaseMessage();
     this.releaseSlot();
-    for (const run of this.#whenSent ?? []) run();
+    for (const run of this.#whenSent ?? []) run(this.isAnswerUnused);
   }
 }
