@@ -3,6 +3,7 @@ import type { LogDirectory } from "@ottla/log";
 import { type Acls, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
+import { memoryBudget } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
 import { brokerIdentity } from "./authentication/identity.ts";
 import { Access } from "./access/access.ts";
@@ -135,7 +136,13 @@ export class Broker implements AsyncDisposable {
         peers: this.#replication,
         backup: this.#remoteStorage,
         tiering: this.#tiering,
-        refills: new Refills({ host, image, store, controllerLink: () => this.#membership.controllerLink }),
+        refills: new Refills({
+          host,
+          image,
+          store,
+          downloadBytes: memoryBudget(config, "downloads"),
+          controllerLink: () => this.#membership.controllerLink,
+        }),
         // A new leader writes the transaction end markers that its log may have lost, for example in a power failure.
         onLeading: (leader) => void this.#membership.lostMarkers.writeMissing(leader),
       },
@@ -171,7 +178,13 @@ export class Broker implements AsyncDisposable {
     this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, (partitions) =>
       this.#shareGroups.onRecordsExpired(partitions),
     );
-    this.#compactor = new Compactor({ ...taskOptions, random: host.random, codecs });
+    this.#compactor = new Compactor({
+      ...taskOptions,
+      random: host.random,
+      codecs,
+      memory: host.memory,
+      defaultMapBytes: memoryBudget(config, "compactionMap"),
+    });
     this.authentication = new Authentication({
       config,
       clock,
@@ -190,7 +203,7 @@ export class Broker implements AsyncDisposable {
       image,
       controllerLink: this.#membership.controllerLink,
       logger,
-      records: new ShareRecordReader({ clock, codecs }),
+      records: new ShareRecordReader({ clock, codecs }, memoryBudget(config, "shareBatches")),
       askBroker: this.#askBroker,
     });
     this.#lagSampler = new LagSampler({ ...taskOptions, controllerLink, askBroker: this.#askBroker });

@@ -1,6 +1,6 @@
 import type { Host, Logger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
-import type { NodeConfig } from "@ottla/settings";
+import { memoryBudget, type NodeConfig } from "@ottla/settings";
 
 interface Options {
   readonly host: Host;
@@ -17,6 +17,7 @@ export function openLogDirectory({ host, config, logger, directory }: Options, o
     random: host.random,
     directory,
     cacheBytes: config.logCacheBytes,
+    indexBytes: memoryBudget(config, "segmentIndexes"),
     maxOpenFiles: config.logOpenFilesMax,
     processFilesLimit: host.openFilesLimit,
     minFreeBytes: config.logMinFreeBytes,

@@ -66,10 +66,11 @@ interface Entry {
 export class ClientPool {
   readonly #host: Host;
   readonly #maxMessageBytes: number;
-  readonly #budget = new BodyBudget();
+  readonly #budget: BodyBudget;
   readonly #entries = new Map<string, Entry>();
 
-  constructor(host: Host, maxMessageBytes: number) {
+  constructor(host: Host, maxMessageBytes: number, bodyBytes: number | undefined) {
+    this.#budget = new BodyBudget(bodyBytes);
     this.#host = host;
     this.#maxMessageBytes = maxMessageBytes;
   }

@@ -13,6 +13,8 @@ import { sendPageFile } from "./http/page.ts";
 import { Parameters } from "./http/parameters.ts";
 import { readRecords } from "./reading/read-records.ts";
 import { NODE_TARGET, type Target } from "./target.ts";
+import { limitHeldBatches } from "./reading/read-budget.ts";
+import type { ThreadMemory } from "./thread/reading-task.ts";
 import { ReadingThread } from "./thread/reading-thread.ts";
 import { isReadingCall, isReadingMethod } from "./admin/read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
@@ -49,6 +51,8 @@ interface GatewayOptions {
   readonly grpcSecurityProtocol: string;
   /** The setting `grpc.max.message.bytes`. */
   readonly maxMessageBytes: number;
+  /** The budgets of a node's memory plan. */
+  readonly memory?: ThreadMemory & { readonly bodyBytes: number };
   readonly target?: Target;
   /** Called with each unexpected error, for the node's log. */
   failed(error: unknown): void;
@@ -88,8 +92,9 @@ export class Gateway {
 
   constructor({ target = NODE_TARGET, ...options }: GatewayOptions) {
     this.#options = options;
-    this.#clients = new ClientPool(options.host, options.maxMessageBytes);
-    this.#thread = new ReadingThread(options.host.clock, options.failed);
+    this.#clients = new ClientPool(options.host, options.maxMessageBytes, options.memory?.bodyBytes);
+    this.#thread = new ReadingThread(options.host.clock, options.failed, options.memory);
+    if (options.memory !== undefined) limitHeldBatches(options.memory.readBytes);
     this.#target = target;
     this.#answers = target.hasOneCaller ? new AnswerCache(options.host.clock) : null;
   }

@@ -13,6 +13,7 @@ import { HttpAdmission } from "./http/http-admission.ts";
 import { HttpApi, type InspectedRegistry, REGISTRY_PATH } from "./http/http-api.ts";
 import { type Health, HttpListener } from "./http/http-listener.ts";
 import { NodeRegistry } from "./http/node-registry.ts";
+import { MemoryWatch } from "./memory-watch.ts";
 import { Certificates } from "./tls/certificates.ts";
 import { ListenerSecurity, securedListeners } from "./tls/listener-security.ts";
 import type { AdvertisedHost } from "./tls/why-refused.ts";
@@ -48,6 +49,7 @@ export class NodeComponents {
   readonly #admission: HttpAdmission;
   readonly #api: HttpApi;
   readonly #registry: NodeRegistry;
+  readonly #memory: MemoryWatch | null;
   #http: HttpListener | null = null;
   readonly #registryListeners: HttpListener[] = [];
   #controller: Controller | null = null;
@@ -58,8 +60,9 @@ export class NodeComponents {
 
   private constructor(environment: NodeEnvironment, certificates: Certificates) {
     const { config } = environment.loaded;
-    const { network } = environment.host;
+    const { clock, memory, network } = environment.host;
     this.#environment = environment;
+    this.#memory = memory === undefined ? null : new MemoryWatch({ clock, memory, config, logger: environment.logger });
     this.kafka = new KafkaListeners(config, environment.host, environment.logger);
     const { clientWarnings } = this.kafka.acceptor;
     this.#certificates = certificates;
@@ -194,10 +197,11 @@ export class NodeComponents {
     if (failed) throw failed.reason;
   }
 
-  /** Stops the timers that read certificates and keys again. */
+  /** Stops the timers that read certificates and keys again, and that watch the memory. */
   #closeTimers(): void {
     this.#certificates.close();
     this.#admission.close();
+    this.#memory?.close();
   }
 
   async #start(inspector: NodeInspector): Promise<void> {

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { type Address, exposedFiles, type Host, type Logger, type Metric, nodeHost } from "@ottla/host";
 import { assert, escapeControlCharacters, shellQuote, uuidFromBytes } from "@ottla/protocol";
-import { type LoadedConfig, loadNodeConfig, type NodeConfig } from "@ottla/settings";
+import { type LoadedConfig, loadNodeConfig, type NodeConfig, withMemoryPlan } from "@ottla/settings";
 import { destination, pino } from "pino";
 import { DataDirectory } from "./data-directory.ts";
 import { FatalSignal } from "./fatal.ts";
@@ -84,12 +84,13 @@ export class Node implements AsyncDisposable {
    * @throws ConfigError listing every wrong setting
    * @throws Error naming the problem and the setting that resolves it: data directory, port, damaged files */
   static async start(options: NodeOptions = {}): Promise<Node> {
-    const loaded = options.loaded ?? loadSettings(options.config ?? {});
+    const configured = options.loaded ?? loadSettings(options.config ?? {});
+    const host = options.host ?? nodeHost();
+    const loaded = withMemoryPlan(configured, host.memory?.limitBytes);
     const { config } = loaded;
     const logger = options.logger ?? defaultLogger(config);
     for (const warning of loaded.warnings) logger.warn({}, warning);
     if (options.host === undefined) await warnOfExposedSecrets(loaded, logger);
-    const host = options.host ?? nodeHost();
     // Any part raises `fatal` to report an error that must stop the node. An abort of the start is reported in the same way.
     const fatal = new FatalSignal();
     options.signal?.throwIfAborted();

@@ -27,4 +27,17 @@ export interface Host extends Runtime {
   readonly objectStores?: ObjectStoreFactory | undefined;
   /** How many files and sockets this process may have open at once; undefined where that is not known. */
   readonly openFilesLimit?: number | undefined;
+  /** Undefined on a simulated machine, whose nodes get the budgets of a large one. */
+  readonly memory?: ProcessMemory | undefined;
+}
+
+export interface ProcessMemory {
+  /** The limit of the process's container, or else the memory of the machine. */
+  readonly limitBytes: number;
+  /** What counts towards that limit and cannot be reclaimed. */
+  usedBytes(): number;
+  /** Runs a full garbage collection, which stops the process for as long as it takes. */
+  collectGarbage(): void;
+  /** Until the result is disposed, collects garbage whenever the buffers of this thread have grown by this much. */
+  limitGarbage(bytes: number): Disposable;
 }

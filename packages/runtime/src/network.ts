@@ -198,6 +198,8 @@ export interface ListenOptions {
   /** A larger message ends its session with RESOURCE_EXHAUSTED. */
   readonly maxFrameBytes: number;
   readonly maxSessions: number;
+  /** How much the receive windows of all connections may grow together on long links; 128 MiB by default. */
+  readonly windowGrowthBytes?: number;
   /** Omit for plaintext connections. */
   readonly tls?: ListenTls;
   /** Called when a connection was closed because the peer does not speak HTTP/2, such as a Kafka client at the gRPC port. */

@@ -31,7 +31,7 @@ export const brokerSettingTable = {
     default: 128 * 1024 * 1024,
     min: 1024 * 1024,
     max: 32 * 1024 * 1024 * 1024,
-    doc: "Memory for compaction's map from each key to its last record, in bytes. Each key needs 30 bytes. The memory is used only while a log is compacted. A log with more keys is compacted in parts.",
+    doc: "Memory for compaction's map from each key to its last record, in bytes. Each key needs 30 bytes. The memory is given back once a round of compaction finds nothing to do. A log with more keys is compacted in parts. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   logCleanerIoMaxBytesPerSecond: double({
     default: Number.MAX_VALUE,

@@ -13,6 +13,15 @@ export { type InitialUser, initialUsers } from "./initial-users.ts";
 export { ignoredKafkaSetting } from "./kafka-names.ts";
 export { type NamedListener, speaksTls } from "./listeners.ts";
 export { loadNodeConfig, type ConfigEntry, type LoadedConfig } from "./load.ts";
+export {
+  describeMemoryPlan,
+  LEAST_MEMORY_BYTES,
+  memoryBudget,
+  memoryLimitOf,
+  replicasWithinMemory,
+  scaledToMemory,
+  withMemoryPlan,
+} from "./memory-plan.ts";
 export { nodeDefaults, type NodeConfig } from "./node-settings.ts";
 export { maxBatchBytes } from "./node/logs.ts";
 export { RACK_AWARE_SELECTOR } from "./node/network.ts";

@@ -21,6 +21,8 @@ const NO_STORE = "this broker has no object store; set remote.storage.url and re
 export interface RefillsOptions {
   readonly host: Pick<Host, "clock" | "codecs" | "random">;
   readonly image: ClusterImage;
+  /** The memory for objects that are downloaded and not written yet. */
+  readonly downloadBytes: number;
   /** Null without remote.storage.url. */
   readonly store: ObjectStore | null;
   controllerLink(): Pick<ControllerLink, "command">;
@@ -41,7 +43,7 @@ export class Refills implements PartitionRefills {
 
   constructor(options: RefillsOptions) {
     const paced = options.store && new PacedDownloads(options.store, options.host.clock);
-    this.#shared = { ...options, slots: new Limiter(LOGS_AT_ONCE), downloads: new Downloads(), paced };
+    this.#shared = { ...options, slots: new Limiter(LOGS_AT_ONCE), downloads: new Downloads({ maxBytes: options.downloadBytes }), paced };
   }
 
   startIfNeeded(replica: Replica, leaderEpoch: number, onDone: () => void): PartitionRefill | null {

@@ -2,7 +2,7 @@ import { forEachConcurrently, type Host, Limiter, type Logger, messageOf, onAbor
 import type { LogDirectory } from "@ottla/log";
 import { type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { BackupError, type BlobReader, Downloads, type IsCommitted, sizeFrom } from "@ottla/remote";
-import type { NodeConfig } from "@ottla/settings";
+import { memoryBudget, type NodeConfig } from "@ottla/settings";
 import { openLogDirectory } from "../open-log-directory.ts";
 import { logName } from "../partition/environment.ts";
 import { writeHighWatermarks } from "../partition/high-watermarks.ts";
@@ -64,7 +64,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
   const source: LogSource = {
     clock,
     read,
-    downloads: new Downloads(),
+    downloads: new Downloads({ maxBytes: memoryBudget(options.config, "downloads") }),
     isCommitted,
     signal,
     onWritten: (bytes) => options.onWritten(bytes),

@@ -2,11 +2,6 @@ import type { Partition } from "../partition/partition.ts";
 import type { DecompressedBatch } from "./opened-batch.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
 
-/**
- * The largest batch does not count against the bytes: it would push out all others, and then be pushed out and decompressed again for every
- * fetch.
- */
-const CACHE_BYTES = 32 * 1024 * 1024;
 const CACHE_BATCHES = 256;
 
 export type ShareBatch = DecompressedBatch | UnopenedBatch;
@@ -22,7 +17,13 @@ interface Entry {
 export class BatchCache {
   /** The most recently used one is last. */
   readonly #entries: Entry[] = [];
+  readonly #maxBytes: number;
   #bytes = 0;
+
+  /** @param maxBytes does not count the largest batch, which would push out all others, and then be decompressed again for every fetch */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
 
   /** The batch that covers an offset; null if it is not cached. */
   get(partition: Partition, offset: number): ShareBatch | null {
@@ -48,6 +49,6 @@ export class BatchCache {
 
   #isOverfull(): boolean {
     if (this.#entries.length > CACHE_BATCHES) return true;
-    return this.#bytes > CACHE_BYTES && this.#bytes - Math.max(...this.#entries.map(({ batch }) => batch.bytes)) > CACHE_BYTES;
+    return this.#bytes > this.#maxBytes && this.#bytes - Math.max(...this.#entries.map(({ batch }) => batch.bytes)) > this.#maxBytes;
   }
 }

@@ -48,11 +48,12 @@ interface ReadResult {
  */
 export class ShareRecordReader {
   readonly #host: BatchHost;
-  readonly #cache = new BatchCache();
+  readonly #cache: BatchCache;
   /** The headers of the corrupt batches that were found last. */
   readonly #corrupt = new WeakMap<Partition, BatchHeader[]>();
 
-  constructor(host: BatchHost) {
+  constructor(host: BatchHost, cacheBytes: number) {
+    this.#cache = new BatchCache(cacheBytes);
     this.#host = host;
   }
 

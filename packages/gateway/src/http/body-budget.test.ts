@@ -16,3 +16,9 @@ test("a large body finds no room beside another until that has ended, and a smal
   second.reserve(128 * MiB);
   expect(second.requests).toBe(1);
 });
+
+test("a body that can never fit into a small node's budget is too large, and not to be tried again", () => {
+  using memory = new BodyBudget(16 * MiB).open();
+  memory.reserve(16 * MiB + (256 << 10));
+  expect(() => memory.reserve(16 * MiB + (256 << 10) + 1)).toThrow(expect.objectContaining({ error: "MESSAGE_TOO_LARGE" }));
+});

@@ -21,6 +21,13 @@ export interface EncodingTask {
 }
 
 /** What the main thread posts to the worker. */
+/** What the thread gets of a node's memory plan. */
+export interface ThreadMemory {
+  /** For large decompressed batches. */
+  readonly readBytes: number;
+  readonly garbageBytes: number;
+}
+
 export interface TaskMessage {
   readonly task: ReadingTask | EncodingTask;
   readonly port: MessagePort;

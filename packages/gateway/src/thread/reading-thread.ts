@@ -11,11 +11,13 @@ import {
   type EncodingTask,
   REGISTRY_SERVICE,
   type TaskMessage,
+  type ThreadMemory,
 } from "./reading-task.ts";
 import { answerRegistryRequest } from "../registry/registry-relay.ts";
 
 /** How long the thread is kept alive after its last task. */
 const IDLE_MS = 30_000;
+const MAX_YOUNG_MB = 48;
 const MAX_FRAME_BYTES = 68 << 20;
 
 const file = new ThreadFile(import.meta.url, "reading-worker");
@@ -32,6 +34,7 @@ export interface TaskUser extends Pick<ConnectedClient, "network" | "registry" |
 export class ReadingThread {
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
+  readonly #memory: ThreadMemory | undefined;
   #worker: Worker | null = null;
   #tasks = 0;
   #idle: Timer | null = null;
@@ -40,7 +43,8 @@ export class ReadingThread {
   static readonly isAvailable: boolean = file.isAvailable;
 
   /** @param onFailure called when the thread ends unexpectedly, which ends its tasks */
-  constructor(clock: Clock, onFailure: (error: unknown) => void) {
+  constructor(clock: Clock, onFailure: (error: unknown) => void, memory?: ThreadMemory) {
+    this.#memory = memory;
     this.#clock = clock;
     this.#onFailure = onFailure;
   }
@@ -115,7 +119,9 @@ export class ReadingThread {
 
   #ensureWorker(): Worker {
     if (this.#worker !== null) return this.#worker;
-    const worker = file.start();
+    // V8's young generation holds garbage too, and grows to 48 MB or more by default.
+    const youngMb = Math.min(MAX_YOUNG_MB, (this.#memory?.garbageBytes ?? Infinity) / 2 ** 20 / 4);
+    const worker = file.start(this.#memory, { maxYoungGenerationSizeMb: youngMb });
     this.#worker = worker;
     worker.on("error", (error) => {
       if (this.#worker === worker) this.#worker = null;

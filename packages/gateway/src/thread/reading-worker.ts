@@ -1,17 +1,27 @@
 // The entry point of the worker thread that ReadingThread starts. Each message is one request to read or to encode records.
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { Ottla } from "@ottla/client";
 import { NetworkError, nodeHost, PortNetwork, type Session, silentLogger } from "@ottla/host";
 import { RecordDecoder, RecordEncoder } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { copyRecords, type ResponseOutput } from "../reading/copy-records.ts";
+import { limitHeldBatches } from "../reading/read-budget.ts";
 import { serveEncoding } from "../writing/encoding-session.ts";
 import { copyPage } from "../paging/copy-page.ts";
-import { OUTPUT_SERVICE, UNEXPECTED_ERROR_CODE, CPU_TIME_SERVICE, type TaskMessage, REGISTRY_SERVICE } from "./reading-task.ts";
+import {
+  OUTPUT_SERVICE,
+  UNEXPECTED_ERROR_CODE,
+  CPU_TIME_SERVICE,
+  type TaskMessage,
+  type ThreadMemory,
+  REGISTRY_SERVICE,
+} from "./reading-task.ts";
 import { registryThrough } from "../registry/registry-relay.ts";
 import { failureOf } from "../http/reply.ts";
 
 const host = nodeHost();
+const memory: ThreadMemory | undefined = workerData ?? undefined;
+if (memory !== undefined) limitHeldBatches(memory.readBytes);
 /** A placeholder: every session goes through the message port to the main thread, whatever its address. */
 const ADDRESS = { host: "localhost", port: 9093 };
 
@@ -28,6 +38,7 @@ function clientOf({ token, ...remote }: NonNullable<TaskMessage["remote"]>): Ott
 
 /** Serves one HTTP request: sends the main thread the text of the response, or the records that it has passed for encoding. */
 async function run({ task, port, remote }: TaskMessage): Promise<void> {
+  using _ = memory && host.memory?.limitGarbage(memory.garbageBytes / 2);
   const requestEnded = new AbortController();
   port.on("close", () => requestEnded.abort(new Error("the request has ended")));
   const { signal } = requestEnded;

@@ -4,6 +4,7 @@ import { type Host, nodeClock, nodeRuntime } from "@ottla/runtime";
 import { WindowsDisk } from "../windows-disk.ts";
 import { NodeDisk } from "./disk/node-disk.ts";
 import { nodeObjectStores } from "./object-stores/node-object-stores.ts";
+import { processMemory } from "./process-memory.ts";
 import { levelStores } from "./store.ts";
 
 const isWindows = process.platform === "win32";
@@ -22,6 +23,7 @@ export function nodeHost(): Host {
     disk,
     stores: levelStores(disk),
     objectStores: nodeObjectStores({ disk, clock: nodeClock, environment: process.env }),
+    memory: processMemory,
     // Only a broker needs it, and it may take a process to find out.
     get openFilesLimit() {
       return isWindows ? WINDOWS_OPEN_FILES : openFilesLimit();

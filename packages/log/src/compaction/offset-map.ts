@@ -34,6 +34,14 @@ interface Table {
  */
 let spare: Table | null = null;
 
+/** Drops the table that was kept for the next map. Only a full garbage collection frees it.
+ * @returns its size */
+export function dropSpareTable(): number {
+  const bytes = spare?.memory.byteLength ?? 0;
+  spare = null;
+  return bytes;
+}
+
 function takeTable(bytes: number): Table {
   const table = spare;
   spare = null; // if it is too small, it must not stay in memory beside the new one

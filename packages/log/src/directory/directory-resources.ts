@@ -36,8 +36,7 @@ export interface DirectoryResources {
   reportFatal(error: Error): void;
 }
 
-/** The memory that the segment indexes of all logs may use together. */
-const INDEX_BYTES = 64 << 20;
+const DEFAULT_INDEX_BYTES = 64 << 20;
 
 /** The names that a log may have. The other files in the directory have a dot in their names and do not match. */
 export const logNamePattern = /^[A-Za-z0-9_-]+$/;
@@ -86,7 +85,7 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
       turn,
       files,
       cache: new BatchCache(options.cacheBytes),
-      indexes: new IndexMemory(INDEX_BYTES),
+      indexes: new IndexMemory(options.indexBytes ?? DEFAULT_INDEX_BYTES),
       marks,
       states,
       space,

@@ -9,6 +9,8 @@ export interface LogDirectoryOptions {
   readonly directory: string;
   /** The memory for recent batches, shared by all logs of the directory. */
   readonly cacheBytes: number;
+  /** The memory that the segment indexes of all logs may use together; 64 MiB by default. */
+  readonly indexBytes?: number;
   /** How many segment files may be open at once. -1: a quarter of `processFilesLimit`, at least 1,000 and at most 4,000. */
   readonly maxOpenFiles: number;
   /** How many files and sockets the process may have open. Segment files use at most half of them. */

@@ -3,7 +3,7 @@ import type { Broker } from "@ottla/broker";
 import type { Gateway, RegistryRequests } from "@ottla/gateway";
 import { type Attributes, NetworkError, type Service, type Session } from "@ottla/host";
 import { formatAddress, isLoopback, ProtocolError, services } from "@ottla/protocol";
-import { httpApiScope } from "@ottla/settings";
+import { httpApiScope, memoryBudget } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient } from "./http-listener.ts";
 import { type RequestSender, HttpUsers } from "./http-users.ts";
@@ -143,6 +143,11 @@ export class HttpApi {
       hasRights: loaded.config.authorizerClassName !== "",
       grpcSecurityProtocol: loaded.config.grpcSecurityProtocol,
       maxMessageBytes: loaded.config.grpcMaxMessageBytes,
+      memory: {
+        bodyBytes: memoryBudget(loaded.config, "httpBodies"),
+        readBytes: memoryBudget(loaded.config, "httpReads"),
+        garbageBytes: memoryBudget(loaded.config, "garbage"),
+      },
       permittedOrigins,
       failed: this.#failed,
     });

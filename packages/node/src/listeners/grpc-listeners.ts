@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import type { Attributes, Host, Listener, ListenOptions, ListenTls, Network, Service } from "@ottla/host";
 import { type pb, services } from "@ottla/protocol";
-import type { NodeConfig } from "@ottla/settings";
+import { memoryBudget, type NodeConfig } from "@ottla/settings";
 import { localDialAddress, reachableAddress } from "./addresses.ts";
 import { HealthService } from "./health-service.ts";
 import { LateServices, rejectMisdirected } from "./late-services.ts";
@@ -58,6 +58,7 @@ export class GrpcListeners {
       {
         maxFrameBytes: grpcMaxMessageBytes,
         maxSessions: maxConnections,
+        windowGrowthBytes: memoryBudget(this.#config, "receiveWindows"),
         ...this.#reports,
         ...(tls === undefined ? {} : { tls }),
       },

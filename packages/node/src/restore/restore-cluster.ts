@@ -17,7 +17,7 @@ import {
   sharedStoreWarnings,
   writeClaim,
 } from "@ottla/remote";
-import { loadNodeConfig, type NodeConfig } from "@ottla/settings";
+import { loadNodeConfig, memoryLimitOf, type NodeConfig } from "@ottla/settings";
 import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
 import { writeMetaProperties } from "../meta-properties.ts";
 import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.ts";
@@ -91,7 +91,8 @@ export interface RestoredCluster {
  */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
   const { nodeId, voters, brokers = voters, remoteStorageUrl = "", host = nodeHost(), logger = silentLogger } = options;
-  const { signal = new AbortController().signal, config = loadNodeConfig({}).config } = options;
+  const { signal = new AbortController().signal, config: configured = loadNodeConfig({}).config } = options;
+  const config = { ...configured, nodeMemoryBytes: memoryLimitOf(configured, host.memory?.limitBytes) };
   for (const [role, ids] of Object.entries({ voters, brokers }))
     if (!ids.includes(nodeId))
       throw new BackupError("INVALID_OPTIONS", `Cannot restore onto node ${nodeId}: it must be among the ${role} (${ids.join(", ")})`);

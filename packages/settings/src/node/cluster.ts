@@ -42,6 +42,13 @@ export const clusterSettings = {
     allowEmpty: false,
     doc: "The directory in which this node stores all its data. A relative path is resolved against the working directory.",
   }),
+  nodeMemoryBytes: long({
+    default: -1,
+    min: -1,
+    except: 0,
+    minMeans: "automatic: the limit of the container, or else the memory of the machine",
+    doc: "The memory that this node's process may use, in bytes. Below 4 GiB the node makes its buffers and caches smaller, unless they are set explicitly. Set it if the node shares its machine or container with other programs.",
+  }),
 
   controllerHeartbeatIntervalMs: long({
     default: 250,

@@ -168,12 +168,12 @@ export const logSettings = {
   logCacheBytes: long({
     default: 12 * MiB,
     max: 4 * 1024 * MiB,
-    doc: "Memory for the most recent batches of all partitions, in bytes; 0 for none.",
+    doc: "Memory for the most recent batches of all partitions, in bytes; 0 for none. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   logJournalBytes: int({
     default: 64 * MiB,
     max: 256 * MiB,
-    doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and its replay after a crash takes longer and needs up to three times its size in memory.",
+    doc: "The maximum size of the write journal, in bytes; 0 for none. With the flush policy commit, small writes to all partitions share one sync of the journal. A larger journal syncs segments less often, and its replay after a crash takes longer and needs up to three times its size in memory. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   logOpenFilesMax: int({
     default: -1,

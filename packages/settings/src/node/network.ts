@@ -151,7 +151,7 @@ export const networkSettings = {
   queuedMaxRequestBytes: long({
     default: 256 * MiB,
     min: MiB,
-    doc: "The maximum number of bytes of client requests that the node holds. At the limit it stops reading from clients. Partly received requests of Kafka's clients may use another 50 % on top of this. At least grpc.max.message.bytes.",
+    doc: "The maximum number of bytes of client requests that the node holds. At the limit it stops reading from clients. Partly received requests of Kafka's clients may use another 50 % on top of this. At least grpc.max.message.bytes. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   fetchMaxBytes: int({
     default: 8 * MiB,

@@ -50,11 +50,11 @@ export const remoteStorageSettings = {
     default: 8 * MiB,
     min: 1024,
     max: 64 * MiB,
-    doc: "The size of the objects that brokers upload. Partitions with less than an eighth of this to upload share objects.",
+    doc: "The size of the objects that brokers upload. Partitions with less than an eighth of this to upload share objects. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   remoteStorageCacheBytes: long({
     default: 128 * MiB,
     min: 1024,
-    doc: "The memory in which a broker keeps the tiered records that it has downloaded for consumers.",
+    doc: "The memory in which a broker keeps the tiered records that it has downloaded for consumers. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
 } as const;

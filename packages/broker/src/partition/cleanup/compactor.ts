@@ -1,5 +1,5 @@
-import type { Codecs, Random, Timer } from "@ottla/host";
-import { type CompactionResult, CompactionStoppedError, Pace } from "@ottla/log";
+import type { Codecs, ProcessMemory, Random, Timer } from "@ottla/host";
+import { type CompactionResult, CompactionStoppedError, dropSpareTable, Pace } from "@ottla/log";
 import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { type BrokerSettings, brokerSettings } from "@ottla/settings";
 import type { Partition } from "../partition.ts";
@@ -11,10 +11,15 @@ const CHECKED_AT_ONCE = 200;
 const SECRET_BYTES = 8;
 /** A pause between two rounds is divided into steps of this length, so that a change of log.cleaner.backoff.ms takes effect soon. */
 const PAUSE_STEP_MS = 5_000;
+/** A smaller map is not worth the pause of a garbage collection. */
+const WORTH_COLLECTING_BYTES = 4 << 20;
 
 export interface CompactorOptions extends PartitionTaskOptions {
   readonly random: Random;
   readonly codecs: Codecs;
+  readonly memory?: ProcessMemory | undefined;
+  /** The default of log.cleaner.dedupe.buffer.size for this node's memory. */
+  readonly defaultMapBytes: number;
 }
 
 /** Statistics of compaction since the broker started. */
@@ -53,8 +58,9 @@ export class Compactor {
   }
 
   get #settings(): BrokerSettings {
-    const { image, nodeId } = this.#options;
-    return brokerSettings(new Map([...image.brokerDefaults(), ...image.brokerConfigs(nodeId)]));
+    const { image, nodeId, defaultMapBytes } = this.#options;
+    const planned = ["log.cleaner.dedupe.buffer.size", String(defaultMapBytes)] as const;
+    return brokerSettings(new Map([planned, ...image.brokerDefaults(), ...image.brokerConfigs(nodeId)]));
   }
 
   /** Schedules the next round.
@@ -73,8 +79,10 @@ export class Compactor {
     // Compaction requires the same metadata.version as transactions.
     if (this.#options.image.metadataVersion < METADATA_VERSION_WITH_TRANSACTIONS) return;
     const skipped = new Set<Partition>();
-    for (;;) {
+    for (let isIdle = true; ; isIdle = false) {
       const dirty = await this.#dirtyPartitions(skipped);
+      // An idle node collects no garbage by itself, and so would keep the memory of the map for good.
+      if (dirty.length === 0 && isIdle && dropSpareTable() >= WORTH_COLLECTING_BYTES) this.#options.memory?.collectGarbage();
       if (dirty.length === 0) return;
       for (const partition of dirty) {
         if (this.#stopped) return;

@@ -2,6 +2,7 @@ import { memoryHost, withFile } from "@ottla/host";
 import { batches, readEndMarker } from "@ottla/protocol";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { FetchBuffers } from "../../operations/records/fetch-buffers.ts";
 import { readPartitions } from "../../operations/records/read-partitions.ts";
 import { ShareRecordReader } from "../../share-groups/record-reading.ts";
 import { skipLostOffsets } from "../follower/realign.ts";
@@ -79,7 +80,7 @@ async function fetchCommitted({ partition, run }: Rig, fetchOffset: number) {
   const wanted = { topicId, partition: 0, fetchOffset, maxBytes: 1 << 20, leaderEpoch: -1, lastFetchedEpoch: -1 };
   const view = { partition, error: null, diverging: null, isolation: "read_committed", readableEndOffset: partition.lastStableOffset };
   const { error, records, aborted } = (
-    await run(readPartitions({} as never, [wanted], [view as never], { maxBytes: 1 << 20, isSetByBroker: false }, 0))
+    await run(readPartitions({} as never, [wanted], [view as never], { maxBytes: 1 << 20, isSetByBroker: false }, 0, new FetchBuffers()))
   ).fetched[0]!;
   const pending = new Set(aborted);
   const skipped = new Set<number>();
@@ -248,7 +249,8 @@ async function damage(intact: Rig, offsets: number[]) {
 
 test("a share group stops before a transaction whose marker may be damaged", async () => {
   const { rig } = await withDamage([2]);
-  const find = (isolation: Isolation, from: number) => rig.run(new ShareRecordReader(rig.host).find(rig.partition, isolation, from, 5));
+  const find = (isolation: Isolation, from: number) =>
+    rig.run(new ShareRecordReader(rig.host, 1 << 20).find(rig.partition, isolation, from, 5));
   expect(await find("read_committed", 0)).toMatchObject({ records: [{ offset: 0 }], until: 1 });
   await expect(find("read_committed", 1)).rejects.toMatchObject({ details: { damagedOffsets: { fromOffset: 1, untilOffset: 3 } } });
   expect(await find("read_uncommitted", 1)).toMatchObject({ records: [{ offset: 1 }] });

@@ -53,7 +53,7 @@ export class GrpcListener implements Listener {
   /** The open sessions, each with a promise that resolves when its gRPC stream has closed, which is later than the end of the session. */
   readonly #sessions = new Map<GrpcSession, Promise<void>>();
   readonly #connections = new Map<Http2Session, AcceptedConnection>();
-  readonly #windowGrowth: GrowthBudget = { bytes: SERVER_WINDOW_GROWTH_BYTES };
+  readonly #windowGrowth: GrowthBudget;
   /** The open sockets by peer address. */
   readonly #sockets = new Map<string, net.Socket>();
   readonly #handshakes: Handshakes | null;
@@ -65,6 +65,7 @@ export class GrpcListener implements Listener {
     this.#grpc = grpc;
     this.#address = at;
     this.#options = options;
+    this.#windowGrowth = { bytes: options.windowGrowthBytes ?? SERVER_WINDOW_GROWTH_BYTES };
     this.#server = new grpc.Server({
       "grpc.max_receive_message_length": options.maxFrameBytes,
       "grpc.max_send_message_length": -1,

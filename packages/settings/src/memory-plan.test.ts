@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import { loadNodeConfig } from "./load.ts";
+import { describeMemoryPlan, withMemoryPlan } from "./memory-plan.ts";
+
+const MiB = 1 << 20;
+
+function planFor(availableBytes: number | undefined, flags: Record<string, string> = {}) {
+  return withMemoryPlan(loadNodeConfig({ flags }), availableBytes);
+}
+
+test.each([4096 * MiB, 64_000 * MiB, undefined])("a node with %s bytes keeps the defaults of all settings", (bytes) => {
+  expect(planFor(bytes).config).toEqual({ ...loadNodeConfig({}).config, nodeMemoryBytes: bytes ?? -1 });
+});
+
+test("no budget falls when a node gets more memory", () => {
+  const plans = [64, 192, 256, 512, 1024, 2048, 4096].map((mib) => describeMemoryPlan(planFor(mib * MiB).config));
+  for (const name of Object.keys(plans[0] ?? {})) {
+    const sizes = plans.map((plan) => plan[name] ?? NaN);
+    expect(sizes, name).toEqual(sizes.toSorted((one, other) => one - other));
+    expect(sizes[0], name).toBeLessThan(sizes.at(-1) ?? 0);
+  }
+});
+
+test("an explicit setting wins over the plan, and the others are described with their planned values", () => {
+  const { config, entries } = planFor(256 * MiB, { "queued.max.request.bytes": String(256 * MiB) });
+  expect(config.queuedMaxRequestBytes).toBe(256 * MiB);
+  expect(entries.get("log.cache.bytes")).toMatchObject({ value: String(6 * MiB), source: "default" });
+});
+
+test("node.memory.bytes wins over the limit of the process", () => {
+  expect(planFor(64_000 * MiB, { "node.memory.bytes": String(256 * MiB) }).config).toEqual(planFor(256 * MiB).config);
+});
+
+test("the largest allowed message still fits into a small node's budget for requests", () => {
+  expect(planFor(256 * MiB, { "grpc.max.message.bytes": String(64 * MiB) }).config.queuedMaxRequestBytes).toBe(64 * MiB);
+});
