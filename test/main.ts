@@ -70,6 +70,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
     run: () => import("./soak/main.ts"),
   },
   compose: { about: "the containers of both compose files", needsBuild: false, run: () => import("./compose/composes.ts") },
+  "small-memory": { about: "a node in a container with 256 MB", needsBuild: true, run: () => import("./compose/small-memory.ts") },
   "from-kafka": { about: "compose files written for Kafka", needsBuild: false, run: () => import("./compose/coming-from-kafka/main.ts") },
   kubernetes: { about: "the pods of deploy/kubernetes, as containers", needsBuild: false, run: () => import("./kubernetes/kubernetes.ts") },
   "any-kafka": { about: "the client, streams and console on Apache Kafka", needsBuild: true, run: () => import("./any-kafka/main.ts") },
