@@ -136,7 +136,7 @@ class Commit {
     if (offsets.count + this.#newCount >= config.offsetsMaxCount)
       throw new ProtocolError(
         "POLICY_VIOLATION",
-        `Cannot commit another offset for group "${group}": the cluster stores at most ${config.offsetsMaxCount} offsets (offsets.max.count); delete groups that are no longer used`,
+        `Cannot commit another offset for group "${group}": the cluster stores at most ${config.offsetsMaxCount} offsets (offsets.max.count); delete unused groups with "ottla group delete --idle-for 1d", or raise that setting`,
       );
     this.#newCount++;
   }
