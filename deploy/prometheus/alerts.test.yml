@@ -130,3 +130,23 @@ tests:
         exp_samples:
           - { labels: '{alertname="OttlaMirrorBehind",topic="orders"}', value: 1 }
           - { labels: '{alertname="OttlaMirrorStopped",topic="prices"}', value: 1 }
+
+  - name: a limit raises an alert from 80 % on, unless it is harmless
+    interval: 15s
+    input_series:
+      - { series: 'ottla_limit_used{name="committed_offsets",harmless="false"}', values: 80x40 }
+      - { series: 'ottla_limit_max{name="committed_offsets",harmless="false"}', values: 100x40 }
+      - { series: 'ottla_limit_used{name="acls",harmless="false"}', values: 79x40 }
+      - { series: 'ottla_limit_max{name="acls",harmless="false"}', values: 100x40 }
+      - { series: 'ottla_limit_used{name="transactional_ids",harmless="true"}', values: 100x40 }
+      - { series: 'ottla_limit_max{name="transactional_ids",harmless="true"}', values: 100x40 }
+      - { series: 'ottla_limit_used{name="stalled_retention",harmless="false"}', values: 1x40 }
+      - { series: 'ottla_limit_max{name="stalled_retention",harmless="false"}', values: 0x40 }
+      - { series: 'ottla_limit_used{name="replicas",harmless="false"}', values: 0x40 }
+      - { series: 'ottla_limit_max{name="replicas",harmless="false"}', values: 0x40 }
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertstate="firing",alertname="OttlaNearLimit"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{name="committed_offsets"}', value: 1 }
+          - { labels: '{name="stalled_retention"}', value: 1 }

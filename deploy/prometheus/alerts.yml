@@ -83,6 +83,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes for want of disk space"
 
+      - alert: OttlaNearLimit
+        expr: ottla_limit_used{harmless="false"} / ottla_limit_max >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is near or at its limit of {{ $labels.name }}; `ottla cluster status` says how to make room"
+
       - alert: OttlaPossibleLoss
         expr: time() - max by () (ottla_controller_last_possible_loss_timestamp_seconds) < 3600
         labels: { severity: critical }

@@ -25,6 +25,8 @@ export interface BrokerOptions {
   readonly readTokenKeys: ReadTokenKeys;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   certificateEndsMs?(): number | null;
+  /** The limits of the node that need an operator's attention. */
+  nearLimits?(): pb.NearLimit[];
   /** The addresses under which clients reach this node. Called at registration. */
   endpoints(): pb.Endpoint[];
   /** The cluster to which the data directory belongs; null at the very first start. */

@@ -1,9 +1,9 @@
 import type { Metric, Network, ObjectStore, Service } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import { type Acls, ClusterImage } from "@ottla/metadata";
+import { type Acls, type BoundUsage, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
-import { memoryBudget } from "@ottla/settings";
+import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
 import { brokerIdentity } from "./authentication/identity.ts";
 import { Access } from "./access/access.ts";
@@ -324,6 +324,15 @@ export class Broker implements AsyncDisposable {
     ];
   }
 
+  /** What this broker has of everything that grows. */
+  boundUsages(): BoundUsage[] {
+    const { config } = this.#options;
+    const replicas = this.#partitions.all();
+    return [
+      { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
+    ];
+  }
+
   /** Call this when the broker cannot continue. All waiting requests fail, and a later {@link shutdown} does not notify the controllers. */
   fail(error: Error): void {
     if (this.#failed !== null) return;
@@ -425,6 +434,7 @@ export class Broker implements AsyncDisposable {
       directory: this.#directory,
       diskSpace: () => host.disk.space(this.#directory.path),
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
+      nearLimits: () => this.#options.nearLimits?.() ?? [],
       partitions: this.#partitions,
       controllerLink,
       lostBrokers,

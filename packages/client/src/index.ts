@@ -29,6 +29,7 @@ export type {
   Feature,
   LogDirDescription,
   LogDirPartition,
+  NearLimit,
   Move,
   MoveOptions,
   QuorumDescription,

@@ -1,5 +1,5 @@
 import { NetworkError, type Attributes, type Metric, type Session } from "@ottla/host";
-import { Acls, Credentials } from "@ottla/metadata";
+import { Acls, type BoundUsage, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
@@ -15,6 +15,7 @@ import { DamagedControllerError, type Suspension } from "@ottla/quorum";
 import type { Replica } from "./replica.ts";
 import { stateMetrics } from "./metrics.ts";
 import type { DigestMismatch } from "./state/digest.ts";
+import { boundUsages } from "./bound-usages.ts";
 
 /** One controller: Raft, the replicated state, and the sessions of brokers. */
 export class Controller implements AsyncDisposable {
@@ -140,6 +141,12 @@ export class Controller implements AsyncDisposable {
     if (!this.#components) return [];
     const { replica, server } = this.#components;
     return [...stateMetrics(replica, server.sessionCount, server.fencingCount), ...replica.quorum.samples(), ...server.backupSamples()];
+  }
+
+  /** What the cluster has of everything that grows. Empty unless this controller leads, so that each usage is reported once. */
+  boundUsages(): BoundUsage[] {
+    const replica = this.#components?.replica;
+    return replica?.proposer.leading === true ? boundUsages(replica.state, this.#options.config) : [];
   }
 
   /** Hands over leadership, ends all sessions and waits for pending writes.

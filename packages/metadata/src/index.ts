@@ -46,6 +46,7 @@ export {
   metadataVersions,
   type MetadataVersions,
 } from "./metadata-version.ts";
+export { bounds, type BoundUsage, nearLimits, usageOfFixed } from "./bounds.ts";
 export { UNKNOWN_TRANSACTION_NUMBER } from "./unknown-number.ts";
 export { majority, minInSync, replicationFactor } from "./min-in-sync.ts";
 export type { SchemaCatalog, SchemaContent, StoredSchema, SubjectSettings, SubjectVersion } from "./schemas/catalog.ts";

@@ -1,9 +1,11 @@
 import type { Broker } from "@ottla/broker";
 import type { Controller } from "@ottla/controller";
 import type { Address, Metric, Timer } from "@ottla/host";
+import { type BoundUsage, nearLimits } from "@ottla/metadata";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { httpApiScope, type NodeConfig, speaksTls } from "@ottla/settings";
 import { inOpeningOrder, reachableAddress } from "./listeners/addresses.ts";
+import { BoundWatch } from "./bound-watch.ts";
 import { GrpcListeners } from "./listeners/grpc-listeners.ts";
 import { KafkaListeners } from "./listeners/kafka-listeners.ts";
 import { NodeListeners } from "./listeners/node-listeners.ts";
@@ -50,6 +52,7 @@ export class NodeComponents {
   readonly #api: HttpApi;
   readonly #registry: NodeRegistry;
   readonly #memory: MemoryWatch | null;
+  readonly #boundWatch: BoundWatch;
   #http: HttpListener | null = null;
   readonly #registryListeners: HttpListener[] = [];
   #controller: Controller | null = null;
@@ -65,6 +68,12 @@ export class NodeComponents {
     this.#memory = memory === undefined ? null : new MemoryWatch({ clock, memory, config, logger: environment.logger });
     this.kafka = new KafkaListeners(config, environment.host, environment.logger);
     const { clientWarnings } = this.kafka.acceptor;
+    this.#boundWatch = new BoundWatch({
+      nodeId: config.nodeId,
+      clock,
+      logger: environment.logger,
+      usages: () => [...(this.#controller?.boundUsages() ?? []), ...this.#ownBoundUsages()],
+    });
     this.#certificates = certificates;
     this.#security = new ListenerSecurity(config, certificates, (kind, fields, text) => clientWarnings.warn(kind, fields, text));
     this.#admission = new HttpAdmission(
@@ -143,6 +152,7 @@ export class NodeComponents {
       ...(this.#controller?.samples() ?? []),
       ...this.#certificates.samples(),
       ...this.#registry.samples(),
+      ...this.#boundWatch.samples(),
     ];
   }
 
@@ -197,11 +207,20 @@ export class NodeComponents {
     if (failed) throw failed.reason;
   }
 
-  /** Stops the timers that read certificates and keys again, and that watch the memory. */
+  /** What this node has of everything that grows, apart from the cluster's state. A limit that is unknown is left out. */
+  #ownBoundUsages(): BoundUsage[] {
+    const { host, loaded } = this.#environment;
+    const usages = [...(this.#broker?.boundUsages() ?? [])];
+    if (host.memory) usages.push({ name: "memory_bytes", used: host.memory.usedBytes(), limit: loaded.config.nodeMemoryBytes });
+    return usages.filter(({ limit }) => Number.isFinite(limit));
+  }
+
+  /** Stops the timers that read certificates and keys again, and that watch the memory and other limits. */
   #closeTimers(): void {
     this.#certificates.close();
     this.#admission.close();
     this.#memory?.close();
+    this.#boundWatch.close();
   }
 
   async #start(inspector: NodeInspector): Promise<void> {
@@ -256,7 +275,10 @@ export class NodeComponents {
     this.#certificates.checkAdvertisedHosts(this.#advertisedHosts());
     if (processRoles.includes("broker")) {
       const listeners = { clients: this.clients, kafka: this.kafka, nodes: this.#nodes, http };
-      const broker = await startBroker(this.#environment, listeners, this.#controller, this.#security.nodeTls, this.#certificates);
+      const broker = await startBroker(this.#environment, listeners, this.#controller, this.#security.nodeTls, {
+        certificateEndsMs: () => this.#certificates.earliestExpiryMs,
+        nearLimits: () => nearLimits(this.#ownBoundUsages(), loaded.config.nodeId),
+      });
       this.#broker = broker;
       this.clients.serve(this.#api.services);
       this.#cleanups.push(() => broker.shutdown());

@@ -1,4 +1,4 @@
-import { Broker } from "@ottla/broker";
+import { Broker, type BrokerOptions } from "@ottla/broker";
 import { Controller, UNKNOWN_NODE } from "@ottla/controller";
 import { type Attributes, type Clock, createSessionPair, type Host, type Logger, type Session } from "@ottla/host";
 import { services, version } from "@ottla/protocol";
@@ -11,7 +11,6 @@ import type { NodeListeners } from "./listeners/node-listeners.ts";
 import type { FatalSignal } from "./fatal.ts";
 import type { HttpListener } from "./http/http-listener.ts";
 import { readTokenKeys } from "./http/read-token-keys.ts";
-import type { Certificates } from "./tls/certificates.ts";
 import type { NodeTls } from "./tls/listener-security.ts";
 
 /** The dependencies that all parts of a node share. */
@@ -66,7 +65,7 @@ export async function startBroker(
   },
   controller: Controller | null,
   tls: NodeTls | null,
-  certificates: Certificates,
+  nodeFacts: Required<Pick<BrokerOptions, "certificateEndsMs" | "nearLimits">>,
 ): Promise<Broker> {
   const { host, loaded, logger, fatal, directory } = environment;
   const { config } = loaded;
@@ -83,8 +82,7 @@ export async function startBroker(
     logger: logger.child({ part: "broker" }),
     onFatal: fatal.raise,
     kafka: kafka.acceptor,
-    // When the first of the node's certificates expires.
-    certificateEndsMs: () => certificates.earliestExpiryMs,
+    ...nodeFacts,
     readTokenKeys,
     endpoints: () => [
       ...clients.endpoints(),

@@ -1,6 +1,7 @@
 import type { Clock, Codecs, Logger, Random } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { ClusterImage } from "@ottla/metadata";
+import type { pb } from "@ottla/protocol";
 import type { LoadedConfig, NodeConfig } from "@ottla/settings";
 import type { Access } from "../access/access.ts";
 import type { AskBroker } from "../ask-broker.ts";
@@ -44,6 +45,8 @@ export interface BrokerComponents {
   readonly diskSpace: () => Promise<{ freeBytes: number; totalBytes: number }>;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   readonly certificateEndsMs: () => number | null;
+  /** The limits of the node that need an operator's attention. */
+  readonly nearLimits: () => pb.NearLimit[];
   readonly partitions: Partitions;
   /** This broker's session with the controller leader. */
   readonly controllerLink: ControllerLink;

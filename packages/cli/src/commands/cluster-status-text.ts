@@ -38,6 +38,7 @@ export function statusText(status: ClusterSummary, view: ClusterView): string {
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
+    ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
     ...longTransactionNotice(status),
     ...backupNotice(status.backup),
     ...certificateNotices(status),

@@ -10,10 +10,10 @@ const approximately = new Intl.NumberFormat("en", { notation: "compact", compact
 /** Shows the verdict of `ottla cluster status`, and judges nothing itself.
  * @param records an estimate, if there is one */
 export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
-  const { headline, troubles, longTransactions, endingCertificates, backup, missingRights, underWay } = health;
-  const backupWarnings = backup?.warnings ?? [];
+  const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
+  const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
   const hasWarnings =
-    troubles.length + longTransactions.length + endingCertificates.length + backupWarnings.length > 0 || backup?.behind === true;
+    troubles.length + longTransactions.length + endingCertificates.length + warnings.length > 0 || backup?.behind === true;
   const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
     <div class={hasWarnings ? "health bad verdict" : "health good verdict"}>
@@ -37,7 +37,7 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
             <li>They also wait for {count(longTransactions.length - TRANSACTIONS_NAMED)} more</li>
           ) : null}
           {backup?.behind ? <BackupWarning backup={backup} /> : null}
-          {backupWarnings.map((warning) => (
+          {warnings.map((warning) => (
             <li key={warning}>{warning}</li>
           ))}
           {endingCertificates.map(({ nodeId, endsMs }) => (

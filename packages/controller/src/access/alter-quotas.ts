@@ -1,11 +1,11 @@
-import { METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
+import { bounds, METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
 import { addressQuotaKinds, clientQuotaKinds, type pb, ProtocolError } from "@ottla/protocol";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 
 /** Limited because every broker holds all quotas in memory. */
-const MAX_QUOTAS = 10_000;
+const MAX_QUOTAS = bounds.quotas.limit;
 const MAX_NAME_LENGTH = 1024;
 
 /** The quotas that each combination of entity types can have. */

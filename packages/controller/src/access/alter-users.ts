@@ -1,11 +1,11 @@
 import { checkUserName, type pb, ProtocolError, SCRAM_ITERATIONS, scramKeys, type ScramMechanism, scramMechanisms } from "@ottla/protocol";
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
+import { bounds, METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 
-const USERS_MAX = 100_000;
+const USERS_MAX = bounds.users.limit;
 const SALT_BYTES_MAX = 256;
 
 /** Sets and removes the SCRAM credentials of users. Each change succeeds or fails independently of the others. */

@@ -1,5 +1,5 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
+import { bounds, METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
@@ -7,7 +7,7 @@ import { checkAcl } from "./check-acl.ts";
 import { writerWithoutLockout } from "./lockout.ts";
 
 /** Limited because every node holds all ACLs in memory. */
-const MAX_ACLS = 50_000;
+const MAX_ACLS = bounds.acls.limit;
 
 /** Creates ACLs. As in Kafka, creating an ACL that already exists succeeds. `force` allows ACLs that lock out all administrators, and
  * `withIneffective` allows ACLs that could never have an effect. */

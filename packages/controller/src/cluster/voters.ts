@@ -1,8 +1,10 @@
+import { nearLimits } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Context } from "../commands/context.ts";
 import type { QuorumView } from "../commands/quorum-view.ts";
 import { writeEvent } from "./events.ts";
+import { boundUsages } from "../bound-usages.ts";
 
 /** Adds, removes or replaces one voter. An entry may hold only one voters record, because Raft takes its voters from the entry. */
 export function changeVoters({ entry, quorum }: Context, call: pb.ChangeVotersCall): pb.ChangeVotersAnswer {
@@ -25,9 +27,10 @@ export function writeVoters(entry: PendingEntry, { nodeId }: Pick<QuorumView, "n
   writeEvent(entry, "voters", { nodeId }, `The voters are [${after.join(", ")}] instead of [${before.join(", ")}]: ${why}`);
 }
 
-export function describeQuorum({ quorum }: Context): pb.DescribeQuorumAnswer {
+export function describeQuorum({ quorum, entry, config }: Context): pb.DescribeQuorumAnswer {
   const { nodeId, term, commitIndex, firstIndex } = quorum;
   const members = quorum.members();
   const laggingIds = members.map((member) => member.nodeId).filter((id) => quorum.lagging.has(id));
-  return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds };
+  const near = nearLimits(boundUsages(entry.state, config), nodeId);
+  return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds, nearLimits: near };
 }

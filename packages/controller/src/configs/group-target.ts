@@ -1,4 +1,4 @@
-import { groupConfigRecord } from "@ottla/metadata";
+import { bounds, groupConfigRecord } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { checkGroupConfig, describeGroupConfig, groupConfig } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
@@ -9,7 +9,7 @@ import type { ConfigTarget } from "./config-target.ts";
  * How many groups may have settings. Limited because every node holds them in memory, and settings can be stored for groups that do not
  * exist.
  */
-const MAX_GROUPS = 10_000;
+const MAX_GROUPS = bounds.group_settings.limit;
 
 /** Gives AlterConfigs access to the settings of a group. A group may have settings before its first member joins. */
 export function groupTarget({ entry, config }: Context, group: string): ConfigTarget {

@@ -1,4 +1,4 @@
-import { isActive } from "@ottla/metadata";
+import { bounds, isActive } from "@ottla/metadata";
 import { mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
 import { requireLevelOfSetting } from "../configs/required-level.ts";
@@ -11,7 +11,7 @@ import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 
 /** How many partitions one command may create, as in Kafka. */
 export const MAX_PARTITIONS_PER_COMMAND = 10_000;
-export const MAX_PARTITIONS_PER_CLUSTER = 200_000;
+export const MAX_PARTITIONS_PER_CLUSTER = bounds.partitions.limit;
 /** A voter (a member of the controller quorum) counts as running if the leader has heard from it within this time, which is longer than the
  * heartbeat interval. */
 const MAX_VOTER_SILENCE_MS = 1000;

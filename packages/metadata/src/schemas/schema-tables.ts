@@ -29,6 +29,11 @@ export class SchemaTables implements SchemaCatalog {
     return { schemas: this.#schemas.size, versions: this.#versionCount, bytes: this.#bytes };
   }
 
+  /** The subjects that have versions, including soft-deleted ones. */
+  get subjectCount(): number {
+    return this.#versions.size;
+  }
+
   subjects(): string[] {
     return [...this.#versions.keys()].toSorted();
   }

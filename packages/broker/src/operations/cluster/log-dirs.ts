@@ -7,7 +7,7 @@ import { asProtocolError } from "../find-partition.ts";
 /** Describes the logs on this broker's disk, including those that the cluster does not know.
  * @throws ProtocolError KAFKA_STORAGE_ERROR when the free space cannot be read */
 export async function describeLogDirs(
-  components: Components<"certificateEndsMs" | "directory" | "diskSpace" | "image" | "nodeId" | "partitions">,
+  components: Components<"certificateEndsMs" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions">,
   _: RequestContext,
   call: pb.DescribeLogDirsCall,
 ): Promise<pb.DescribeLogDirsAnswer> {
@@ -18,8 +18,9 @@ export async function describeLogDirs(
   const partitions = call.partitions.length === 0 ? components.partitions.all() : wanted.filter((each) => each !== undefined);
   const ids = new Map<Uuid, Uint8Array>();
   return {
-    // The answer also reports when the first of this node's TLS certificates expires.
+    // The answer also reports when the first of this node's TLS certificates expires, and which of its limits are near.
     certificateEndsMs: components.certificateEndsMs() ?? undefined,
+    nearLimits: components.nearLimits(),
     directory: components.directory.path,
     totalBytes,
     freeBytes,

@@ -47,7 +47,19 @@ export interface LogDirDescription {
    * certificates.
    */
   readonly certificateEndsMs?: number | undefined;
+  /** The limits of this node that need attention. Left out if there is none. */
+  readonly nearLimits?: readonly NearLimit[];
   readonly partitions: readonly LogDirPartition[];
+}
+
+/** Something that grows, and has reached 80 % of its limit or more. */
+export interface NearLimit {
+  /** Such as `committed_offsets`. The manual's page of limits lists them. */
+  readonly name: string;
+  readonly used: number;
+  readonly limit: number;
+  /** For an operator: what happens at the limit, and how to make room. */
+  readonly message: string;
 }
 
 export interface LogDirPartition {
@@ -145,6 +157,8 @@ export interface QuorumDescription {
   readonly members: readonly QuorumMember[];
   /** The node ids of the members that lack entries which were committed more than 5 s ago. Left out if none is known to. */
   readonly laggingIds?: readonly number[];
+  /** The limits of the cluster that need attention. Left out if there is none. */
+  readonly nearLimits?: readonly NearLimit[];
 }
 
 export interface Feature {
@@ -224,8 +238,8 @@ export interface ClusterSummary {
   /** Null if no problem is visible, but the user lacks the rights to see everything. */
   readonly healthy: boolean | null;
   /**
-   * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers or the {@link backup} is
-   * behind or has warnings, although the cluster itself is `healthy`.
+   * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers, there are
+   * {@link nearLimits}, or the {@link backup} is behind or has warnings, although the cluster itself is `healthy`.
    */
   readonly headline: string;
   readonly topics: number;
@@ -244,6 +258,8 @@ export interface ClusterSummary {
   readonly draining: readonly number[];
   /** Brokers with a TLS certificate that expires within 30 days, or has expired. */
   readonly endingCertificates: readonly { readonly nodeId: number; readonly endsMs: number }[];
+  /** The limits of the cluster and of its brokers that need attention. Left out if there is none. */
+  readonly nearLimits?: readonly NearLimit[];
   /** Voters that the leading controller has not heard from for a while. */
   readonly silentVoters: readonly number[];
   /**

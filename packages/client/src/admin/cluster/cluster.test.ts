@@ -23,6 +23,7 @@ test("partitions are moved at a limited rate; one that cannot move is named, and
           totalBytes: 0,
           freeBytes: 0,
           certificateEndsMs: undefined,
+          nearLimits: [],
           partitions: call.value.partitions.map(() => held),
         },
       };
@@ -69,6 +70,7 @@ test("reassignments are listed from the metadata, and all are cancelled when no 
           totalBytes: 0,
           freeBytes: 0,
           certificateEndsMs: undefined,
+          nearLimits: [],
           partitions: call.value.partitions.map(() => held),
         },
       };

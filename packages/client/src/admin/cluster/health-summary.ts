@@ -68,10 +68,12 @@ export function summarizeCluster(
   const longTransactions = transactions.filter((transaction) => isLong(transaction, nowMs));
   const reassigning = partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length;
   const imbalancePercent = partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10;
+  const nearLimits = [quorum, ...directories].flatMap((source) => source?.nearLimits ?? []);
+  const backupNeedsAttention = backup?.behind === true || (backup?.warnings.length ?? 0) > 0;
   return {
     healthy,
-    // A backup that is behind leaves the cluster healthy: a rolling restart waits for health, and may be what fixes the backup.
-    headline: headlineOf(healthy, longTransactions.length > 0 || backup?.behind === true || (backup?.warnings.length ?? 0) > 0),
+    // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix.
+    headline: headlineOf(healthy, longTransactions.length > 0 || nearLimits.length > 0 || backupNeedsAttention),
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline + unready.size,
@@ -86,6 +88,7 @@ export function summarizeCluster(
     endingCertificates: directories.flatMap(({ nodeId, certificateEndsMs: endsMs }) =>
       endsMs !== undefined && endsMs - nowMs < CERTIFICATE_WARNING_MS ? [{ nodeId, endsMs }] : [],
     ),
+    ...(nearLimits.length > 0 && { nearLimits }),
     silentVoters,
     longTransactions,
     ...(backup && (backup.enabled || backup.behind) && { backup }),

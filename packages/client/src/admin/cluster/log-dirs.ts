@@ -24,8 +24,9 @@ export async function describeLogDirs(
       : (await Promise.all(nodes.map((nodeId) => directoriesOf(cluster, nodeId, remainingLimits())))).flat();
   const ids = found.flatMap(({ partitions }) => partitions.map(({ topicId }) => uuidFromBytes(topicId)));
   const names = await topicNames(cluster, ids, remainingLimits());
-  return found.map(({ partitions, ...directory }) => ({
+  return found.map(({ partitions, nearLimits, ...directory }) => ({
     ...directory,
+    ...(nearLimits.length > 0 && { nearLimits }),
     partitions: partitions.map(({ topicId, inDoubt, ...partition }) => {
       const id = uuidFromBytes(topicId);
       return { topic: names.get(id) ?? null, topicId: uuidToText(id), ...partition, ...(inDoubt.length > 0 && { inDoubt }) };

@@ -3,12 +3,20 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { QuorumDescription, QuorumMember } from "./api.ts";
 
 export async function describeQuorum(cluster: Cluster, limits: CallLimits): Promise<QuorumDescription> {
-  const { leaderId, term, commitIndex, firstIndex, members, laggingIds } = await cluster.call(
+  const { leaderId, term, commitIndex, firstIndex, members, laggingIds, nearLimits } = await cluster.call(
     "describeQuorum",
     { case: "describeQuorum", value: {} },
     limits,
   );
-  return { leaderId, term, commitIndex, firstIndex, members: members.map(toMember), ...(laggingIds.length > 0 && { laggingIds }) };
+  return {
+    leaderId,
+    term,
+    commitIndex,
+    firstIndex,
+    members: members.map(toMember),
+    ...(laggingIds.length > 0 && { laggingIds }),
+    ...(nearLimits.length > 0 && { nearLimits }),
+  };
 }
 
 export async function changeVoters(

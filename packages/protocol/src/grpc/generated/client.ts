@@ -4900,9 +4900,11 @@ export interface DescribeLogDirsAnswer {
   partitions: LogDirPartition[];
   /** When the broker's TLS certificate expires; of several, the first to expire. Absent without certificates. */
   certificateEndsMs: number | undefined;
+  /** The limits of this node that are used to 80 % or more. Empty from older brokers. */
+  nearLimits: NearLimit[];
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
-  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined }),
+  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsAnswer");
@@ -4922,17 +4924,61 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
         case 40:
           m.certificateEndsMs = r.uint64("DescribeLogDirsAnswer.certificateEndsMs");
           break;
+        case 50:
+          r.push(m.nearLimits, r.message(NearLimit, "DescribeLogDirsAnswer.nearLimits"), "DescribeLogDirsAnswer.nearLimits");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsAnswer");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.nearLimits, NearLimit, 50, "DescribeLogDirsAnswer.nearLimits");
     if (m.certificateEndsMs !== undefined) w.uint64(m.certificateEndsMs, "DescribeLogDirsAnswer.certificateEndsMs").tag(40);
     w.messages(m.partitions, LogDirPartition, 34, "DescribeLogDirsAnswer.partitions");
     if (m.freeBytes !== 0) w.uint64(m.freeBytes, "DescribeLogDirsAnswer.freeBytes").tag(24);
     if (m.totalBytes !== 0) w.uint64(m.totalBytes, "DescribeLogDirsAnswer.totalBytes").tag(16);
     if (m.directory !== "") w.string(m.directory).tag(10);
+  },
+});
+
+/** Something that grows, and is near its limit or has reached it. */
+export interface NearLimit {
+  /** Such as "committed_offsets". */
+  name: string;
+  used: number;
+  limit: number;
+  /** For an operator: what happens at the limit, and how to make room. */
+  message: string;
+}
+export const NearLimit: MessageType<NearLimit> = messageType<NearLimit>({
+  empty: () => ({ name: "", used: 0, limit: 0, message: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("NearLimit");
+      switch (tag) {
+        case 10:
+          m.name = r.string("NearLimit.name");
+          break;
+        case 16:
+          m.used = r.uint64("NearLimit.used");
+          break;
+        case 24:
+          m.limit = r.uint64("NearLimit.limit");
+          break;
+        case 34:
+          m.message = r.string("NearLimit.message");
+          break;
+        default:
+          r.skip(tag, "NearLimit");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.message !== "") w.string(m.message).tag(34);
+    if (m.limit !== 0) w.uint64(m.limit, "NearLimit.limit").tag(24);
+    if (m.used !== 0) w.uint64(m.used, "NearLimit.used").tag(16);
+    if (m.name !== "") w.string(m.name).tag(10);
   },
 });
 
@@ -5921,9 +5967,11 @@ export interface DescribeQuorumAnswer {
   members: QuorumMember[];
   /** The members that lack entries which were committed more than 5 s ago. Empty from older controllers. */
   laggingIds: number[];
+  /** The limits of the cluster that are used to 80 % or more. Empty from older controllers. */
+  nearLimits: NearLimit[];
 }
 export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageType<DescribeQuorumAnswer>({
-  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [], laggingIds: [] }),
+  empty: () => ({ leaderId: 0, term: 0, commitIndex: 0, firstIndex: 0, members: [], laggingIds: [], nearLimits: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeQuorumAnswer");
@@ -5949,12 +5997,16 @@ export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageTy
         case 50:
           r.packed(m.laggingIds, "DescribeQuorumAnswer.laggingIds", (packed, item) => packed.int32(item));
           break;
+        case 58:
+          r.push(m.nearLimits, r.message(NearLimit, "DescribeQuorumAnswer.nearLimits"), "DescribeQuorumAnswer.nearLimits");
+          break;
         default:
           r.skip(tag, "DescribeQuorumAnswer");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.nearLimits, NearLimit, 58, "DescribeQuorumAnswer.nearLimits");
     w.packed(m.laggingIds, (packed, value, item) => packed.int32(value, item), 50, "DescribeQuorumAnswer.laggingIds");
     w.messages(m.members, QuorumMember, 42, "DescribeQuorumAnswer.members");
     if (m.firstIndex !== 0) w.uint64(m.firstIndex, "DescribeQuorumAnswer.firstIndex").tag(32);

@@ -94,6 +94,7 @@ export async function describeQuorum(attempt: KafkaAttempt): Promise<pb.Describe
     firstIndex: -1,
     members,
     laggingIds: [],
+    nearLimits: [],
   };
 }
 
@@ -152,6 +153,7 @@ export async function describeLogDirs(attempt: KafkaAttempt): Promise<pb.Describ
     totalBytes,
     freeBytes: usableBytes,
     certificateEndsMs: undefined,
+    nearLimits: [],
     partitions: topics.flatMap(({ name, partitions }) => {
       const topicId = ids.get(name);
       if (topicId === undefined) return [];

@@ -1,0 +1,156 @@
+// Everything that grows in a running cluster, with its limit. The metrics, the warnings in the log and in the cluster's status, and a
+// section of docs/reference/limits.md are all made from this table.
+import type { pb } from "@ottla/protocol";
+import { catalogLimits } from "./schemas/limits.ts";
+
+/** From this share of a limit on, an operator is told. The alert OttlaNearLimit has the same number. */
+const NEAR_SHARE = 0.8;
+
+export interface Bound {
+  /** What is counted, as it follows a number. */
+  readonly items: string;
+  readonly unit?: "bytes";
+  /** The active controller reports what the cluster has; each node reports its own. */
+  readonly scope: "cluster" | "node";
+  /** The limit, or for the manual what it follows from. */
+  readonly limit: number | string;
+  /** The memory that one item takes. */
+  readonly cost: string;
+  /** What happens at the limit, as it follows "At the limit". */
+  readonly atLimit: string;
+  /** How an operator makes room. Null if a healthy cluster may stay at the limit, which then raises no warning. */
+  readonly remedy: string | null;
+}
+
+export const bounds = {
+  committed_offsets: {
+    items: "committed offsets",
+    scope: "cluster",
+    limit: "`offsets.max.count`, by default 1,000,000",
+    cost: "0.1 kB, and 1 kB for each group",
+    atLimit: "a group cannot commit for a partition that is new to it, and reads that partition again after each restart",
+    remedy: "Delete unused groups with `ottla group delete --idle-for 1d`, or raise `offsets.max.count`",
+  },
+  transactional_ids: {
+    items: "transactional ids",
+    scope: "cluster",
+    limit: "`transactional.id.max.count`, by default 100,000",
+    cost: "1 kB",
+    atLimit: "the id that has been idle longest is forgotten",
+    remedy: null,
+  },
+  group_settings: {
+    items: "groups with settings",
+    scope: "cluster",
+    limit: 10_000,
+    cost: "1 kB",
+    atLimit: "no other group can get settings",
+    remedy: "Remove those of unused groups with `ottla group config GROUP --delete NAME`",
+  },
+  partitions: {
+    items: "partitions",
+    scope: "cluster",
+    limit: 200_000,
+    cost: "1 kB",
+    atLimit: "new topics and partitions are rejected",
+    remedy: "Delete unused topics with `ottla topic delete`",
+  },
+  acls: {
+    items: "ACLs",
+    scope: "cluster",
+    limit: 50_000,
+    cost: "1 kB",
+    atLimit: "new ACLs are rejected",
+    remedy: "Remove some with `ottla acl remove`, or replace several with one prefixed ACL",
+  },
+  quotas: {
+    items: "quotas",
+    scope: "cluster",
+    limit: 10_000,
+    cost: "1 kB",
+    atLimit: "new quotas are rejected",
+    remedy: "Remove some with `ottla quota remove`, or set a default quota instead",
+  },
+  users: {
+    items: "users",
+    scope: "cluster",
+    limit: 100_000,
+    cost: "1 kB",
+    atLimit: "new users are rejected",
+    remedy: "Delete some with `ottla user delete`",
+  },
+  schema_subjects: {
+    items: "schema subjects",
+    scope: "cluster",
+    limit: catalogLimits.subjects,
+    cost: "1 kB",
+    atLimit: "new subjects are rejected",
+    remedy: "Delete unused subjects permanently",
+  },
+  schema_versions: {
+    items: "schema versions",
+    scope: "cluster",
+    limit: catalogLimits.versions,
+    cost: "1 kB",
+    atLimit: "new versions are rejected",
+    remedy: "Delete unused subjects or versions permanently",
+  },
+  schema_bytes: {
+    items: "schemas",
+    unit: "bytes",
+    scope: "cluster",
+    limit: catalogLimits.bytes,
+    cost: "Their size",
+    atLimit: "new schemas are rejected",
+    remedy: "Delete unused subjects or versions permanently",
+  },
+  memory_bytes: {
+    items: "memory in use",
+    unit: "bytes",
+    scope: "node",
+    limit: "`node.memory.bytes`, by default that of the container",
+    cost: "",
+    atLimit: "the process may be killed",
+    remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
+  },
+  replicas: {
+    items: "replicas",
+    scope: "node",
+    limit: "What fits into half of the memory above 96 MiB",
+    cost: "25 kB, or 50 kB while it is written to",
+    atLimit: "nothing is rejected, but the node may run out of memory under load",
+    remedy: "Give the node more memory, delete unused topics, or move partitions to another broker with `ottla partition reassign`",
+  },
+} as const satisfies Record<string, Bound>;
+
+export type BoundName = keyof typeof bounds;
+
+/** How much of a bound is used now. */
+export interface BoundUsage {
+  readonly name: BoundName;
+  readonly used: number;
+  readonly limit: number;
+  /** Replaces the message from the table, where the owner of the items can be more specific. */
+  readonly message?: string;
+}
+
+type FixedBoundName = { [Name in BoundName]: (typeof bounds)[Name]["limit"] extends number ? Name : never }[BoundName];
+
+export function usageOfFixed(name: FixedBoundName, used: number): BoundUsage {
+  return { name, used, limit: bounds[name].limit };
+}
+
+/** The usages that an operator must hear of, each with a message that says what to do. */
+export function nearLimits(usages: readonly BoundUsage[], nodeId: number): pb.NearLimit[] {
+  return usages.flatMap(({ name, used, limit, message }) => {
+    const { items, unit, scope, atLimit, remedy }: Bound = bounds[name];
+    if (remedy === null || used === 0 || used < NEAR_SHARE * limit) return [];
+    const owner = scope === "cluster" ? "The cluster" : `Node ${nodeId}`;
+    const state = `${owner} has ${formatAmount(used, unit)}${unit ? " of" : ""} ${items}, and its limit is ${formatAmount(limit, unit)}`;
+    return { name, used, limit, message: message ?? `${state}. ${used < limit ? "At the limit," : "Now"} ${atLimit}. ${remedy}` };
+  });
+}
+
+export function formatAmount(amount: number, unit: Bound["unit"]): string {
+  return unit === "bytes" ? `${Math.round(amount / 2 ** 20).toLocaleString("en-US")} MiB` : amount.toLocaleString("en-US");
+}
