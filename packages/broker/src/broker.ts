@@ -330,6 +330,7 @@ export class Broker implements AsyncDisposable {
     const replicas = this.#partitions.all();
     return [
       { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
+      this.#groupLag.usage,
     ];
   }
 

@@ -121,6 +121,14 @@ export const bounds = {
     atLimit: "nothing is rejected, but the node may run out of memory under load",
     remedy: "Give the node more memory, delete unused topics, or move partitions to another broker with `ottla partition reassign`",
   },
+  lag_series: {
+    items: "committed offsets with lag metrics of their own",
+    scope: "node",
+    limit: 10_000,
+    cost: "1 kB in each scrape",
+    atLimit: "further [active groups](metrics.md#consumer-group-metrics) get only their totals, and idle groups no lag metrics",
+    remedy: null,
+  },
 } as const satisfies Record<string, Bound>;
 
 export type BoundName = keyof typeof bounds;

@@ -12,6 +12,7 @@ export class StandInController {
   readonly refusedTopics = new Set<string>();
   /** The committed offsets of groups. */
   readonly groups = new Map<string, pb.FetchedOffset[]>();
+  readonly groupsWithMembers = new Set<string>();
   /** Groups with members. */
   readonly described: pb.DescribedGroup[] = [];
   /** What a share group has done in a partition; by default it has not begun. */
@@ -255,7 +256,7 @@ export class StandInController {
               lastCommitMs: 0,
               type: 0,
               state: 1,
-              members: 0,
+              members: this.groupsWithMembers.has(group) ? 1 : 0,
               protocolType: "",
             })),
           },

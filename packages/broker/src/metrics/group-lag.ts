@@ -1,8 +1,10 @@
 import { type Codecs, gauge, type Metric } from "@ottla/host";
+import { bounds, type BoundUsage, usageOfFixed } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { reportsForCluster } from "./cluster-samples.ts";
+import { isActive, mostActiveFirst } from "./group-order.ts";
 import { type GroupPosition, groupSeries } from "./group-series.ts";
 import { type SharePosition, shareLagSamples } from "./share-samples.ts";
 import { UnreadTimes } from "./unread-times.ts";
@@ -10,10 +12,11 @@ import { UnreadTimes } from "./unread-times.ts";
 /** Committed offsets are fetched from the controllers at most this often, and only while metrics are scraped. */
 const REFRESH_MS = 15_000;
 const COMMAND_TIMEOUT_MS = 5_000;
-/** The most groups whose offsets one refresh fetches, and the most offsets that it keeps. A metric says how many groups are left out.
- * `OFFSETS_MAX` also limits the series of the member count, of which each group has one. */
-const GROUPS_MAX = 500;
-const OFFSETS_MAX = 10_000;
+/** The most idle groups whose offsets one refresh fetches. A metric says how many groups are left out. */
+const IDLE_GROUPS_MAX = 500;
+/** The most offsets with series of their own, and the most idle groups with a series of their member count. */
+const OFFSETS_MAX = bounds.lag_series.limit;
+const FETCHES_AT_ONCE = 16;
 
 /** The components of the broker that {@link GroupLag} needs. */
 export interface GroupLagComponents extends PartitionTaskOptions {
@@ -56,40 +59,56 @@ export class GroupLag {
       void this.#refresh();
     }
     return [
-      ...groupSeries(this.#positions, { clusterId: image.clusterId ?? "", nowMs: clock.wallMs() }),
+      ...groupSeries(this.#positions, { clusterId: image.clusterId ?? "", nowMs: clock.wallMs(), maxDetailed: OFFSETS_MAX }),
       ...shareLagSamples(this.#sharePositions, clock.wallMs()),
       {
         type: "gauge",
         name: "kafka_consumergroup_members",
         help: "Members of the group; reported for all groups by the live broker with the lowest id",
         values: reportsForCluster(image, this.#components.nodeId)
-          ? this.#groups.slice(0, OFFSETS_MAX).map(({ group, members }) => ({ labels: { consumergroup: group }, value: members }))
+          ? this.#groups
+              .filter(({ members }, at) => members > 0 || at < OFFSETS_MAX)
+              .map(({ group, members }) => ({ labels: { consumergroup: group }, value: members }))
           : [],
       },
       gauge("ottla_consumergroups", "Groups that have members or committed offsets", this.#groups.length),
-      gauge("ottla_consumergroups_not_shown", "Groups whose lag is left out, because there are too many", this.#omittedGroups),
+      gauge("ottla_consumergroups_not_shown", "Idle groups whose lag is left out, because there are too many", this.#omittedGroups),
     ];
+  }
+
+  /** As of the last refresh. */
+  get usage(): BoundUsage {
+    return usageOfFixed("lag_series", this.#positions.length + this.#sharePositions.length);
   }
 
   async #refresh(): Promise<void> {
     try {
       const { groups } = await this.#components.controllerLink.command("listGroups", { withEmptyId: false }, COMMAND_TIMEOUT_MS);
+      const nowMs = this.#components.clock.wallMs();
+      const ordered = mostActiveFirst(groups, nowMs);
+      const withOffsets = ordered.filter(({ partitions }) => partitions > 0);
+      const activeCount = withOffsets.filter((group) => isActive(group, nowMs)).length;
+      const candidates = withOffsets.slice(0, activeCount + IDLE_GROUPS_MAX);
       const positions: GroupPosition[] = [];
       const sharePositions: SharePosition[] = [];
-      const groupsWithOffsets = groups.filter(({ partitions }) => partitions > 0);
       let shown = 0;
-      for (const { group, type } of groupsWithOffsets.slice(0, GROUPS_MAX)) {
-        const room = OFFSETS_MAX - positions.length - sharePositions.length;
-        if (room <= 0) break;
-        if (type === pb.GroupType.SHARE) sharePositions.push(...(await this.#sharePositionsOf(group)).slice(0, room));
-        else positions.push(...(await this.#positionsOf(group)).slice(0, room));
-        shown++;
+      // Active groups are never left out, because an alert on their lag must be able to fire.
+      while (shown < candidates.length && (shown < activeCount || positions.length + sharePositions.length < OFFSETS_MAX)) {
+        const some = candidates.slice(shown, shown < activeCount ? Math.min(shown + FETCHES_AT_ONCE, activeCount) : shown + 1);
+        const isShare = ({ type }: pb.ListedGroup): boolean => type === pb.GroupType.SHARE;
+        const [ofShareGroups, ofOthers] = await Promise.all([
+          Promise.all(some.filter(isShare).map(({ group }) => this.#sharePositionsOf(group))),
+          Promise.all(some.filter((each) => !isShare(each)).map(({ group }) => this.#positionsOf(group))),
+        ]);
+        for (const position of ofShareGroups.flat()) sharePositions.push(position);
+        for (const position of ofOthers.flat()) positions.push(position);
+        shown += some.length;
       }
       await this.#unreadTimes.updatePositions([...positions, ...sharePositions]);
       this.#positions = positions;
       this.#sharePositions = sharePositions;
-      this.#groups = groups;
-      this.#omittedGroups = groupsWithOffsets.length - shown;
+      this.#groups = ordered;
+      this.#omittedGroups = withOffsets.length - shown;
     } catch (error) {
       // The previous values are kept, because otherwise a change of the controllers' leader would look as if the groups had disappeared.
       this.#components.logger.debug({ err: error }, "Cannot read the committed offsets for the metrics; keeping the previous values");

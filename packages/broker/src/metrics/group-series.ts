@@ -27,8 +27,12 @@ interface Value {
 /**
  * The lag of groups under the names of kafka_exporter (which labels a group `consumergroup`) and of kafka-lag-exporter (`group`,
  * `cluster_name`), so that the dashboards of both work.
+ * @param options.maxDetailed how many positions get series for their partition. The others count only towards the totals of their group.
  */
-export function groupSeries(positions: readonly GroupPosition[], { clusterId, nowMs }: { clusterId: string; nowMs: number }): Metric[] {
+export function groupSeries(
+  positions: readonly GroupPosition[],
+  { clusterId, nowMs, maxDetailed }: { clusterId: string; nowMs: number; maxDetailed: number },
+): Metric[] {
   const cluster = { cluster_name: clusterId };
   const rows = positions.map((position) => {
     const { group, topic, partition, offset, next, end, unreadSinceMs } = position;
@@ -47,14 +51,15 @@ export function groupSeries(positions: readonly GroupPosition[], { clusterId, no
       lagExporterPartition: { ...cluster, ...partitionLabels },
     };
   });
-  const rowsWithSeconds = rows.flatMap(({ seconds, ...row }) => (seconds === null ? [] : { ...row, seconds }));
+  const detailed = rows.slice(0, maxDetailed);
+  const withSeconds = (some: typeof rows) => some.filter((row): row is typeof row & { seconds: number } => row.seconds !== null);
   const sum = (one: number, other: number): number => one + other;
   return [
-    series("kafka_consumergroup_current_offset", "Offset that the group has committed", rows, "exporter", "offset"),
+    series("kafka_consumergroup_current_offset", "Offset that the group has committed", detailed, "exporter", "offset"),
     series(
       "kafka_consumergroup_lag",
       "Records between the committed offset and the high watermark; 0 if none is left to read",
-      rows,
+      detailed,
       "exporter",
       "lag",
     ),
@@ -74,9 +79,15 @@ export function groupSeries(positions: readonly GroupPosition[], { clusterId, no
       "lag",
       sum,
     ),
-    series("kafka_consumergroup_group_offset", "Offset that the group has committed", rows, "lagExporter", "offset"),
-    series("kafka_consumergroup_group_lag", "Records that the group has yet to read", rows, "lagExporter", "lag"),
-    series("kafka_consumergroup_group_lag_seconds", "Age of the oldest record not yet read", rowsWithSeconds, "lagExporter", "seconds"),
+    series("kafka_consumergroup_group_offset", "Offset that the group has committed", detailed, "lagExporter", "offset"),
+    series("kafka_consumergroup_group_lag", "Records that the group has yet to read", detailed, "lagExporter", "lag"),
+    series(
+      "kafka_consumergroup_group_lag_seconds",
+      "Age of the oldest record not yet read",
+      withSeconds(detailed),
+      "lagExporter",
+      "seconds",
+    ),
     series(
       "kafka_consumergroup_group_max_lag",
       "Largest lag of the group in the partitions that this broker leads",
@@ -88,7 +99,7 @@ export function groupSeries(positions: readonly GroupPosition[], { clusterId, no
     series(
       "kafka_consumergroup_group_max_lag_seconds",
       "Age of the oldest record not yet read",
-      rowsWithSeconds,
+      withSeconds(rows),
       "lagExporterGroup",
       "seconds",
       Math.max,

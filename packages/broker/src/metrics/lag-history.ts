@@ -22,11 +22,13 @@ export class LagHistory {
   readonly #groups = new Map<string, GroupSamples>();
   #taken = 0;
 
-  /** @param lags has every group that exists, with null for those that were not sampled this time; other groups are forgotten */
+  /**
+   * @param lags has every group that exists, with null for those that were not sampled this time; other groups are forgotten. If there is
+   *   no room for all, the first ones get it.
+   */
   add(timeMs: number, lags: ReadonlyMap<string, TopicLags | null>): void {
     const slot = this.#taken++ % SAMPLES;
     this.#timesMs[slot] = timeMs;
-    let series = 0;
     for (const [group, samples] of this.#groups) {
       const topics = lags.get(group);
       samples.isSampled[slot] = 0;
@@ -35,14 +37,17 @@ export class LagHistory {
         if (topics?.has(topicId) === false && values.every((lag) => lag === 0)) samples.lags.delete(topicId);
       }
       if (topics === undefined) this.#groups.delete(group);
-      else series += samples.lags.size;
     }
+    let series = 0;
     for (const [group, topics] of lags) {
-      if (topics === null || topics.size === 0) continue;
       const known = this.#groups.get(group);
-      const added = [...topics.keys()].filter((topicId) => known?.lags.has(topicId) !== true).length;
-      if (series + added > SERIES_MAX) continue;
-      series += added;
+      const needed = new Set([...(known?.lags.keys() ?? []), ...(topics?.keys() ?? [])]).size;
+      if (series + needed > SERIES_MAX) {
+        this.#groups.delete(group);
+        continue;
+      }
+      series += needed;
+      if (topics === null || topics.size === 0) continue;
       const samples = known ?? { isSampled: new Uint8Array(SAMPLES), lags: new Map<Uuid, Float32Array>() };
       this.#groups.set(group, samples);
       samples.isSampled[slot] = 1;

@@ -4,13 +4,14 @@ import { limits, pb, services, type Uuid, uuidFromBytes, uuidToBytes } from "@ot
 import type { AskBroker } from "../ask-broker.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
+import { mostActiveFirst } from "./group-order.ts";
 import { LagHistory, type TopicLags } from "./lag-history.ts";
 
 const TIMEOUT_MS = 5_000;
 /** The most groups whose offsets one sample fetches. More active groups take turns, and so get fewer points. */
 const FETCHES_MAX = 500;
 const FETCHES_AT_ONCE = 16;
-/** The most committed offsets that are kept between samples. Further groups have no history. */
+/** The most committed offsets that are kept between samples. Less active groups have no history. */
 const OFFSETS_MAX = 100_000;
 /** A transaction's offsets appear later than their commit time, so a group counts as active for this long after its last commit. */
 const ACTIVE_MS = 120_000;
@@ -94,7 +95,8 @@ export class LagSampler {
       [this.#history, this.#fetched, this.#logs] = [new LagHistory(), new Map(), new Map()];
       return;
     }
-    const { groups } = await controllerLink.command("listGroups", { withEmptyId: false }, TIMEOUT_MS, { signal: this.#stopped.signal });
+    const listed = await controllerLink.command("listGroups", { withEmptyId: false }, TIMEOUT_MS, { signal: this.#stopped.signal });
+    const groups = mostActiveFirst(listed.groups, clock.wallMs());
     const current = await this.#updatePositions(groups.filter(({ partitions }) => partitions > 0));
     const positions = [...current.values()].flat();
     await this.#updateLogs([...new Set(positions.map(({ log }) => log))]);

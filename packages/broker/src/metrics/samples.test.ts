@@ -116,3 +116,22 @@ test("groups have the names and labels of both lag exporters, with the age of th
   ]);
   expect(numberOf(rig, "kafka_partition_latest_offset")).toBe(3);
 });
+
+test("groups with members have their lag however many others there are", { tags: "slow" }, async () => {
+  const rig = await startBroker();
+  const topicId = uuidToBytes(rig.controller.createTopic("orders", 20));
+  await rig.host.clock.advance(500);
+  const committed = { topicId, offset: 0, leaderEpoch: 0, metadata: "", commitTimeMs: 0, pending: false, copied: false };
+  const offsets = Array.from({ length: 20 }, (_, partition) => ({ ...committed, partition }));
+  for (let n = 0; n < 600; n++) rig.controller.groups.set(`dead-${n}`, offsets);
+  for (let n = 0; n < 501; n++) {
+    rig.controller.groups.set(`live-${n}`, offsets);
+    rig.controller.groupsWithMembers.add(`live-${n}`);
+  }
+  rig.broker.samples();
+  await rig.host.clock.advance(5_000);
+  const watched = valuesOf(rig, "kafka_consumergroup_group_max_lag_seconds");
+  expect(watched.map(({ labels }) => labels)).toMatchObject(Array.from(rig.controller.groupsWithMembers, (group) => ({ group })));
+  expect(valuesOf(rig, "kafka_consumergroup_lag")).toHaveLength(10_000);
+  expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(600);
+});

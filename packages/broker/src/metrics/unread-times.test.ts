@@ -11,7 +11,7 @@ test("end markers and aborted records do not count as lag, but records of open t
   const lag = async (offset: number): Promise<unknown[]> => {
     const position = { group: "g", topic: "orders", partition, offset, next: offset, end: partition.highWatermark, unreadSinceMs: null };
     await rig.run(times.updatePositions([position]));
-    const series = groupSeries([position], { clusterId: "c", nowMs: host.clock.wallMs() });
+    const series = groupSeries([position], { maxDetailed: Infinity, clusterId: "c", nowMs: host.clock.wallMs() });
     const names = ["kafka_consumergroup_lag", "kafka_consumergroup_group_lag", "kafka_consumergroup_group_lag_seconds"];
     return names.map((name) =>
       series.flatMap((metric) =>
