@@ -30,6 +30,7 @@ import type { Partition } from "./partition/partition.ts";
 import { Partitions } from "./partition/partitions.ts";
 import { overriddenSettingWarnings } from "./partition/settings.ts";
 import { Retention } from "./partition/cleanup/retention.ts";
+import { stalledRetention } from "./partition/cleanup/stalled-retention.ts";
 import { Refills } from "./remote/refill.ts";
 import { RemoteStorage } from "./remote/remote-storage.ts";
 import { Replication } from "./replication/replication.ts";
@@ -326,11 +327,12 @@ export class Broker implements AsyncDisposable {
 
   /** What this broker has of everything that grows. */
   boundUsages(): BoundUsage[] {
-    const { config } = this.#options;
+    const { config, host } = this.#options;
     const replicas = this.#partitions.all();
     return [
       { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
       this.#groupLag.usage,
+      stalledRetention(replicas, host.clock.wallMs()),
     ];
   }
 

@@ -129,6 +129,14 @@ export const bounds = {
     atLimit: "further [active groups](metrics.md#consumer-group-metrics) get only their totals, and idle groups no lag metrics",
     remedy: null,
   },
+  stalled_retention: {
+    items: "partitions whose retention a timestamp in the future has stopped",
+    scope: "node",
+    limit: 0,
+    cost: "Disk space",
+    atLimit: "`retention.ms` deletes neither the segment with that timestamp nor any later one",
+    remedy: "Delete that segment with `ottla topic trim`",
+  },
 } as const satisfies Record<string, Bound>;
 
 export type BoundName = keyof typeof bounds;

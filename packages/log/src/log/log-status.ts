@@ -5,6 +5,9 @@ import type { LogCore, Recovery } from "./core.ts";
 import type { EpochEnd, EpochEntry } from "./epoch-cache.ts";
 import { newestMs } from "./maintenance.ts";
 
+/** A producer whose clock is ahead by up to this much, which topics accept by default, only delays retention a little. */
+const MAX_CLOCK_LEAD_MS = 3_600_000;
+
 /** A range of offsets that cannot be read. */
 export interface DamagedOffsets {
   readonly from: number;
@@ -99,6 +102,19 @@ export class LogStatus {
       newestMs: newestMs(segment),
       modifiedMs: segment.modifiedMs,
     }));
+  }
+
+  /**
+   * The oldest segment, if only a timestamp in the future keeps retention from deleting it: it is closed, and was last written to more than
+   * the retention time ago. Otherwise null.
+   */
+  segmentKeptByFutureTimestamp(nowMs: number): { readonly endOffset: number; readonly maxTimestamp: number } | null {
+    const { retentionMs } = this.#core.settings;
+    const [oldest, next] = this.#core.segments;
+    if (retentionMs < 0 || oldest === undefined || next === undefined || oldest.maxTimestamp <= nowMs + MAX_CLOCK_LEAD_MS) return null;
+    // A restart forgets the time of a segment's last write, but that was before the first write to the next segment.
+    const lastWriteMs = Math.max(oldest.modifiedMs, next.createdMs);
+    return nowMs - lastWriteMs > retentionMs ? { endOffset: oldest.endOffset, maxTimestamp: oldest.maxTimestamp } : null;
   }
 
   /** The newest leader epoch, even if it has no batch yet; -1 if there is none. */

@@ -101,3 +101,16 @@ test("records above the end cannot be deleted", async () => {
   const log = await rig.openLog(await rig.open());
   await expect(rig.run(log.deleteRecordsTo(1))).rejects.toMatchObject({ error: "OFFSET_OUT_OF_RANGE" });
 });
+
+test("a segment counts as kept by a timestamp in the future once it has been closed for the retention time", async () => {
+  const rig = new Rig();
+  const { clock } = rig.host;
+  const log = await rig.openLog(await rig.open(), "t-0", { segmentBytes: 150, retentionMs: 2 * day });
+  const maxTimestamp = clock.wallMs() + 100 * day;
+  log.append(batchOf("odd", 1, { timestamp: maxTimestamp, valueBytes: 60 }), 0);
+  log.append(batchOf("plain", 1, { timestamp: clock.wallMs(), valueBytes: 60 }), 0);
+  await rig.run(log.whenDurable(2));
+  expect(log.segmentKeptByFutureTimestamp(clock.wallMs() + day)).toBeNull();
+  expect(log.segmentKeptByFutureTimestamp(clock.wallMs() + 3 * day)).toEqual({ endOffset: 1, maxTimestamp });
+  expect(log.segmentKeptByFutureTimestamp(maxTimestamp - 3_600_000)).toBeNull();
+});
