@@ -121,6 +121,23 @@ export const bounds = {
     atLimit: "nothing is rejected, but the node may run out of memory under load",
     remedy: "Give the node more memory, delete unused topics, or move partitions to another broker with `ottla partition reassign`",
   },
+  kafka_connections: {
+    items: "connections of Kafka clients",
+    scope: "node",
+    limit: "`max.connections`, by default 10,000, or [less](#connections)",
+    cost: "10 to 30 kB, and an open file",
+    atLimit: "new connections are refused",
+    remedy: "Look for a client that leaks connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
+  },
+  grpc_connections: {
+    items: "connections of gRPC clients",
+    scope: "node",
+    limit: "`max.connections`, by default 10,000, or [less](#connections)",
+    cost: "20 to 40 kB, and an open file",
+    atLimit: "new connections are refused",
+    remedy:
+      "Look for a program that does not close its clients, each of which has up to three connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
+  },
   lag_series: {
     items: "committed offsets with lag metrics of their own",
     scope: "node",

@@ -6,6 +6,7 @@ import { formatAddress, isLoopback } from "@ottla/protocol";
 import { httpApiScope, type NodeConfig, speaksTls } from "@ottla/settings";
 import { inOpeningOrder, reachableAddress } from "./listeners/addresses.ts";
 import { BoundWatch } from "./bound-watch.ts";
+import { ClientSockets } from "./listeners/client-sockets.ts";
 import { GrpcListeners } from "./listeners/grpc-listeners.ts";
 import { KafkaListeners } from "./listeners/kafka-listeners.ts";
 import { NodeListeners } from "./listeners/node-listeners.ts";
@@ -52,6 +53,8 @@ export class NodeComponents {
   readonly #api: HttpApi;
   readonly #registry: NodeRegistry;
   readonly #memory: MemoryWatch | null;
+  /** Null on a node that is not a broker. */
+  readonly #sockets: ClientSockets | null;
   readonly #boundWatch: BoundWatch;
   #http: HttpListener | null = null;
   readonly #registryListeners: HttpListener[] = [];
@@ -68,6 +71,11 @@ export class NodeComponents {
     this.#memory = memory === undefined ? null : new MemoryWatch({ clock, memory, config, logger: environment.logger });
     this.kafka = new KafkaListeners(config, environment.host, environment.logger);
     const { clientWarnings } = this.kafka.acceptor;
+    this.#sockets = config.processRoles.includes("broker")
+      ? new ClientSockets(environment.loaded, environment.host.openFilesLimit, (peer, text) =>
+          clientWarnings.warn("no room", { peer }, text),
+        )
+      : null;
     this.#boundWatch = new BoundWatch({
       nodeId: config.nodeId,
       clock,
@@ -210,7 +218,7 @@ export class NodeComponents {
   /** What this node has of everything that grows, apart from the cluster's state. A limit that is unknown is left out. */
   #ownBoundUsages(): BoundUsage[] {
     const { host, loaded } = this.#environment;
-    const usages = [...(this.#broker?.boundUsages() ?? [])];
+    const usages = [...(this.#sockets?.usages() ?? []), ...(this.#broker?.boundUsages() ?? [])];
     if (host.memory) usages.push({ name: "memory_bytes", used: host.memory.usedBytes(), limit: loaded.config.nodeMemoryBytes });
     return usages.filter(({ limit }) => Number.isFinite(limit));
   }
@@ -249,10 +257,10 @@ export class NodeComponents {
     const nodeListenersOpen = this.#registerCleanup(this.#nodes, this.#nodes.open(this.#security.forOttlaListener("node")));
     const clientListenersOpen = processRoles.includes("broker")
       ? Promise.all([
-          this.#registerCleanup(this.clients, this.clients.open(this.#security.forOttlaListener("grpc"))),
+          this.#registerCleanup(this.clients, this.clients.open(this.#security.forOttlaListener("grpc"), this.#sockets?.gateFor("gRPC"))),
           this.#registerCleanup(
             this.kafka,
-            this.kafka.open((name) => this.#security.forKafkaListener(name)),
+            this.kafka.open((name) => this.#security.forKafkaListener(name), this.#sockets?.gateFor("Kafka")),
           ),
         ])
       : Promise.resolve();

@@ -194,10 +194,20 @@ export interface Service {
   accept(session: Session): Attributes | Promise<Attributes>;
 }
 
+/** Limits the TCP connections of several listeners together, from before their TLS handshakes. A simulated network has none to count. */
+export interface SocketGate {
+  /** Counts a new connection; returns false if it must be closed instead. */
+  tryOpen(peer: string): boolean;
+  onClosed(): void;
+  /** Why new sessions are refused, while connections beyond the limit are open that were admitted only to be told so; otherwise null. */
+  whyOverfull(): string | null;
+}
+
 export interface ListenOptions {
   /** A larger message ends its session with RESOURCE_EXHAUSTED. */
   readonly maxFrameBytes: number;
   readonly maxSessions: number;
+  readonly gate?: SocketGate | undefined;
   /** How much the receive windows of all connections may grow together on long links; 128 MiB by default. */
   readonly windowGrowthBytes?: number;
   /** Omit for plaintext connections. */
@@ -266,6 +276,7 @@ export interface FramedListenOptions {
   /** A length prefix above this limit, or below 0, ends the connection before any memory is allocated. */
   readonly maxFrameBytes: number;
   readonly maxConnections: number;
+  readonly gate?: SocketGate | undefined;
   /** Omit for plaintext connections. */
   readonly tls?: ListenTls;
   /**

@@ -110,11 +110,17 @@ export async function openDirectoryResources(options: LogDirectoryOptions): Prom
 /**
  * The number of segment files that may be open: at most half of the process's limit on file descriptors. The other half is for sockets,
  * stores and other files. If the process ran out of descriptors, appends would fail.
+ * @param maxOpenFiles -1 for a number that suits the process's limit
  */
+export function openSegmentFilesLimit(maxOpenFiles: number, processFilesLimit: number | undefined): number {
+  const wanted = maxOpenFiles === -1 ? automaticOpenFiles(processFilesLimit) : maxOpenFiles;
+  return Math.max(Math.min(wanted, Math.floor((processFilesLimit ?? Infinity) / 2)), 1);
+}
+
 function maxOpenSegmentFiles(options: LogDirectoryOptions): number {
   const { directory, processFilesLimit = Infinity, logger } = options;
   const maxOpenFiles = options.maxOpenFiles === -1 ? automaticOpenFiles(options.processFilesLimit) : options.maxOpenFiles;
-  const limit = Math.max(Math.min(maxOpenFiles, Math.floor(processFilesLimit / 2)), 1);
+  const limit = openSegmentFilesLimit(maxOpenFiles, processFilesLimit);
   if (limit < maxOpenFiles)
     logger.info(
       { directory, maxOpenFiles, processFilesLimit },

@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import type { Attributes, Host, Listener, ListenOptions, ListenTls, Network, Service } from "@ottla/host";
+import type { Attributes, Host, Listener, ListenOptions, ListenTls, Network, Service, SocketGate } from "@ottla/host";
 import { type pb, services } from "@ottla/protocol";
 import { memoryBudget, type NodeConfig } from "@ottla/settings";
 import { localDialAddress, reachableAddress } from "./addresses.ts";
@@ -41,8 +41,9 @@ export class GrpcListeners {
   }
 
   /** @param tls omit for plaintext connections
+   * @param gate limits the connections together with those of other listeners
    * @throws Error naming the address and the setting: the address is in use, or is not local */
-  async open(tls?: ListenTls): Promise<void> {
+  async open(tls?: ListenTls, gate?: SocketGate): Promise<void> {
     const { nodeId, grpcListeners, grpcMaxMessageBytes, maxConnections } = this.#config;
     // The services for other nodes are offered here only to tell a node that it has dialled the wrong listener.
     const misdirected = rejectMisdirected(
@@ -58,6 +59,7 @@ export class GrpcListeners {
       {
         maxFrameBytes: grpcMaxMessageBytes,
         maxSessions: maxConnections,
+        gate,
         windowGrowthBytes: memoryBudget(this.#config, "receiveWindows"),
         ...this.#reports,
         ...(tls === undefined ? {} : { tls }),

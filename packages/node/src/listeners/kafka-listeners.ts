@@ -1,6 +1,6 @@
 import { strict as assert } from "node:assert";
 import { KafkaAcceptor } from "@ottla/broker";
-import type { FramedConnection, FramedListenOptions, Host, Listener, ListenTls, Logger } from "@ottla/host";
+import type { FramedConnection, FramedListenOptions, Host, Listener, ListenTls, Logger, SocketGate } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { NamedListener, NodeConfig } from "@ottla/settings";
 import { inOpeningOrder, localDialAddress, reachableAddress } from "./addresses.ts";
@@ -23,12 +23,13 @@ export class KafkaListeners {
   }
 
   /** @param tlsOf returns the TLS options of the named listener; undefined for a plaintext listener
+   * @param gate limits the connections together with those of other listeners
    * @throws Error naming the address and the setting: the address is in use, or is not local */
-  async open(tlsOf: (name: string) => ListenTls | undefined = () => undefined): Promise<void> {
+  async open(tlsOf: (name: string) => ListenTls | undefined = () => undefined, gate?: SocketGate): Promise<void> {
     try {
       for (const [index, { name, ...at }] of inOpeningOrder(this.#config.listeners)) {
         const accept = (connection: FramedConnection): void => this.acceptor.accept(name, connection);
-        const listener = await this.#host.network.listenFramed(at, accept, withTls(this.acceptor, tlsOf(name)));
+        const listener = await this.#host.network.listenFramed(at, accept, listenOptions(this.acceptor, tlsOf(name), gate));
         this.#open[index] = { name, listener };
       }
     } catch (error) {
@@ -58,12 +59,12 @@ export class KafkaListeners {
 }
 
 /**
- * The acceptor's options with TLS added. They are copied one by one, because a spread would lose the methods and the getter of its class.
+ * The acceptor's options are copied one by one, because a spread would lose the methods and the getter of its class.
  */
-function withTls(acceptor: KafkaAcceptor, tls: ListenTls | undefined): FramedListenOptions {
-  if (tls === undefined) return acceptor;
+function listenOptions(acceptor: KafkaAcceptor, tls: ListenTls | undefined, gate: SocketGate | undefined): FramedListenOptions {
   return {
-    tls,
+    ...(tls && { tls }),
+    gate,
     maxFrameBytes: acceptor.maxFrameBytes,
     maxConnections: acceptor.maxConnections,
     largeFrameBudget: acceptor.largeFrameBudget,

@@ -120,7 +120,7 @@ export const networkSettings = {
   maxConnections: int({
     default: 10_000,
     min: 1,
-    doc: "The maximum number of client connections at a time, counted separately for Kafka's clients and for gRPC clients. Further connections are refused.",
+    doc: "The maximum number of client connections at a time, counted separately for Kafka's clients and for gRPC clients. Further connections are refused. The limit is lower if the process may not open enough files, and by default also on a node with little memory.",
   }),
   maxConnectionsPerIp: int({
     default: 2_147_483_647,

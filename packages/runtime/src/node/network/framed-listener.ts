@@ -44,8 +44,12 @@ export class FramedListener implements Listener {
       : null;
     this.#server.on("connection", (socket) => {
       if (!this.#enforceConnectionLimit(socket)) return;
-      if (this.#handshakes === null) this.#admit(socket, null);
-      else this.#handshakes.begin(socket);
+      if (options.gate?.tryOpen(peerAddressOf(socket)) === false) return void socket.destroy();
+      const onClosed = (): void => options.gate?.onClosed();
+      // Without TLS, FramedSocket moves the connection to another socket, so this one cannot tell when it closes.
+      if (this.#handshakes === null) return this.#admit(socket, null, onClosed);
+      socket.once("close", onClosed);
+      this.#handshakes.begin(socket);
     });
   }
 
@@ -78,10 +82,11 @@ export class FramedListener implements Listener {
     return false;
   }
 
-  #admit(accepted: net.Socket, certificate: PeerCertificate | null): void {
-    const socket: FramedSocket = new FramedSocket(accepted, certificate, this.#options, this.#isHostClient, () =>
-      this.#sockets.delete(socket),
-    );
+  #admit(accepted: net.Socket, certificate: PeerCertificate | null, onClosed?: () => void): void {
+    const socket: FramedSocket = new FramedSocket(accepted, certificate, this.#options, this.#isHostClient, () => {
+      this.#sockets.delete(socket);
+      onClosed?.();
+    });
     this.#sockets.add(socket);
     this.#accept(socket);
   }

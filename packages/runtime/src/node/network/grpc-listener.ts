@@ -111,10 +111,15 @@ export class GrpcListener implements Listener {
   }
 
   #accepted(socket: net.Socket): void {
-    socket.setNoDelay(true);
+    const { gate } = this.#options;
     const peer = peerAddressOf(socket);
+    if (gate?.tryOpen(peer) === false) return void socket.destroy();
+    socket.setNoDelay(true);
     this.#sockets.set(peer, socket);
-    socket.on("close", () => this.#sockets.delete(peer));
+    socket.on("close", () => {
+      this.#sockets.delete(peer);
+      gate?.onClosed();
+    });
     if (this.#handshakes === null) this.#routeByFirstBytes(socket);
     else this.#handshakes.begin(socket);
   }
@@ -253,9 +258,11 @@ export class GrpcListener implements Listener {
    * `maxSessions`.
    */
   #refusal({ forProbes }: Service): { code: string; message: string } | null {
-    const { maxSessions } = this.#options;
+    const { maxSessions, gate } = this.#options;
     const at = `${this.#address.host}:${this.#address.port}`;
     if (this.#closing) return { code: "UNAVAILABLE", message: `${at} is shutting down` };
+    const whyOverfull = forProbes ? null : gate?.whyOverfull();
+    if (whyOverfull) return { code: "RESOURCE_EXHAUSTED", message: `${at} refuses new clients: ${whyOverfull}` };
     if (this.#sessions.size < maxSessions + (forProbes ? SPARE_CONNECTIONS : 0)) return null;
     return {
       code: "RESOURCE_EXHAUSTED",
