@@ -2,8 +2,7 @@ import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
 import { ottlaCommand } from "@ottla/protocol";
 import type { Partition } from "../partition.ts";
 
-/** The latest time that a Date can hold. */
-const MAX_DATE_MS = 8.64e15;
+const DAY_MS = 86_400_000;
 
 /**
  * Counts the partitions, among those that this broker leads, whose retention a timestamp in the future has stopped. As in Kafka their
@@ -20,11 +19,11 @@ export function stalledRetention(partitions: readonly Partition[], nowMs: number
   if (first === undefined) return usage;
   const { topicName, index } = first.partition;
   const { endOffset, maxTimestamp } = first.segment;
-  const year = maxTimestamp <= MAX_DATE_MS ? `, in the year ${new Date(maxTimestamp).getUTCFullYear()}` : "";
+  const days = ((maxTimestamp - nowMs) / DAY_MS).toLocaleString("en-US", { maximumFractionDigits: 2 });
   const others = stalled.length > 1 ? ` and in ${stalled.length - 1} more on its broker` : "";
   const trim = ottlaCommand("topic trim", [topicName], ["--partition", String(index), "--before", String(endOffset)]);
   return {
     ...usage,
-    message: `Retention has stopped in partition ${index} of topic ${topicName}${others}: a record before offset ${endOffset} has a timestamp in the future (${maxTimestamp}${year}). The records up to there were written more than retention.ms ago. Delete them with \`${trim}\``,
+    message: `Retention has stopped in partition ${index} of topic ${topicName}${others}: a record before offset ${endOffset} has the timestamp ${maxTimestamp}, which is ${days} days in the future. The records up to there were written more than retention.ms ago. Delete them with \`${trim}\``,
   };
 }
