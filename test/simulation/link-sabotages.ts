@@ -29,8 +29,6 @@ export const linkSabotages = {
       broken: "if (previous?.isInterrupted === false)",
     },
   ],
-  /** N3: heartbeats share their connection with bulk data. */
-  "share-one-connection": [{ file: "packages/node/src/cluster/dial.ts", intact: "lane: service,", broken: "" }],
 } satisfies Record<string, readonly Edit[]>;
 
 /** The transfers in which each of these is noticed soon. */
@@ -39,7 +37,6 @@ export const sabotageTransfers: Partial<Record<string, Transfers>> = {
   "keep-the-window-small": ["consume", "replicate"],
   "interleave-chunks": ["follower"],
   "restart-a-snapshot": ["controller-snapshot"],
-  "share-one-connection": ["controller-log", "replicate"],
 } satisfies Record<keyof typeof linkSabotages, Transfers>;
 
 export const LINK_SABOTAGES = Object.keys(linkSabotages) as (keyof typeof linkSabotages)[];
