@@ -175,7 +175,7 @@ export class Broker implements AsyncDisposable {
       for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
         logger.warn({}, text);
     });
-    this.#groupLag = new GroupLag({ ...taskOptions, codecs, controllerLink });
+    this.#groupLag = new GroupLag({ ...taskOptions, codecs, controllerLink }, config);
     this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, (partitions) =>
       this.#shareGroups.onRecordsExpired(partitions),
     );
@@ -331,7 +331,7 @@ export class Broker implements AsyncDisposable {
     const replicas = this.#partitions.all();
     return [
       { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
-      this.#groupLag.usage,
+      ...this.#groupLag.usages(),
       stalledRetention(replicas, host.clock.wallMs()),
     ];
   }

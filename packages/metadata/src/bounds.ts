@@ -138,11 +138,19 @@ export const bounds = {
     remedy:
       "Look for a program that does not close its clients, each of which has up to three connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
   },
+  lag_offsets: {
+    items: "offsets of active groups in the lag metrics",
+    scope: "node",
+    limit: "200,000 from 4 GiB of memory on, and at least 20,000",
+    cost: "About 1 kB in each scrape",
+    atLimit: "further groups have no lag metrics, so no alert on their lag can fire",
+    remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
+  },
   lag_series: {
     items: "committed offsets with lag metrics of their own",
     scope: "node",
     limit: 10_000,
-    cost: "1 kB in each scrape",
+    cost: "About 1 kB in each scrape",
     atLimit: "further [active groups](metrics.md#consumer-group-metrics) get only their totals, and idle groups no lag metrics",
     remedy: null,
   },

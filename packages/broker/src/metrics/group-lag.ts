@@ -1,6 +1,7 @@
 import { type Codecs, gauge, type Metric } from "@ottla/host";
 import { bounds, type BoundUsage, usageOfFixed } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
+import { type NodeConfig, scaledToMemory } from "@ottla/settings";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { reportsForCluster } from "./cluster-samples.ts";
@@ -16,7 +17,20 @@ const COMMAND_TIMEOUT_MS = 5_000;
 const IDLE_GROUPS_MAX = 500;
 /** The most offsets with series of their own, and the most idle groups with a series of their member count. */
 const OFFSETS_MAX = bounds.lag_series.limit;
+/** Active groups get their totals far beyond OFFSETS_MAX, because an alert on their lag must be able to fire. */
+const ACTIVE_OFFSETS_IN_FULL_PLAN = 200_000;
+const LEAST_ACTIVE_OFFSETS = 20_000;
 const FETCHES_AT_ONCE = 16;
+
+interface Collected {
+  readonly positions: GroupPosition[];
+  readonly sharePositions: SharePosition[];
+  groupCount: number;
+}
+
+function sizeOf({ positions, sharePositions }: Collected): number {
+  return positions.length + sharePositions.length;
+}
 
 /** The components of the broker that {@link GroupLag} needs. */
 export interface GroupLagComponents extends PartitionTaskOptions {
@@ -38,10 +52,13 @@ export class GroupLag {
   #groups: readonly pb.ListedGroup[] = [];
   /** The number of groups left out. */
   #omittedGroups = 0;
+  #activeOffsets = 0;
+  readonly #maxActiveOffsets: number;
   #refreshStartedMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
 
-  constructor(components: GroupLagComponents) {
+  constructor(components: GroupLagComponents, config: NodeConfig) {
+    this.#maxActiveOffsets = scaledToMemory(config, ACTIVE_OFFSETS_IN_FULL_PLAN, LEAST_ACTIVE_OFFSETS);
     this.#components = components;
     this.#unreadTimes = new UnreadTimes(components);
   }
@@ -72,13 +89,16 @@ export class GroupLag {
           : [],
       },
       gauge("ottla_consumergroups", "Groups that have members or committed offsets", this.#groups.length),
-      gauge("ottla_consumergroups_not_shown", "Idle groups whose lag is left out, because there are too many", this.#omittedGroups),
+      gauge("ottla_consumergroups_not_shown", "Groups whose lag is left out, because there are too many", this.#omittedGroups),
     ];
   }
 
   /** As of the last refresh. */
-  get usage(): BoundUsage {
-    return usageOfFixed("lag_series", this.#positions.length + this.#sharePositions.length);
+  usages(): BoundUsage[] {
+    return [
+      { name: "lag_offsets", used: this.#activeOffsets, limit: this.#maxActiveOffsets },
+      usageOfFixed("lag_series", Math.min(this.#positions.length, OFFSETS_MAX)),
+    ];
   }
 
   async #refresh(): Promise<void> {
@@ -87,33 +107,43 @@ export class GroupLag {
       const nowMs = this.#components.clock.wallMs();
       const ordered = mostActiveFirst(groups, nowMs);
       const withOffsets = ordered.filter(({ partitions }) => partitions > 0);
-      const activeCount = withOffsets.filter((group) => isActive(group, nowMs)).length;
-      const candidates = withOffsets.slice(0, activeCount + IDLE_GROUPS_MAX);
-      const positions: GroupPosition[] = [];
-      const sharePositions: SharePosition[] = [];
-      let shown = 0;
-      // Active groups are never left out, because an alert on their lag must be able to fire.
-      while (shown < candidates.length && (shown < activeCount || positions.length + sharePositions.length < OFFSETS_MAX)) {
-        const some = candidates.slice(shown, shown < activeCount ? Math.min(shown + FETCHES_AT_ONCE, activeCount) : shown + 1);
-        const isShare = ({ type }: pb.ListedGroup): boolean => type === pb.GroupType.SHARE;
-        const [ofShareGroups, ofOthers] = await Promise.all([
-          Promise.all(some.filter(isShare).map(({ group }) => this.#sharePositionsOf(group))),
-          Promise.all(some.filter((each) => !isShare(each)).map(({ group }) => this.#positionsOf(group))),
-        ]);
-        for (const position of ofShareGroups.flat()) sharePositions.push(position);
-        for (const position of ofOthers.flat()) positions.push(position);
-        shown += some.length;
-      }
+      const active = withOffsets.filter((group) => isActive(group, nowMs));
+      const idle = withOffsets.filter((group) => !isActive(group, nowMs)).slice(0, IDLE_GROUPS_MAX);
+      const collected: Collected = { positions: [], sharePositions: [], groupCount: 0 };
+      await this.#collect(active, this.#maxActiveOffsets, collected);
+      const activeOffsets = sizeOf(collected);
+      await this.#collect(idle, OFFSETS_MAX, collected);
+      const { positions, sharePositions, groupCount } = collected;
       await this.#unreadTimes.updatePositions([...positions, ...sharePositions]);
       this.#positions = positions;
       this.#sharePositions = sharePositions;
       this.#groups = ordered;
-      this.#omittedGroups = withOffsets.length - shown;
+      this.#omittedGroups = withOffsets.length - groupCount;
+      this.#activeOffsets = activeOffsets;
     } catch (error) {
       // The previous values are kept, because otherwise a change of the controllers' leader would look as if the groups had disappeared.
       this.#components.logger.debug({ err: error }, "Cannot read the committed offsets for the metrics; keeping the previous values");
     } finally {
       this.#isRefreshing = false;
+    }
+  }
+
+  /** Adds the positions of the groups in their order, until `collected` has `max` positions. */
+  async #collect(groups: readonly pb.ListedGroup[], max: number, collected: Collected): Promise<void> {
+    for (let at = 0; at < groups.length && sizeOf(collected) < max; at += FETCHES_AT_ONCE) {
+      const fetched = await Promise.all(
+        groups.slice(at, at + FETCHES_AT_ONCE).map(async ({ group, type }) => ({
+          positions: type === pb.GroupType.SHARE ? [] : await this.#positionsOf(group),
+          sharePositions: type === pb.GroupType.SHARE ? await this.#sharePositionsOf(group) : [],
+        })),
+      );
+      for (const { positions, sharePositions } of fetched) {
+        const room = max - sizeOf(collected);
+        if (room <= 0) return;
+        for (const position of positions.slice(0, room)) collected.positions.push(position);
+        for (const position of sharePositions.slice(0, room)) collected.sharePositions.push(position);
+        collected.groupCount++;
+      }
     }
   }
 

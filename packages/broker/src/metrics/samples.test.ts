@@ -1,3 +1,4 @@
+import { nearLimits } from "@ottla/metadata";
 import { uuidToBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { type BrokerRig, startBroker } from "../broker.test.kit.ts";
@@ -134,4 +135,21 @@ test("groups with members have their lag however many others there are", { tags:
   expect(watched.map(({ labels }) => labels)).toMatchObject(Array.from(rig.controller.groupsWithMembers, (group) => ({ group })));
   expect(valuesOf(rig, "kafka_consumergroup_lag")).toHaveLength(10_000);
   expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(600);
+});
+
+test("a small node reports when active groups have more offsets than its lag metrics hold", { tags: "slow" }, async () => {
+  const rig = await startBroker({ config: { nodeMemoryBytes: 256 << 20 } });
+  const topicId = uuidToBytes(rig.controller.createTopic("orders", 50));
+  await rig.host.clock.advance(500);
+  const committed = { topicId, offset: 0, leaderEpoch: 0, metadata: "", commitTimeMs: 0, pending: false, copied: false };
+  const offsets = Array.from({ length: 50 }, (_, partition) => ({ ...committed, partition }));
+  for (let n = 0; n < 401; n++) {
+    rig.controller.groups.set(`live-${n}`, offsets);
+    rig.controller.groupsWithMembers.add(`live-${n}`);
+  }
+  rig.broker.samples();
+  await rig.host.clock.advance(5_000);
+  expect(valuesOf(rig, "kafka_consumergroup_group_max_lag_seconds")).toHaveLength(400);
+  expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(1);
+  expect(nearLimits(rig.broker.boundUsages(), 1)).toMatchObject([{ message: expect.stringContaining("Now further groups have no lag") }]);
 });
