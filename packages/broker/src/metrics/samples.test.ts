@@ -153,3 +153,15 @@ test("a small node reports when active groups have more offsets than its lag met
   expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(1);
   expect(nearLimits(rig.broker.boundUsages(), 1)).toMatchObject([{ message: expect.stringContaining("Now further groups have no lag") }]);
 });
+
+test("a broker says when its memory is too little for its replicas, and still takes more", async () => {
+  const rig = await startBroker({ config: { nodeMemoryBytes: 97 << 20 } });
+  const messagesAfterAdding = async (topic: string, partitions: number): Promise<string[]> => {
+    rig.controller.createTopic(topic, partitions);
+    await rig.host.clock.advance(500);
+    return nearLimits(rig.broker.boundUsages(), 1).map(({ message }) => message);
+  };
+  expect(await messagesAfterAdding("a", 7)).toEqual([]);
+  expect(await messagesAfterAdding("b", 1)).toEqual([expect.stringMatching(/^Node 1 has 8 replicas, and its limit is 10\. .* more memory/)]);
+  expect(await messagesAfterAdding("c", 3)).toEqual([expect.stringContaining("has 11 replicas")]);
+});
