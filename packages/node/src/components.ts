@@ -217,9 +217,8 @@ export class NodeComponents {
 
   /** What this node has of everything that grows, apart from the cluster's state. A limit that is unknown is left out. */
   #ownBoundUsages(): BoundUsage[] {
-    const { host, loaded } = this.#environment;
     const usages = [...(this.#sockets?.usages() ?? []), ...(this.#broker?.boundUsages() ?? [])];
-    if (host.memory) usages.push({ name: "memory_bytes", used: host.memory.usedBytes(), limit: loaded.config.nodeMemoryBytes });
+    if (this.#memory) usages.push(this.#memory.usage);
     return usages.filter(({ limit }) => Number.isFinite(limit));
   }
 

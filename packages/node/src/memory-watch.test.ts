@@ -1,4 +1,5 @@
 import { memoryHost, silentLogger } from "@ottla/host";
+import { nearLimits } from "@ottla/metadata";
 import { testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { MemoryWatch } from "./memory-watch.ts";
@@ -16,8 +17,8 @@ function watchOf(limitMib: number) {
     limitGarbage: () => ({ [Symbol.dispose]() {} }),
   };
   const logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text) };
-  new MemoryWatch({ clock, memory, logger, config: testConfig({ nodeMemoryBytes: limitMib * MiB }) });
-  return { clock, used, warnings };
+  const watch = new MemoryWatch({ clock, memory, logger, config: testConfig({ nodeMemoryBytes: limitMib * MiB }) });
+  return { watch, clock, used, warnings };
 }
 
 test("a node warns at its start only below 192 MiB", () => {
@@ -39,4 +40,17 @@ test("memory that stays at 80 % of the limit causes one warning in ten minutes",
   used.liveMib = 200;
   await clock.advance(600_000);
   expect(warnings).toEqual([expect.stringContaining("uses 200 MiB of the 250 MiB of memory")]);
+});
+
+test("the status has memory that stays at 80 % of the limit, but not a short peak", async () => {
+  const { watch, clock, used } = watchOf(250);
+  const statusAfter = async (liveMib: number, ms: number): Promise<string[]> => {
+    used.liveMib = liveMib;
+    await clock.advance(ms);
+    return nearLimits([watch.usage], 1).map(({ message }) => message);
+  };
+  expect(await statusAfter(240, 5_000)).toEqual([]);
+  expect(await statusAfter(199, 60_000)).toEqual([]);
+  expect(await statusAfter(200, 15_000)).toEqual([expect.stringContaining("Node 1 has 200 MiB of memory in use, and its limit is 250 MiB")]);
+  expect(await statusAfter(150, 1_000)).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import type { Clock, Logger, ProcessMemory, Timer } from "@ottla/host";
+import type { BoundUsage } from "@ottla/metadata";
 import { describeMemoryPlan, LEAST_MEMORY_BYTES, memoryBudget, type NodeConfig } from "@ottla/settings";
 
 /** From this share of the limit on, the node collects garbage itself, and then warns. */
@@ -30,6 +31,7 @@ export class MemoryWatch {
   /** The monotonic time of the next warning; null while the memory is not high. */
   #warnAtMs: number | null = null;
   #warnedMs = Number.NEGATIVE_INFINITY;
+  #lastingBytes = 0;
 
   constructor(options: MemoryWatchOptions) {
     this.#options = options;
@@ -45,6 +47,11 @@ export class MemoryWatch {
     this.#timer = clock.after(CLOSE_CHECK_MS, () => this.#check());
   }
 
+  /** Leaves out short peaks of garbage, which would make the status of a healthy node flicker. */
+  get usage(): BoundUsage {
+    return { name: "memory_bytes", used: this.#lastingBytes, limit: this.#options.config.nodeMemoryBytes };
+  }
+
   close(): void {
     this.#timer.cancel();
     this.#garbageLimit[Symbol.dispose]();
@@ -56,6 +63,7 @@ export class MemoryWatch {
     const usedBytes = memory.usedBytes();
     if (usedBytes < highBytes) this.#warnAtMs = null;
     else this.#onHigh(usedBytes);
+    if (this.#warnAtMs === null || clock.monotonicMs() >= this.#warnAtMs) this.#lastingBytes = usedBytes;
     this.#timer = clock.after(usedBytes + GARBAGE_BYTES > highBytes ? CLOSE_CHECK_MS : CHECK_MS, () => this.#check());
   }
 
