@@ -14,13 +14,15 @@ export interface Bound {
   readonly scope: "cluster" | "node";
   /** The limit, or for the manual what it follows from. */
   readonly limit: number | string;
-  /** The memory that one item takes. */
+  /** The memory that one item takes: an estimate, unless it says "measured". */
   readonly cost: string;
   /** What happens at the limit, as it follows "At the limit". */
   readonly atLimit: string;
   /** How an operator makes room. Null if a healthy cluster may stay at the limit, which then raises no warning. */
   readonly remedy: string | null;
 }
+
+const DELETE_SUBJECTS = "Delete unused subjects in the registry with `DELETE /subjects/NAME`, and then again with `?permanent=true`";
 
 export const bounds = {
   committed_offsets: {
@@ -51,7 +53,7 @@ export const bounds = {
     items: "partitions",
     scope: "cluster",
     limit: 200_000,
-    cost: "1 kB",
+    cost: "1 kB on each node",
     atLimit: "new topics and partitions are rejected",
     remedy: "Delete unused topics with `ottla topic delete`",
   },
@@ -59,7 +61,7 @@ export const bounds = {
     items: "ACLs",
     scope: "cluster",
     limit: 50_000,
-    cost: "1 kB",
+    cost: "2 kB (measured)",
     atLimit: "new ACLs are rejected",
     remedy: "Remove some with `ottla acl remove`, or replace several with one prefixed ACL",
   },
@@ -67,7 +69,7 @@ export const bounds = {
     items: "quotas",
     scope: "cluster",
     limit: 10_000,
-    cost: "1 kB",
+    cost: "2 kB (measured)",
     atLimit: "new quotas are rejected",
     remedy: "Remove some with `ottla quota remove`, or set a default quota instead",
   },
@@ -75,7 +77,7 @@ export const bounds = {
     items: "users",
     scope: "cluster",
     limit: 100_000,
-    cost: "1 kB",
+    cost: "5 kB (measured)",
     atLimit: "new users are rejected",
     remedy: "Delete some with `ottla user delete`",
   },
@@ -83,9 +85,9 @@ export const bounds = {
     items: "schema subjects",
     scope: "cluster",
     limit: catalogLimits.subjects,
-    cost: "1 kB",
+    cost: "4 kB with its first version (measured)",
     atLimit: "new subjects are rejected",
-    remedy: "Delete unused subjects permanently",
+    remedy: DELETE_SUBJECTS,
   },
   schema_versions: {
     items: "schema versions",
@@ -93,7 +95,7 @@ export const bounds = {
     limit: catalogLimits.versions,
     cost: "1 kB",
     atLimit: "new versions are rejected",
-    remedy: "Delete unused subjects or versions permanently",
+    remedy: DELETE_SUBJECTS,
   },
   schema_bytes: {
     items: "schemas",
@@ -102,14 +104,14 @@ export const bounds = {
     limit: catalogLimits.bytes,
     cost: "Their size",
     atLimit: "new schemas are rejected",
-    remedy: "Delete unused subjects or versions permanently",
+    remedy: DELETE_SUBJECTS,
   },
   memory_bytes: {
     items: "memory in use",
     unit: "bytes",
     scope: "node",
     limit: "`node.memory.bytes`, by default that of the container",
-    cost: "",
+    cost: "Not applicable",
     atLimit: "the process may be killed",
     remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
   },
@@ -125,7 +127,7 @@ export const bounds = {
     items: "connections of Kafka clients",
     scope: "node",
     limit: "`max.connections`, by default 10,000, or [less](#connections)",
-    cost: "10 to 30 kB, and an open file",
+    cost: "24 kB while idle (measured), and an open file",
     atLimit: "new connections are refused",
     remedy: "Look for a client that leaks connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
   },
@@ -133,7 +135,7 @@ export const bounds = {
     items: "connections of gRPC clients",
     scope: "node",
     limit: "`max.connections`, by default 10,000, or [less](#connections)",
-    cost: "20 to 40 kB, and an open file",
+    cost: "33 kB while idle (measured), and an open file",
     atLimit: "new connections are refused",
     remedy:
       "Look for a program that does not close its clients, each of which has up to three connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
@@ -142,7 +144,7 @@ export const bounds = {
     items: "offsets of active groups in the lag metrics",
     scope: "node",
     limit: "200,000 from 4 GiB of memory on, and at least 20,000",
-    cost: "About 1 kB in each scrape",
+    cost: "1 kB in each scrape",
     atLimit: "further groups have no lag metrics, so no alert on their lag can fire",
     remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
   },
@@ -150,7 +152,7 @@ export const bounds = {
     items: "committed offsets with lag metrics of their own",
     scope: "node",
     limit: 10_000,
-    cost: "About 1 kB in each scrape",
+    cost: "1 kB in each scrape",
     atLimit: "further [active groups](metrics.md#consumer-group-metrics) get only their totals, and idle groups no lag metrics",
     remedy: null,
   },
