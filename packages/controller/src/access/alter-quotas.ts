@@ -29,7 +29,7 @@ export function alterQuotas({ entry }: Context, { changes, validateOnly }: pb.Al
         if (before === undefined && values.length > 0 && entry.state.quotas.size >= MAX_QUOTAS)
           throw new ProtocolError(
             "POLICY_VIOLATION",
-            `The cluster allows at most ${MAX_QUOTAS} quotas: remove some, or set a default quota instead`,
+            `The cluster allows at most ${MAX_QUOTAS} quotas: remove some with "ottla quota remove", or set a default quota instead`,
           );
         if (validateOnly) return;
         if (values.length > 0) entry.write({ case: "quota", value: { entity, values } });

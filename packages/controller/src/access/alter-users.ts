@@ -46,7 +46,10 @@ export function alterCredential(entry: PendingEntry, change: pb.CredentialChange
   checkUserName(user);
   checkCredential(change, mechanism);
   if (credentials.of(user) === undefined && credentials.userCount >= USERS_MAX)
-    throw new ProtocolError("POLICY_VIOLATION", `Cannot add user "${user}": there are ${USERS_MAX} users, which is the limit; delete some`);
+    throw new ProtocolError(
+      "POLICY_VIOLATION",
+      `Cannot add user "${user}": there are ${USERS_MAX} users, which is the limit; delete some with "ottla user delete"`,
+    );
   const { iterations, salt, saltedPassword } = change;
   entry.write({
     case: "credential",

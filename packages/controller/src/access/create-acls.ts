@@ -25,7 +25,7 @@ export function createAcls(context: Context, { acls, force, withIneffective }: p
         if (entry.state.acls.size >= MAX_ACLS)
           throw new ProtocolError(
             "POLICY_VIOLATION",
-            `The cluster allows at most ${MAX_ACLS} ACLs: remove some, or replace several with one prefixed ACL`,
+            `The cluster allows at most ${MAX_ACLS} ACLs: remove some with "ottla acl remove", or replace several with one prefixed ACL`,
           );
         write([{ case: "acl", value: { acl } }]);
       }),

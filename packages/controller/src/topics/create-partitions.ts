@@ -54,7 +54,7 @@ function addPartitions(
   if (state.topics.partitionCount + added > MAX_PARTITIONS_PER_CLUSTER)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}`,
+      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}; delete unused topics with "ottla topic delete"`,
     );
   const [first] = topic.partitions;
   assert(first !== undefined, `topic ${topic.name} has no partitions`);

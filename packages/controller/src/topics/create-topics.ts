@@ -148,7 +148,7 @@ function create({ entry }: Context, { topic, partitions, factor }: Plan, validat
   if (state.topics.partitionCount + partitions > MAX_PARTITIONS_PER_CLUSTER)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}`,
+      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}; delete unused topics with "ottla topic delete"`,
     );
   topic.assignments.forEach(({ nodes }, partition) => checkAssignment(state, partition, nodes, factor));
   const replicas = topic.assignments.length > 0 ? topic.assignments.map(({ nodes }) => nodes) : placeReplicas(state, partitions, factor);
