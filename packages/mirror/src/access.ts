@@ -1,4 +1,4 @@
-// ACLs, quotas and users. The target's own cannot be told from copied ones, so none is ever removed.
+// Copies ACLs and quotas, and compares users. Nothing is ever removed from the target, because its own entries look like copied ones.
 import type { Acl, Quota } from "@ottla/client";
 import { aclToWire, errorOfResponse } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
@@ -48,10 +48,10 @@ async function followAcls({ source, target }: Route, mode: Mode): Promise<string
   const foreign = original.acls.filter(({ principal }) => !principal.startsWith("User:")).map(aclText);
   if (foreign.length > 0) notes.push(`These ACLs have no effect in the target, whose principals are all users: ${foreign.join("; ")}`);
   if (mode === "compare") return missing.length === 0 ? notes : [...notes, `ACLs that are not copied yet: ${missing.length}`];
-  // A rule that allows must not be in force before its exceptions.
+  // Deny rules go first, so that an allow rule is never in force without the deny rules that restrict it.
   for (const rules of [missing.filter(({ deny }) => deny), missing.filter(({ deny }) => !deny)])
     for (const some of splitBySize(rules, ITEMS_PER_REQUEST, () => 1)) {
-      // Kafka also stores rules that can never match.
+      // Kafka accepts ACLs that can never match a request, so the target is told to accept them too.
       const value = { acls: some.map(aclToWire), force: false, withIneffective: true };
       const { outcomes } = await target.cluster.call("createAcls", { case: "createAcls", value }, target.limits);
       for (const outcome of outcomes) if (outcome.errorCode !== 0) throw errorOfResponse(outcome);

@@ -19,14 +19,17 @@ import { tombstoneRisk, trusted } from "./topics/synced.ts";
 
 const CONCURRENT_TAILS = 8;
 const TAIL_FETCH_BYTES = 64 * 1024;
-/** Compaction begins with the oldest records, and a backlog may be too large to read. */
+/**
+ * How much of the uncopied records is searched for signs of compaction. They may be too many to read in full, and compaction begins with
+ * the oldest records.
+ */
 const BACKLOG_SCAN_BYTES = 16 << 20;
 
 export interface TopicStatus {
   readonly topic: string;
-  /** Only the status tells `idle` from `copying`, because that takes time. */
+  /** Only `ottla mirror status` reports `idle`, because it takes a few seconds of watching to see that no mirror is copying. */
   readonly state: Pair["state"] | "idle" | "copied back";
-  /** The offsets that only the source has; null if that is unknown. */
+  /** The number of offsets that only the source has; null if that is unknown. */
   readonly lag: number | null;
   readonly problem: string | null;
 }
@@ -43,7 +46,7 @@ const SAVE_SOURCE =
 export const MOVE_AGAIN =
   "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` shows the lag 0 and no problem for it, and none of its groups as active or waiting";
 
-/** In the order of the pairs. */
+/** Returns one status for each pair, in the same order. */
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   const bounds = await boundsOf(route, pairs);
   const statuses = await assessOffsets(route, pairs, bounds);
@@ -52,7 +55,7 @@ export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promi
   return statuses.map((each) => ({ ...each, ...findings.get(each.topic) }));
 }
 
-/** Compares no records, for a caller whose own mirror does that. */
+/** Like `topicStatuses`, but compares only offsets. It is for a caller that runs a mirror, which compares the records itself. */
 export async function statusesByOffsets(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   return assessOffsets(route, pairs, await boundsOf(route, pairs));
 }
@@ -89,17 +92,17 @@ export function needsOperator({ state, problem }: TopicStatus): boolean {
   return state === "stopped" || ((state === "finished" || state === "new") && problem !== null);
 }
 
-/** Whether the source has become the newer side again. */
+/** Whether the topic was copied back and the source may now have newer records than the target. */
 export function hasMovedBack({ state, lag }: TopicStatus): boolean {
   return state === "copied back" && lag !== 0;
 }
 
-/** The way back gives records new offsets, so those of groups can no longer be compared. */
+/** Leaves out the topics that were copied back. Their records got new offsets, so group offsets in them can no longer be compared. */
 export function withoutCopiedBack(pairs: readonly Pair[], statuses: readonly TopicStatus[]): Pair[] {
   return pairs.filter((_, at) => statuses[at]?.state !== "copied back");
 }
 
-/** What keeps the finish from succeeding, besides a source that is written to. */
+/** The reasons why `ottla mirror finish` would fail now. The finish also waits until the source is quiet, which is not checked here. */
 export function blockersOf(topics: readonly TopicStatus[], groups: readonly GroupStatus[]): string[] {
   return [
     ...topics.flatMap((each) => {
@@ -121,7 +124,8 @@ function whyBlocking(status: TopicStatus): string | null {
 async function boundsOf({ source, target }: Route, pairs: readonly Pair[]): Promise<Bounds> {
   const partitions = pairs.flatMap((pair) => ("source" in pair ? partitionsOf(pair.source) : []));
   const copies = pairs.flatMap((pair) => (isMirrored(pair) ? partitionsOf(pair.target) : []));
-  // In this order, so that a running mirror cannot make the copy seem to be outside the source's log.
+  // The starts are read first and the source's ends last. In another order, a running mirror could make the copy seem to be outside the
+  // source's log.
   const [starts, copyStarts] = await Promise.all([source.offsets(partitions, "start"), target.offsets(copies, "start")]);
   const copied = await target.offsets(copies, "end");
   const ends = await source.offsets(partitions, "end");
@@ -145,8 +149,11 @@ async function assessCopy(pair: MirroredPair, bounds: Bounds, starts: SourceStar
   return { state: "copying", lag: lagOf(pair.source, bounds), problem };
 }
 
-/** Offsets do not show a source that was truncated and has grown again, or that has compacted uncopied records.
- * @returns by topic, for those with a problem */
+/**
+ * Compares the last records of both sides, because offsets alone do not show that the source was truncated and has grown again, or that it
+ * has compacted uncopied records.
+ * @returns the findings by topic, only for topics that have a problem
+ */
 async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds: Bounds): Promise<Map<string, Partial<Finding>>> {
   const findings = new Map<string, Partial<Finding>>();
   const partitions = pairs.flatMap((pair) => {
@@ -174,17 +181,20 @@ async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds:
   return findings;
 }
 
-/** The rule by which a mirror would stop at the backlog.
- * @throws DivergedError */
+/**
+ * Makes the check that a mirror would make on the uncopied records: compaction must not have removed a tombstone that the copy needs.
+ * @throws DivergedError
+ */
 async function requireTombstones({ source, target }: Route, pair: MirroredPair, each: PartitionRequest, bounds: Bounds): Promise<void> {
   const nowMs = source.clock.wallMs();
   const risk = tombstoneRisk(pair.source, nowMs - trusted(syncedMs(pair.target), nowMs));
   if (risk === null) return;
   const { start, copied } = positionOf(each, bounds);
-  // Such a copy has no keys, or drops them before it continues.
+  // The copy is empty, or must drop its records before it can continue. So it has no key that a missed tombstone would leave behind.
   if (copied === 0 || copied < start) return;
   const backlog = { ...each, from: copied, until: offsetIn(bounds.stable, each) };
-  // A mirror that advances applies the rule itself, with a later time than it has saved.
+  // If the copy has advanced meanwhile, a mirror is running. That mirror makes this check itself, with a newer synced time than the saved
+  // one.
   if ((await hasCompactedRecords(source, backlog, BACKLOG_SCAN_BYTES)) && (await target.offset(each, "end")) === copied) throw risk;
 }
 
@@ -192,7 +202,7 @@ function stopped({ partition }: PartitionRequest, why: string): Finding {
   return { state: "stopped", lag: null, problem: `partition ${partition}: ${why}; ${COPY_AGAIN}` };
 }
 
-/** A finished topic has records of its own, so it cannot be copied again. */
+/** The finding for a finished topic that differs from its source. It may have records of its own, so we do not advise copying it again. */
 function parted({ partition }: PartitionRequest, why: string): Partial<Finding> {
   return { problem: `partition ${partition}: ${why}, so ${SAVE_SOURCE}` };
 }
@@ -201,7 +211,8 @@ function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: C
   const state = back === undefined ? "finished" : "copied back";
   const finished = finishOffsets(target);
   if (finished === null) {
-    // An end is also unknown if there are too many partitions to record it, of which the finish has warned.
+    // The end offsets are missing after a failover that could not tell them, which is a problem. They are also missing if the topic has too
+    // many partitions to record them, but then the finish has already warned.
     const isGivenUp = state === "finished" && canRecord({ offsets: partitionsOf(source).map((each) => offsetIn(ends, each)) });
     return { state, lag: null, problem: isGivenUp ? `it was made writable without a known end, so ${SAVE_SOURCE}` : null };
   }

@@ -1,4 +1,4 @@
-/** A move cannot continue as it is. The message says what to do. */
+/** A mirror command cannot continue. The message says what to do. */
 export class MirrorError extends Error {
   readonly code:
     /** The flags select no topic, or none that the command could work on. */
@@ -12,7 +12,7 @@ export class MirrorError extends Error {
     /** The target's metadata.version has no mirrors. */
     | "TARGET_TOO_OLD"
     | "TOPIC_STOPPED"
-    /** A failover would give up a copy that works. */
+    /** A failover would end the mirroring of a topic that is still being copied without a problem. */
     | "TOPIC_NOT_STOPPED"
     | "SETTING_REJECTED"
     /** The two sides no longer have the same history. */

@@ -1,4 +1,4 @@
-// `finish --accept-loss`.
+// `ottla mirror finish --accept-loss`: makes mirrors writable even if they lack records of the source.
 import { mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { topicStatuses } from "./assess.ts";
 import { MirrorError } from "./errors.ts";
@@ -8,7 +8,10 @@ import { keyOf, partitionsOf, type Side, type Topic } from "./side.ts";
 import { type End, makeWritable } from "./topics/make-writable.ts";
 import { findPairs, isMirror, syncedMs } from "./topics/pairs.ts";
 
-/** For a source that still answers. A mirror that works must not be given up along with one that has stopped. */
+/**
+ * Fails over while the source still responds. It throws if an included topic has not stopped, because that topic can still be finished
+ * without a loss.
+ */
 export async function failOverStopped(route: Route): Promise<string[]> {
   const pairs = await findPairs(route);
   const statuses = await topicStatuses(route, pairs);
@@ -18,7 +21,7 @@ export async function failOverStopped(route: Route): Promise<string[]> {
       "TOPIC_NOT_STOPPED",
       `The source answers, and topic "${working.topic}" has not stopped. Name the stopped topics with --topics, or leave out --from to give up the source`,
     );
-  // No mirror may have run since they have stopped.
+  // A running mirror records in the topic's settings why it has stopped. If none has run since the topic stopped, we record it here.
   for (const [at, { topic, problem }] of statuses.entries())
     if (pairs[at]?.state === "copying") await route.target.setTopic(topic, { [mirrorSettings.error]: problem });
   return failOver(route.target, route.includes, route.source.clusterId);

@@ -35,8 +35,10 @@ export interface Finished {
   readonly groups: readonly GroupStatus[];
 }
 
-/** Copies the rest, so no other mirror needs to run. It can be repeated after any failure.
- * @throws MirrorError if a topic has stopped, if the time is over, or if the source was written to at the last moment */
+/**
+ * Copies the remaining records and makes the topics writable, so no other mirror needs to run. It can be repeated after any failure.
+ * @throws MirrorError if a topic has stopped, if `waitMs` has passed, or if the source was written to at the last moment
+ */
 export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: FinishOptions): Promise<Finished> {
   const { route, topics } = mirror;
   const { clock, limits } = route.source;
@@ -47,7 +49,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     throw new MirrorError("NO_TOPICS", "The target has no mirror of this source: check --from and --to, or run `ottla mirror start` first");
   requireNoneStopped(await topicStatuses(route, before));
   if (before.every(({ state }) => state === "finished")) {
-    // Groups may have stopped since.
+    // Groups may have stopped in the source since the earlier finish, so their offsets are copied once more.
     const { groups } = await runRound(mirror);
     return { ...(await complete(route, [])), groups };
   }
@@ -62,7 +64,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
       ? []
       : [`Topic "${name}": the source has not been quiet for ${quietMs} ms`];
   };
-  // A conflict is reported before the producers have moved.
+  // Schemas and ACLs are copied once before the wait, so that a conflict is reported before the operator has moved the producers.
   await whyRestFails(mirror);
   for (let hasFollowedRest = false; ;) {
     const nowMs = clock.monotonicMs();
@@ -71,7 +73,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     const copies = [...topics.copies.values()];
     const blockers = [...(round?.blockers ?? [failed("topics and groups")]), ...copies.flatMap((copy) => whyNotQuiet(copy, nowMs))];
     if (round !== null && blockers.length === 0 && hasFollowedRest) return { ...(await complete(route, copies)), groups: round.groups };
-    // This may take a while, so the source is checked once more afterwards.
+    // Copying schemas and ACLs may take a while, so the loop checks the source once more afterwards.
     if (blockers.length === 0) blockers.push(...(await whyRestFails(mirror)));
     hasFollowedRest = blockers.length === 0;
     if (hasFollowedRest) continue;
@@ -116,7 +118,8 @@ async function runRound(mirror: Mirror): Promise<{ statuses: TopicStatus[]; bloc
     problem: problems.get(each.topic) ?? each.problem,
   }));
   const groups = await assessGroups(route, withoutCopiedBack(topics.pairs, statuses));
-  // The ends that `finish` records are those of this process, which another mirror may have overtaken.
+  // The finish records the end offsets that this process has reached. Another mirror may have copied further, so a lag of 0 is not enough:
+  // this process must have reached the source's ends itself.
   const partitions = [...topics.copies.values()].flatMap((copy) => copy.partitions);
   const ends = await route.source.offsets(partitions, "end");
   const blockers = blockersOf(statuses, groups);
@@ -142,7 +145,7 @@ function requireNoneStopped(statuses: readonly TopicStatus[]): void {
     );
 }
 
-/** The source is only read, so nothing keeps a forgotten producer from writing to it. */
+/** The mirror never writes to the source, so it cannot keep a forgotten producer from writing there. It can only check afterwards. */
 async function requireNoLateRecords(route: Route): Promise<void> {
   const late = (await topicStatuses(route, await findPairs(route))).filter((each) => needsOperator(each) || (each.lag ?? 0) > 0);
   if (late.length > 0)

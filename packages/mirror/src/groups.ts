@@ -24,15 +24,18 @@ export interface GroupStatus {
 export interface GroupPair extends GroupStatus {
   /** The source's offsets that the target should have and does not. */
   readonly missing: readonly pb.FetchedOffset[];
-  /** The target's. */
+  /** The offsets that the group has in the target. */
   readonly present: readonly pb.FetchedOffset[];
-  /** Whether a cluster has rejected a request for its offsets, which lasts until somebody acts. */
+  /** Whether a cluster has rejected the request for the group's offsets with an error that a retry will not fix. */
   readonly isRejected?: boolean;
-  /** Of a share group; an error if it could not be compared. */
+  /** Only for a share group: what must be copied, or the error that prevented the comparison. */
   readonly share?: ShareChanges | ProtocolError;
 }
 
-/** The states that the status and the finish act on. It asks for more than a mirror needs in each of its rounds. */
+/**
+ * The states of the groups for `status` and `finish`. It also checks for open transactions and for records that the target has lost, which
+ * a running mirror does not need in every round.
+ */
 export async function assessGroups(route: Route, pairs: readonly Pair[]): Promise<GroupStatus[]> {
   const { source, target } = route;
   const mirrored = pairs.filter(isMirrored);
@@ -48,7 +51,10 @@ export async function assessGroups(route: Route, pairs: readonly Pair[]): Promis
   return [...(await assessEmptyId(route)), ...statuses];
 }
 
-/** Kafka's clients may commit under the empty group id, which gRPC neither lists by default nor accepts. */
+/**
+ * Reports the group with the empty id, if there is one. Kafka's clients may commit under that id, but Ottla's gRPC API rejects it and lists
+ * it only on request.
+ */
 export async function assessEmptyId({ source, includesGroup }: Route): Promise<GroupStatus[]> {
   if (!includesGroup("") || !source.cluster.isOttla) return [];
   const { groups } = await source.cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: true } }, source.callLimits);
@@ -70,7 +76,7 @@ export async function compareGroups(
   isPending?: (group: string) => Promise<boolean>,
 ): Promise<GroupPair[]> {
   const { source, target } = route;
-  // Before the offsets, so that those of a group without members are final.
+  // The groups are listed before their offsets are read. So if a group has no members here, the offsets that we read are its final ones.
   const [listed, inTarget] = await Promise.all([source.admin.listGroups(source.limits), target.admin.listGroups(target.limits)]);
   const copies = new Map(inTarget.map((each) => [each.group, each]));
   const byId = new Map(pairs.map((pair) => [source.cluster.metadata.topic(pair.name)?.id, pair]));
@@ -84,7 +90,7 @@ export async function compareGroups(
     const unread = { group, missing: [], present: [] };
     if (listing.type === "share") return void groups.push(...(await compareShareGroup(route, [listing, copies.get(group)], pairs)));
     try {
-      // Before the offsets, which then include those of a transaction that has just ended.
+      // This is checked before the offsets are read, so that they include the offsets of a transaction that ends in between.
       const hasPending = names.has(group) && !hasMembers(listing) && (await isPending?.(group)) === true;
       const compared = await compareGroup(route, [listing, copies.get(group)], pairOf);
       if (hasPending && compared?.state !== "moved") groups.push({ ...unread, state: "waiting", detail: PENDING });
@@ -104,7 +110,7 @@ async function compareGroup(
 ): Promise<GroupPair | null> {
   const { source, target } = route;
   const { group } = listing;
-  // The target first: whatever it has then is older than what the source says next.
+  // The target is read first, so that the offsets read from the source are never older than the target's copies.
   const present = copy === undefined ? new Map<string, pb.FetchedOffset>() : await target.groupOffsets(group);
   const all = listing === copy ? [] : [...(await source.groupOffsets(group)).values()];
   const offsets = all.filter((each) => pairOf(each) !== undefined);
@@ -146,7 +152,10 @@ async function compareGroup(
   return result("ready", offsets.length < all.length ? "it also reads topics that are left out" : "");
 }
 
-/** An offset of the source means something in the target only up to the end of the copy. */
+/**
+ * The advice for a moved group that has read further in the source than in the target. It names an offset of the source only up to the end
+ * of the copy, because later offsets do not refer to the same records in the target.
+ */
 async function whyBehind({ target }: Route, group: string, ahead: readonly pb.FetchedOffset[], pairOf: PairOf): Promise<string> {
   for (const each of ahead) {
     const { partition, offset } = each;
@@ -177,7 +186,7 @@ async function whyMissing(
   return `${subject} is beyond the finish; to continue after the last copied record, ${resetAdvice(group, { topic: pair.name, partition, offset: finishedAt })}`;
 }
 
-/** Deleting the group to have it copied again would also drop the positions that only the target has. */
+/** Advises a reset of one partition. Deleting the group to have it copied again would also drop the offsets that only the target has. */
 export function resetAdvice(group: string, { topic, partition, offset }: { topic: string; partition: number; offset: number }): string {
   const command = ottlaCommand(
     "group reset-offsets",
@@ -187,7 +196,10 @@ export function resetAdvice(group: string, { topic, partition, offset }: { topic
   return `run \`${command}\` in the target, and check again`;
 }
 
-/** Brokers list only the groups that the user may describe, unless it may describe the cluster. Reading ACLs needs the same permission. */
+/**
+ * Warns if the source may hide groups. A user without Describe on the cluster sees only the groups that it may describe. Reading ACLs needs
+ * that same permission, so we test for it by reading ACLs.
+ */
 export async function warnOfHiddenGroups({ admin, limits }: Side): Promise<string[]> {
   const isDenied = await admin.describeAcls({ resourceType: "cluster" }, limits).then(
     () => false,
@@ -198,7 +210,7 @@ export async function warnOfHiddenGroups({ admin, limits }: Side): Promise<strin
     : [];
 }
 
-/** The count is negative if the user may not describe the group. */
+/** The member count is negative if the user may not describe the group. Such a group is assumed to have members. */
 export function hasMembers({ members }: GroupListing): boolean {
   return members !== 0;
 }

@@ -25,14 +25,14 @@ export interface MirrorOptions {
 
 export interface TopicProgress {
   readonly topic: string;
-  /** Offsets, which include markers and compacted records. */
+  /** The number of uncopied offsets. It also counts the offsets of markers and of records that compaction has removed. */
   readonly lag: number;
   /** Null unless it is being copied. */
   readonly lagMs: number | null;
   readonly problem: string | null;
 }
 
-/** Copies until the signals of its sides abort. Any number of mirrors may work on the same topics. */
+/** Copies until the abort signals of the source and the target fire. Any number of mirrors may work on the same topics. */
 export class Mirror {
   readonly route: Route;
   readonly topics: TopicFollower;
@@ -59,12 +59,12 @@ export class Mirror {
     return this.#copier.copiedBytes;
   }
 
-  /** Those of "topics", "groups", "schemas" and "access" whose last round has failed. */
+  /** The subjects whose last round has failed, out of "topics", "groups", "schemas" and "access". */
   get failing(): ReadonlySet<string> {
     return this.#failing;
   }
 
-  /** Without the topics that are finished and complete. */
+  /** The progress of each topic. A finished topic is listed only if its source has newer records. */
   get progress(): TopicProgress[] {
     const nowMs = this.route.source.clock.wallMs();
     return this.topics.pairs.flatMap((pair) => {
@@ -82,7 +82,7 @@ export class Mirror {
 
   /** Reports errors and tries again. Resolves when the signal aborts. */
   async run(): Promise<void> {
-    // After the last finish the target's schemas and permissions are its own.
+    // Once all topics are finished, schemas and ACLs are managed in the target, and are no longer copied.
     const whileCopying = (round: () => Promise<void>) => async (): Promise<void> => {
       if (this.topics.copies.size > 0) await round();
     };
@@ -167,7 +167,7 @@ export class Mirror {
       const startMs = clock.monotonicMs();
       const hasFailed = (await this.attempt(subject, round)) === null;
       const busyMs = hasFailed ? 0 : clock.monotonicMs() - startMs;
-      // A single slow round has waited for a broker.
+      // Only two slow rounds in a row lengthen the pause. A single slow round has probably just waited for a broker.
       const restMs = Math.min(MAX_PAUSE_MS, PAUSE_PER_BUSY_MS * Math.min(busyMs, lastBusyMs));
       lastBusyMs = busyMs;
       await delay(clock, Math.max(pauseMs, restMs), limits.signal).catch(() => {});
@@ -191,7 +191,10 @@ export class Mirror {
   }
 }
 
-/** Nobody reads the status of a standby, so these must fail the mirror. The finish lists them among its blockers instead. */
+/**
+ * Fails the round if a cluster has rejected a request for a group's offsets. Nobody watches `ottla mirror status` for a standby cluster, so
+ * this must show in the mirror's output and metrics. The finish lists such groups among its blockers instead.
+ */
 function requireNoneRejected(groups: readonly GroupPair[]): void {
   const rejected = groups.flatMap(({ group, detail, isRejected }) =>
     isRejected === true ? `Group ${JSON.stringify(group)}: ${detail}` : [],

@@ -19,8 +19,11 @@ export function matchesAny(patterns: readonly string[]): (name: string) => boole
   return (name) => expressions.some((expression) => expression.test(name));
 }
 
-/** Without patterns, all topics are included. An internal one needs a pattern that spells its first character.
- * @throws SyntaxError */
+/**
+ * Without patterns, all topics but the internal ones are included. An internal topic needs a pattern that spells out its leading
+ * underscore.
+ * @throws SyntaxError
+ */
 export function topicFilter(patterns: readonly string[], excluded: readonly string[] = []): Route["includes"] {
   const isWanted = matchesAny(patterns.length === 0 ? [".*"] : patterns);
   const isNamed = matchesAny(patterns.flatMap((pattern) => (/(?:^|[|(^])_/.test(pattern) ? pattern : [])));
@@ -30,7 +33,9 @@ export function topicFilter(patterns: readonly string[], excluded: readonly stri
 
 export const NO_TOPICS = "The source has no topic that matches --topics and that this user may describe";
 
-/** Leaving a group out loses its position, so that is never the only advice for what a permission would fix. */
+/**
+ * Explains why a group cannot be read. Excluding a group loses its offsets, so if a permission is missing, granting it is advised first.
+ */
 export function whyUnreadable(group: string, { message, error, retriable }: ProtocolError): string {
   if (retriable) return message;
   return `${message}; ${error.endsWith("_AUTHORIZATION_FAILED") ? "grant the permission, or " : ""}${leaveOut(group)}`;

@@ -3,7 +3,7 @@ import { type Cluster, errorOfResponse, listOffsets, type PartitionRequest, type
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { abortable, AdaptiveWindow, type Clock, splitBySize } from "@ottla/runtime";
 
-/** A response has the documentation of each setting, about 15 kB for a topic. */
+/** A DescribeConfigs response includes the documentation of each setting, which makes about 15 kB for each topic. */
 const TOPICS_PER_REQUEST = 100;
 const PARTITIONS_PER_REQUEST = 5_000;
 const FETCH_WINDOW_BYTES = 8 << 20;
@@ -25,7 +25,7 @@ export const TIMESTAMP_LIMITS = {
 export interface Topic extends TopicInfo {
   /** The values in force. */
   readonly settings: ReadonlyMap<string, string>;
-  /** The names of those that are set on the topic itself. */
+  /** The names of the settings that are set on the topic itself. */
   readonly explicit: readonly string[];
 }
 
@@ -39,13 +39,16 @@ export class Side {
   readonly cluster: Cluster;
   readonly clock: Clock;
   readonly limits: { readonly signal: AbortSignal };
-  /** For calls that fail only on silence. A response may have megabytes, and shares its link with the records that are being copied. */
+  /**
+   * Limits for requests that time out only if the broker is silent. They have no overall timeout, because a response may have megabytes,
+   * and shares its link with the records that are being copied.
+   */
   readonly callLimits: { readonly signal: AbortSignal; readonly timeoutMs: number; readonly silenceMs: number };
   /** Sizes the fetches that read a range of one partition. The copier has windows of its own. */
   readonly fetchWindow = new AdaptiveWindow({ maxBytes: FETCH_WINDOW_BYTES });
   /** Known after {@link topics}. */
   clusterId = "";
-  /** All that {@link topics} has last seen, whether included or not. */
+  /** The names of the topics that the last call of {@link topics} has seen, whether they were included or not. */
   topicNames: readonly string[] = [];
   readonly #unwatch = new Map<string, () => void>();
 
@@ -98,7 +101,10 @@ export class Side {
     return new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [keyOfResponse(each), each]));
   }
 
-  /** Whether an open transaction has an offset of the group. Brokers report a partition's first one only if they are asked by name. */
+  /**
+   * Whether an open transaction has committed an offset for the group. The partitions are named in the request, because otherwise brokers
+   * leave out a partition whose only offset is still pending.
+   */
   async hasPendingOffset(group: string, among: readonly PartitionRequest[]): Promise<boolean> {
     for (const some of splitBySize(among, PARTITIONS_PER_REQUEST, () => 1)) {
       const value = { group, partitions: some.map(({ topic, partition }) => ({ topicId: topic.idBytes, partition })) };
@@ -145,14 +151,17 @@ export class Side {
   }
 }
 
-/** Kafka 4.2 and Redpanda have ways to say that something is never deleted which Ottla does not accept. */
+/** Kafka 4.2 and Redpanda have values for "never delete" that Ottla does not accept. This replaces them with Ottla's equivalents. */
 function translateForever(settings: Map<string, string>): void {
   if (Number(settings.get("delete.retention.ms")) < 0) settings.set("delete.retention.ms", String(Number.MAX_SAFE_INTEGER));
   if (/^(?:none)?$/.test(settings.get("cleanup.policy") ?? "delete"))
     settings.set("cleanup.policy", "delete").set("retention.ms", "-1").set("retention.bytes", "-1");
 }
 
-/** Before Kafka 4, one limit applies to each direction that has none of its own. It has no effect in Ottla. */
+/**
+ * Before Kafka 4, `message.timestamp.difference.max.ms` applies where the "before" or "after" limit is not set. Ottla ignores that setting,
+ * so its value is moved into the other two.
+ */
 function translateTimestampLimit(settings: Map<string, string>): void {
   const both = settings.get(TIMESTAMP_LIMITS.both);
   if (both === undefined) return;
@@ -164,7 +173,7 @@ export function partitionsOf(topic: TopicInfo): PartitionRequest[] {
   return topic.partitions.map(({ partition }) => ({ topic, partition }));
 }
 
-/** The same on both sides, because a mirror has the id of its source. */
+/** The key of a partition. It is the same on both sides, because a mirror has the topic id of its source. */
 export function keyOf({ topic, partition }: PartitionRequest): string {
   return `${topic.id}-${partition}`;
 }
@@ -173,7 +182,7 @@ export function keyOfResponse({ topicId, partition }: pb.TopicPartition): string
   return `${uuidFromBytes(topicId)}-${partition}`;
 }
 
-/** @throws ProtocolError if the partition's leader has not told it */
+/** @throws ProtocolError if the partition's leader has not reported the offset */
 export function offsetIn(offsets: Offsets, request: PartitionRequest): number {
   const offset = offsets.get(keyOf(request));
   if (typeof offset === "number") return offset;

@@ -1,4 +1,4 @@
-// The state of a move, read from both clusters. No mirror needs to run.
+// `ottla mirror status`. It reads the state from both clusters, so no mirror needs to run.
 import { ProtocolError } from "@ottla/protocol";
 import { delay, forEachConcurrently } from "@ottla/runtime";
 import { followAccess } from "./access.ts";
@@ -42,7 +42,7 @@ export async function status(route: Route, { copiesAccess } = { copiesAccess: tr
     !(await advances(route, before, copiedEnds)) &&
     !(await isAnyRefreshed(route, [...overdue.values()]));
   const topics = isUnattended ? ifUnattended : assessed;
-  // The finish runs a mirror of its own, so the absence of one blocks nothing by itself.
+  // The finish runs a mirror of its own, so a topic without lag does not block it just because no mirror is running.
   const blocking = assessed.map((each, at) => (each.lag === 0 ? each : (topics[at] ?? each)));
   const groups = await assessGroups(route, withoutCopiedBack(pairs, topics));
   const defaults = new Set(copying.flatMap(({ source, target }) => leftOutDefaults(source, target)));
@@ -65,7 +65,7 @@ function couldAdvance({ state, lag, problem }: TopicStatus): boolean {
   return state === "copying" && lag !== 0 && problem === null;
 }
 
-/** The state of a topic if no mirror shows a sign of life. */
+/** The status to report for the topic if it turns out that no mirror is running. */
 function withoutMirror(each: TopicStatus, overdue: MirroredPair | undefined): TopicStatus {
   if (couldAdvance(each)) return { ...each, state: "idle", problem: IDLE };
   if (each.state !== "copying" || overdue === undefined) return each;
@@ -73,7 +73,7 @@ function withoutMirror(each: TopicStatus, overdue: MirroredPair | undefined): To
   return { ...each, state: "idle", problem: each.problem ?? `the last sign of a mirror is from ${since}, by its clock; ${START}` };
 }
 
-/** A mirror that has just started, or just caught up, saves the time in its next round. */
+/** Whether an overdue topic has got a new synced time meanwhile. A mirror that has just started or caught up saves it in its next round. */
 async function isAnyRefreshed({ target, includes }: Route, overdue: readonly MirroredPair[]): Promise<boolean> {
   if (overdue.length === 0) return false;
   const topics = await target.topics(includes);
@@ -83,7 +83,7 @@ async function isAnyRefreshed({ target, includes }: Route, overdue: readonly Mir
   });
 }
 
-/** Any topic counts, because one may wait long for its turn. */
+/** Whether any copy grows within `IDLE_MS`. Any topic proves that a mirror runs, because a single topic may wait long for its turn. */
 async function advances({ target: { clock, limits } }: Route, before: Offsets, copiedEnds: () => Promise<Offsets>): Promise<boolean> {
   for (const untilMs = clock.monotonicMs() + IDLE_MS; ; await delay(clock, POLL_MS, limits.signal)) {
     for (const [key, end] of await copiedEnds()) if (typeof end === "number" && end !== before.get(key)) return true;

@@ -11,7 +11,7 @@ import { isCompacted, partitionsOf, tombstoneRetentionMs } from "./side.ts";
 import { COPY_AGAIN, findPairs, finishOffsets, isMirrored, type MirroredPair, syncedMs } from "./topics/pairs.ts";
 
 const CONCURRENCY = 3;
-/** Retention may delete what is being read. */
+/** A comparison is tried again if retention deletes the records that it is reading. */
 const ATTEMPTS = 3;
 
 export interface Verdict {
@@ -33,7 +33,7 @@ export async function verify(route: Route, onRead: OnRecords): Promise<Verdict[]
     const verdict: Verdict = { topic, equalRecords: 0, lag: lag ?? 0, problems: [] };
     verdicts.push(verdict);
     if (needsOperator(status) || (pair === undefined && state !== "copied back")) verdict.problems.push(problem ?? NO_MIRROR);
-    // Without a lag, a topic with a problem has no range that must be the same.
+    // If a topic needs an operator and its lag is unknown, we cannot tell which range of offsets should be equal, so nothing is compared.
     if (pair !== undefined && !(needsOperator(status) && lag === null))
       await forEachConcurrently(partitionsOf(pair.source), isCompacted(pair.source) ? 1 : CONCURRENCY, async (each) => {
         const { equalRecords, difference } = await verifyPartition(route, pair, each, onRead);

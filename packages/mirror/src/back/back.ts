@@ -1,4 +1,5 @@
-// The way back: copies what the target lacks with an ordinary transactional producer, so the target may be any Kafka.
+// `ottla mirror back`, "the way back": copies the records that the target lacks. It uses an ordinary transactional producer, so the target
+// may be any Kafka. In this folder, the source is the cluster that the mirror wrote to, and the target is the original cluster.
 import { ProtocolError } from "@ottla/protocol";
 import { messageOf } from "@ottla/runtime";
 import { MirrorError } from "../errors.ts";
@@ -16,7 +17,7 @@ import type { BackOptions } from "./writer.ts";
 export interface TopicBack {
   readonly topic: string;
   readonly copiedRecords: number;
-  /** The offsets that were written during the run, or belong to open transactions. Null with a problem. */
+  /** The number of uncopied offsets, which were written during the run or wait for an open transaction. Null if there is a problem. */
   readonly lag: number | null;
   readonly problem: string | null;
 }
@@ -125,7 +126,10 @@ async function create({ target }: Route, { name, partitions }: Topic, present: F
   else if (required(present).partitions.length < partitions.length) await admin.createPartitions(name, partitions.length, limits);
 }
 
-/** A topic that has had records keeps its settings: a shorter retention would delete what only it has. */
+/**
+ * Copies the topic's settings only if the target's topic has never had records. Otherwise a shorter retention could delete records that
+ * only the target has.
+ */
 async function prepareSettings({ route: { target }, onNotice }: BackOptions, topic: Topic, copy: Topic): Promise<void> {
   const ends = await target.offsets(partitionsOf(copy), "end");
   const isNew = partitionsOf(copy).every((each) => offsetIn(ends, each) === 0);
@@ -154,7 +158,10 @@ function isTimestampLimit(name: string): boolean {
   return Object.values<string>(TIMESTAMP_LIMITS).includes(name);
 }
 
-/** A limit is measured from the time of the write, so it could reject records in this run or a later one that it once accepted. */
+/**
+ * Leaves out a timestamp limit that is stricter than the target's. The limit is measured from the time of the write, and copied records
+ * keep their timestamps. So the target could reject records that the source once accepted, in this run or a later one.
+ */
 function withoutStricterLimit(setting: Setting, copy: Topic): Setting {
   const { name, value } = setting;
   return isTimestampLimit(name) && Number(value) < Number(copy.settings.get(name))

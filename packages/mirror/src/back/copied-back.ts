@@ -1,4 +1,5 @@
-// Tells the records that `back` has written to the source of a mirror from those of a forgotten producer.
+// Finds out which records `ottla mirror back` has written to the source of a mirror. Without this, they would look like the records of a
+// producer that somebody forgot to move.
 import { ProtocolError } from "@ottla/protocol";
 import { getOrCreate } from "@ottla/runtime";
 import type { Route } from "../route.ts";
@@ -8,8 +9,10 @@ import { MAP_TOPIC, readEntries, splitKey, topicKey } from "./offset-map.ts";
 /** By partition, the offset after the last transaction of `back`. */
 export type CopiedBack = ReadonlyMap<number, number>;
 
-/** @param route that of the mirror, not of the way back
- * @returns by topic */
+/**
+ * @param route the route of the mirror, which is the reverse of the route of `ottla mirror back`
+ * @returns the end offsets by topic name
+ */
 export async function findCopiedBack({ source, target }: Route, pairs: readonly Pair[]): Promise<Map<string, CopiedBack>> {
   const names = new Map<string, string>();
   for (const pair of pairs) {
@@ -28,7 +31,7 @@ export async function findCopiedBack({ source, target }: Route, pairs: readonly 
       if (runs.length > 0) ends.set(partition, targetOffset + 1);
     }
   } catch (error) {
-    // Only the user of the way back needs to read the map.
+    // Only the user who runs `ottla mirror back` needs permission to read the offset map. For other users, no topic counts as copied back.
     if (!(error instanceof ProtocolError) || error.error !== "TOPIC_AUTHORIZATION_FAILED") throw error;
   }
   return found;

@@ -5,8 +5,10 @@ import { isCompacted, offsetIn } from "../side.ts";
 import type { PartitionBack } from "./partition.ts";
 import { type BackOptions, BackWriter } from "./writer.ts";
 
-/** Copies what the source has committed by now in the partitions of one topic.
- * @throws MirrorError, also after the copy if some records were deleted before it */
+/**
+ * Copies what the source has committed by now in the partitions of one topic.
+ * @throws MirrorError if the copy fails. If the source has deleted uncopied records, it throws only after copying the remaining ones.
+ */
 export async function copyTopic(options: BackOptions, partitions: readonly PartitionBack[]): Promise<void> {
   const { source, target } = options.route;
   const syncedMs = source.clock.wallMs();
@@ -17,7 +19,8 @@ export async function copyTopic(options: BackOptions, partitions: readonly Parti
     target.offsets(inTarget, "end"),
   ]);
 
-  // Before the first write, because consumers with Kafka's default isolation also read aborted records.
+  // All partitions are checked before the first write. Aborting later would not be enough, because consumers with Kafka's default isolation
+  // level also read aborted records.
   const due: PartitionBack[] = [];
   const writer = new BackWriter(options);
   for (const back of partitions) {
@@ -27,7 +30,7 @@ export async function copyTopic(options: BackOptions, partitions: readonly Parti
       await restart(options, back, syncedMs);
     const { sourceOffset, targetOffset } = back.checkpoint;
     if (offsetIn(starts, back) <= sourceOffset) await back.requireHistory(source, end);
-    // Producers may write to a partition that is complete.
+    // If nothing is left to copy, producers may already write to the target's partition, so records after the copied ones are allowed.
     await back.requireNoOthersBefore(target, end > sourceOffset ? targetEnd : Math.min(targetEnd, targetOffset));
     if (end > sourceOffset) due.push(back);
     else if (isCompacted(back.topic) && sourceOffset > 0) writer.complete(back, { ...back.checkpoint, syncedMs });
@@ -55,7 +58,10 @@ export async function copyTopic(options: BackOptions, partitions: readonly Parti
     throw new MirrorError("RECORDS_DELETED", `the source had deleted offsets ${losses.join(", ")}; the rest is copied`);
 }
 
-/** Without topic ids, only its offsets show that the target's topic was created again. */
+/**
+ * Starts the copy of a partition over, because the target's topic was created again. On a Kafka without topic ids, the only sign of that is
+ * an end offset that has returned to 0.
+ */
 async function restart({ producer, map }: BackOptions, back: PartitionBack, syncedMs: number): Promise<void> {
   const checkpoint = { sourceOffset: 0, sourceEpoch: -1, targetOffset: 0, syncedMs };
   await producer.transaction((transaction) => map.add(transaction, back.key, { ...checkpoint, runs: [] }));

@@ -11,7 +11,7 @@ import type { PartitionBack } from "./partition.ts";
 
 const SHARE_GROUP =
   "a share group, whose jobs would run again or be skipped in the target: stop its producers, let it finish its jobs, run this again, and reset it to the latest offsets in the target before producers start there, with kafka-share-groups.sh";
-/** Its changelogs and repartition topics are copied like all others. */
+/** The changelogs and repartition topics of a stream application are copied like any other topic. Only its group offsets are not. */
 const STREAM_APPLICATION =
   "a stream application: start it in the target with a new id, so that it computes its state and writes its results again from the input that is left; a reset of its offsets would count records twice";
 
@@ -19,7 +19,7 @@ interface Translation {
   readonly back: PartitionBack;
   readonly offset: number;
   readonly metadata: string;
-  /** Null until it is found. */
+  /** The offset in the target; null until it is found in the offset map. */
   translated: number | null;
 }
 
@@ -74,7 +74,10 @@ export async function translateGroups(
   return statuses;
 }
 
-/** One that never ran in the source still has its progress in the target, where a reset would drop its waiting jobs. */
+/**
+ * A share group that never ran in the source still has its progress in the target. We must not advise a reset for such a group, because
+ * that would drop its waiting jobs.
+ */
 async function assessShareGroup(source: Side, listing: GroupListing, byKey: ReadonlyMap<string, PartitionBack>): Promise<GroupStatus[]> {
   const { group } = listing;
   const notCopied: GroupStatus[] = [{ group, state: "not copied", detail: SHARE_GROUP }];
@@ -91,14 +94,20 @@ async function assessShareGroup(source: Side, listing: GroupListing, byKey: Read
   }
 }
 
-/** Its state has the source's offsets, and must fit the offsets of its group. */
+/**
+ * The state of a stream application contains offsets of the source, which would no longer match its group's offsets once those are
+ * translated.
+ */
 function isStreamApplication(group: string, topics: readonly string[]): boolean {
   return topics.some(
     (name) => ownerOfStreamTopic(name, "program") === group || ownerOfStreamTopic(name, "changelog")?.startsWith(`${group}-`),
   );
 }
 
-/** Kafka cannot tell translated offsets from a group's own, so none is ever moved back. */
+/**
+ * Commits the translated offsets, but never lowers an offset in the target: Kafka cannot tell whether the group has committed it there
+ * itself.
+ */
 async function commit({ target }: Route, group: string, translations: readonly Translation[]): Promise<GroupStatus> {
   const { admin, limits } = target;
   const beyond = translations.find(({ back, offset }) => offset > back.checkpoint.sourceOffset);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Run, translate } from "./offset-map.ts";
 
-test("a group continues with its next record, also from an offset that has none", () => {
+test("an offset translates to the target offset of its record, or of the next record if it has none", () => {
   const runs: Run[] = [
     [10, 100, 2],
     [15, 102, 1],
@@ -10,7 +10,7 @@ test("a group continues with its next record, also from an offset that has none"
   expect([0, 10, 11, 12, 15, 16].map((offset) => translate(runs, offset))).toEqual([100, 100, 101, 102, 102, null]);
 });
 
-test("an offset translates as in a list of all records", () => {
+test("translating an offset with runs gives the same result as searching a list of all records", () => {
   const layout = fc.array(fc.record({ sourceGap: fc.nat(3), targetGap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }));
   fc.assert(
     fc.property(layout, (shapes) => {

@@ -7,10 +7,10 @@ import type { Range } from "../records/read.ts";
 import type { Side, Topic } from "../side.ts";
 import { isMirror, syncedMs } from "../topics/pairs.ts";
 
-/** Also the transactional id, with which a new run fences an earlier one. */
+/** The topic that holds the offset map. Its name is also the transactional id, so a new `ottla mirror back` fences an earlier one. */
 export const MAP_TOPIC = "__ottla_mirror_back";
 
-/** So many records with consecutive offsets on both sides. */
+/** A run is `count` records that have consecutive offsets in both the source and the target. */
 export type Run = [sourceOffset: number, targetOffset: number, count: number];
 
 /** Where the copy of a partition continues. */
@@ -19,7 +19,7 @@ export interface Checkpoint {
   /** The leader epoch before `sourceOffset`, or -1. */
   readonly sourceEpoch: number;
   readonly targetOffset: number;
-  /** As `TopicCopy.syncedMs`. */
+  /** The wall time at which the copy was last complete, or at which it began. */
   readonly syncedMs: number;
 }
 
@@ -32,7 +32,10 @@ export function isRestart({ sourceOffset }: Checkpoint): boolean {
   return sourceOffset === 0;
 }
 
-/** The key of an entry, up to its partition. A second move has the same ids, but another time of its finish. */
+/**
+ * The key of an entry, without the partition. It includes the time of the finish, because a topic that is mirrored and finished a second
+ * time has the same ids.
+ */
 export function topicKey(sourceClusterId: string, source: Topic, target: Topic): string {
   return `${sourceClusterId} ${source.id} ${isMirror(source) ? -1 : syncedMs(source)} ${target.id}`;
 }
@@ -53,14 +56,14 @@ export async function* readEntries(
 
 export class OffsetMap {
   readonly #target: Side;
-  /** After the last entry that this run has written. */
+  /** The offset after the last entry that this process has written. */
   #endOffset = 0;
 
   private constructor(target: Side) {
     this.#target = target;
   }
 
-  /** Afterwards no transaction of an earlier run is open or can still commit. */
+  /** Creates the topic if needed, and commits one record to it. After that, no transaction of an earlier process is open or can commit. */
   static async open(target: Side, producer: Producer): Promise<OffsetMap> {
     const configs = { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" };
     await target.createTopicIfMissing(MAP_TOPIC, 1, configs);

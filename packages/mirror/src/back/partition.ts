@@ -8,12 +8,12 @@ import { type Checkpoint, isRestart, topicKey } from "./offset-map.ts";
 export const COPY_WHOLE =
   "stop its producers and consumers in the target, save the records and group offsets that only the target has, and delete the topic there to copy it whole";
 
-/** How far one partition of the source has come on its way back. */
+/** How far one partition has been copied back. */
 export class PartitionBack implements PartitionRequest {
   readonly topic: Topic;
   readonly partition: number;
   readonly inTarget: PartitionRequest;
-  /** That of its entries in the offset map. */
+  /** The key of this partition's entries in the offset map. */
   readonly key: string;
   /** Below this offset both sides have the same records at the same offsets. */
   sharedUntil: number;
@@ -44,7 +44,7 @@ export class PartitionBack implements PartitionRequest {
     return new MirrorError("DIVERGED", `partition ${this.partition}: ${why}`);
   }
 
-  /** The source may have lost copied records, and have others at their offsets. */
+  /** Throws if the source has lost records that were already copied. It may have other records at those offsets by now. */
   async requireHistory({ admin, limits }: Side, end: number): Promise<void> {
     const { topic, partition } = this;
     const { sourceOffset: endOffset, sourceEpoch: leaderEpoch } = this.checkpoint;
@@ -62,7 +62,10 @@ export class PartitionBack implements PartitionRequest {
       );
   }
 
-  /** A translated offset would skip them, or they are the very records to copy, and have come in another way. */
+  /**
+   * Throws if the target has records between the checkpoint and `until` that this copy has not written. A group with a translated offset
+   * would skip them. They may also be the very records that we are about to copy, brought there by another tool.
+   */
   async requireNoOthersBefore(target: Side, until: number): Promise<void> {
     const { targetOffset } = this.checkpoint;
     if (until < targetOffset) throw this.error(`the target ends at offset ${until}, but had reached ${targetOffset}; ${COPY_WHOLE}`);

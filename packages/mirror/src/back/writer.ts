@@ -7,9 +7,9 @@ import type { Checkpoint, OffsetMap, Run } from "./offset-map.ts";
 import { COPY_WHOLE, type PartitionBack } from "./partition.ts";
 
 const TRANSACTION_BYTES = 16 << 20;
-/** On a slow link a transaction takes no more bytes than are sure to be sent in this time, because it is aborted after 60 seconds. */
+/** A transaction is aborted after 60 seconds. So on a slow link, it takes only as many bytes as can be sent within this time. */
 const TRANSACTION_SEND_MS = 45_000;
-/** Even with a run for each, an entry stays below Kafka's 1 MB. */
+/** With this many records, an entry of the offset map stays below Kafka's limit of 1 MB, even if each record needs a run of its own. */
 const TRANSACTION_RECORDS = 20_000;
 const TRANSACTION_PARTITIONS = 200;
 const HEADER_OVERHEAD_BYTES = 64;
@@ -24,7 +24,7 @@ export interface BackOptions {
 
 interface Chunk {
   readonly records: DecodedRecord[];
-  /** Without its compression a record might not fit. */
+  /** The source's compression is kept, because an uncompressed record might exceed the target's size limit. */
   compression: BatchHeader["codec"];
   sourceOffset: number;
   sourceEpoch: number;

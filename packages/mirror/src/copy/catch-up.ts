@@ -1,13 +1,16 @@
 import type { PartitionCopy } from "./partition-copy.ts";
 
-/** Finds the time up to which a copy is complete, also if a busy source is always a little ahead. */
+/**
+ * Finds the time up to which a copy is complete. A busy source is always a little ahead, so this remembers the source's offsets at one
+ * moment, and waits until the copy has reached them.
+ */
 export class CatchUp {
   /** The latest wall time whose offsets the copy has reached. */
   reachedMs = 0;
-  /** The source's offsets at a later time. */
+  /** The source's offsets that the copy has to reach next, and the time at which they were read. */
   #goal: { readonly timeMs: number; readonly offsets: readonly number[] } | null = null;
 
-  /** @param timeMs from before the offsets were requested */
+  /** @param timeMs the wall time just before the offsets were requested */
   onOffsets(timeMs: number, offsets: readonly number[], partitions: readonly PartitionCopy[]): void {
     this.#reachGoal(partitions);
     this.#goal ??= { timeMs, offsets };

@@ -15,11 +15,14 @@ const TRANSFERS_PER_BROKER = 3;
 /** What all transfers hold together, whatever the number of brokers and partitions. A larger batch is still fetched whole. */
 const BUFFER_BYTES = 12 << 20;
 const PARTITIONS_PER_REQUEST = 5_000;
-/** About half a minute. */
+/** After this many empty fetches in a row, which take about half a minute, the partition is reported as stalled. */
 const EMPTY_FETCHES_OF_STALL = 120;
-/** A few of them fill a response, and each further partition costs both sides time for nothing. */
+/** The most partitions with a backlog that one fetch names. A few fill a response, and each further one only costs both sides time. */
 const BACKLOGS_PER_FETCH = 64;
-/** Then a partition is fetched without the busy ones, which shows whether the source has anything for it. */
+/**
+ * After this many responses that only other partitions have filled, a partition is fetched without the busy ones. That shows whether the
+ * source has any records for it.
+ */
 const MAX_PASSED_OVER = 100;
 const RETRY = { firstMs: 50, maxMs: 2_000 };
 
@@ -31,8 +34,9 @@ interface PlannedImport extends Import {
 interface Lane {
   running: number;
   /**
-   * Holds a transfer of a backlog from its fetch to the end of its import, and so follows the slower of the two links. Other fetches stay
-   * out of it, because they may wait for new records.
+   * Limits the bytes in flight for partitions with a backlog. A transfer counts from the start of its fetch to the end of its import, so
+   * the window adapts to the slower of the links to the source and the target. Fetches without a backlog do not count, because they may
+   * wait for new records.
    */
   readonly window: AdaptiveWindow;
 }
@@ -42,17 +46,17 @@ export class Copier {
   copiedBytes = 0;
   readonly #route: Route;
   readonly #bytesPerSecond: number;
-  /** The partitions that are in no transfer, backoff or search, those that have waited longest first. */
+  /** The partitions that are not being transferred, located or delayed after a failure. The longest waiting one comes first. */
   readonly #ready = new Set<PartitionCopy>();
 
   /** By broker. */
   readonly #lanes = new Map<number, Lane>();
   #isLocating = false;
   #isScheduled = false;
-  /** The monotonic time until which the bytes so far use up the rate. */
+  /** The monotonic time until which the next transfer must wait, so that the copy stays within `bytesPerSecond`. */
   #throttledUntilMs = 0;
 
-  /** It works until the signal of the source aborts. */
+  /** The copier works until the source's abort signal fires. */
   constructor(route: Route, bytesPerSecond: number) {
     this.#route = route;
     this.#bytesPerSecond = bytesPerSecond;
@@ -126,7 +130,7 @@ export class Copier {
     return getOrCreate(this.#lanes, node, () => ({ running: 0, window: new AdaptiveWindow({ maxBytes: BUFFER_BYTES }) }));
   }
 
-  /** The partitions without anything to import are ready again afterwards. */
+  /** Returns the planned imports. A partition that has nothing to import goes back into the queue. */
   async #fetch(node: number, partitions: readonly PartitionCopy[], maxBytes: number): Promise<Map<PartitionCopy, PlannedImport>> {
     const { source } = this.#route;
     const imports = new Map<PartitionCopy, PlannedImport>();
@@ -165,12 +169,14 @@ export class Copier {
       if (error.error === "OFFSET_OUT_OF_RANGE") each.locateAgain();
       throw error;
     }
-    // The offset is only an upper bound: after two unclean elections it may even be beyond the copy's end.
+    // The reported offset is only an upper bound of where the logs diverge. After two unclean elections, it may even be beyond the copy's
+    // end.
     if (fetched.divergesAt !== undefined)
       throw new DivergedError(
         `the source has lost records that were copied, from offset ${Math.min(fetched.divergesAt, from.offset - 1)} or an earlier one on`,
       );
-    // Without the last batch's epoch, a new leader cannot tell whether it has what was copied.
+    // Without the epoch of the last copied batch, a new leader of the source cannot check that it has the copied records. So the two sides
+    // are compared again.
     if (
       from.lastEpoch === undefined &&
       from.leaderEpoch !== source.cluster.metadata.partition(each.topic.id, each.partition)?.leaderEpoch
@@ -180,7 +186,8 @@ export class Copier {
     }
     each.onFetched(from, fetched, hadRoom);
     const { emptyFetches } = each.source;
-    // The source's first batch may begin before its log does, so the offsets below are covered alone only if there is none.
+    // The source's first batch may begin below its log start offset. So we cover the offsets below the start with empty batches only
+    // together with that batch, or when we know that the source has no batch.
     const isGap = endsInGap(source, each.topic, emptyFetches);
     const emptyUntil = isGap || fetched.highWatermark === from.offset ? fetched.lastStableOffset : from.endOffset;
     if (fetched.records.length === 0 && emptyUntil <= from.endOffset) {
@@ -212,7 +219,7 @@ export class Copier {
     let importedBytes = 0;
     for (const [each, planned] of imports)
       try {
-        // Another end means that a second mirror was faster, or that the target has lost records.
+        // If the target reports another end offset, a second mirror was faster, or the target has lost records.
         if (offsetIn(await imported, each) === planned.endOffset) {
           this.copiedBytes += planned.bytes.length;
           importedBytes += planned.bytes.length;
@@ -226,13 +233,16 @@ export class Copier {
     return importedBytes;
   }
 
-  /** Backlogs share the buffer only among the brokers that have one, because a single partition needs large fetches on a long link. */
+  /**
+   * Fetches with a backlog divide the buffer only among the brokers that have a backlog, because a single partition needs large fetches on
+   * a link with high latency.
+   */
   #maxFetchBytes(lane: Lane, hasBacklog: boolean): number {
     const { source, target } = this.#route;
     const allBrokers = Math.max(1, source.cluster.metadata.brokers.size);
     const busyBrokers = [...this.#lanes.values()].filter((each) => each === lane || each.window.inFlightBytes > 0).length;
     const brokerBytes = Math.min(BUFFER_BYTES / (hasBacklog ? busyBrokers : allBrokers), this.#bytesPerSecond / allBrokers);
-    // An empty batch may come before each fetched one.
+    // The import may be larger than the fetch, because it may add an empty batch before each fetched batch.
     return Math.ceil(Math.min(MAX_FETCH_BYTES, brokerBytes / TRANSFERS_PER_BROKER, target.cluster.maxRequestBytes / 3));
   }
 

@@ -7,12 +7,12 @@ import { keyOfResponse, type Side } from "../side.ts";
 
 const CONCURRENCY = 8;
 
-/** Copies offsets once the records before them are copied (M3). */
+/** Copies a group's offsets once the records before them are copied (M3 in docs/internals/invariants.md). */
 export class GroupCopier {
   readonly #target: Side;
   /**
-   * By group and partition, the first offset that was beyond the copy. The latest offset of a busy group may always be, and then a failover
-   * would find none.
+   * By group and partition, the oldest committed offset that the copy has not reached yet. It is copied once the copy gets there. The
+   * latest offset of a busy group may always be ahead of the copy, so if we copied only that one, a failover would find no offset.
    */
   #waiting = new Map<string, pb.FetchedOffset>();
 
@@ -34,7 +34,7 @@ export class GroupCopier {
         const key = `${keyOfResponse(latest)} ${group}`;
         const earlier = this.#waiting.get(key) ?? latest;
         waiting.set(key, isCopied(earlier) ? latest : earlier);
-        // Another mirror may have come further.
+        // Another mirror may have copied a later offset, which must not be replaced.
         return isCopied(earlier) && earlier.offset > (presentOffsets.get(keyOfResponse(latest)) ?? -1) ? earlier : [];
       });
       try {

@@ -3,7 +3,10 @@ import { type pb, ProtocolError } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
 import { keyOf, type Offsets, type Side } from "../side.ts";
 
-/** A partition that cannot be written holds up the others of its fetch for this long, once. */
+/**
+ * A partition that cannot be written delays the other partitions of the same fetch by this long. It does so only once, because it is then
+ * located again apart from them.
+ */
 const TIMEOUT_MS = 6_000;
 /** How long the target may be silent during an import. The bytes of the import may take any time, as long as they move. */
 const SILENCE_MS = 5_000;

@@ -1,4 +1,4 @@
-// Finds where the copy of a partition continues, and checks that it may.
+// Finds the offset at which the copy of a partition continues, and checks that the copy still agrees with the source.
 import { forEachConcurrently } from "@ottla/runtime";
 import { MirrorError } from "../errors.ts";
 import { requireSameTail } from "../records/compare-tail.ts";
@@ -19,7 +19,8 @@ export async function locate(
   onDone: (partition: PartitionCopy) => void,
 ): Promise<void> {
   const { source, target } = route;
-  // In this order, so that another mirror that runs meanwhile cannot make the copy seem to be outside the source's log.
+  // The starts are read first and the source's ends last. In another order, a second mirror that runs meanwhile could make the copy seem to
+  // be outside the source's log.
   const [sourceStarts, targetStarts] = await Promise.all([source.offsets(partitions, "start"), target.offsets(partitions, "start")]);
   const probes = partitions.map(({ topic, partition }) => ({ topic, partition, expectedEndOffset: 0, batches: new Uint8Array() }));
   const targetEnds = await importBatches(target, probes);
@@ -39,7 +40,8 @@ export async function locate(
 async function continueAt(route: Route, starts: SourceStarts, each: PartitionCopy, original: Bounds, copy: Bounds): Promise<void> {
   const { topic, partition } = each;
   const leaderEpoch = route.source.cluster.metadata.partition(topic.id, partition)?.leaderEpoch;
-  // Not for good, because a leader that was replaced without knowing it reports this too.
+  // This is not a DivergedError, which would stop the topic for good: a leader that does not know yet that it was replaced also reports too
+  // low an end.
   if (original.end < copy.end) throw new MirrorError("DIVERGED", truncatedText(original.end, copy.end));
   const range = { topic, partition, from: copy.start, until: copy.end, maxBytes: TAIL_FETCH_BYTES };
   let isEmpty = copy.end === 0;
@@ -48,7 +50,7 @@ async function continueAt(route: Route, starts: SourceStarts, each: PartitionCop
     if (reason === null)
       throw new DivergedError(`the source has deleted offsets ${copy.end} to ${original.start - 1} before they were copied`);
     if (reason === "first copy") {
-      // Before the next import, so that nobody reads across the hole.
+      // The copied records are deleted before the next import, so that no consumer reads them and then skips the missing ones unawares.
       await route.target.admin.deleteRecords([{ topic: topic.name, partition, before: copy.end }], route.target.limits);
       each.owner.wasOvertaken = true;
     }

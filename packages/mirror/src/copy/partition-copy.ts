@@ -5,7 +5,7 @@ import { DivergedError, type Import } from "../records/plan-import.ts";
 import type { Topic } from "../side.ts";
 import { COPY_AGAIN, type MirroredPair } from "../topics/pairs.ts";
 
-/** A partition fails this often during an ordinary change of leader. */
+/** A partition may fail this often during an ordinary leader change, so retriable failures are reported only beyond this count. */
 const QUIET_FAILURES = 8;
 
 export interface Located {
@@ -22,16 +22,19 @@ export interface Located {
   readonly isEmpty: boolean;
 }
 
-/** A copy is unlocated at first and after any doubt, until the two sides have been compared. */
+/**
+ * A copy is "located" once both sides have been compared and it is known where to continue. It is "unlocated" at first, and again whenever
+ * the sides may have come to differ.
+ */
 type State = { readonly kind: "unlocated" } | Located;
 
 /** What the latest fetches have shown. */
 interface SourceView {
   readonly endOffset: number;
   readonly stableOffset: number;
-  /** How many in a row have brought nothing, although the stable offset was ahead. */
+  /** How many fetches in a row have brought no records for any partition, although this partition's last stable offset was ahead. */
   readonly emptyFetches: number;
-  /** The same for fetches in which other partitions may have taken the room. */
+  /** Like `emptyFetches`, but counts the fetches in which records of other partitions may have filled the response. */
   readonly passedOver: number;
 }
 
@@ -50,7 +53,7 @@ export class PartitionCopy implements PartitionRequest {
   #state: State = { kind: "unlocated" };
   #source: SourceView = { endOffset: 0, stableOffset: 0, emptyFetches: 0, passedOver: 0 };
   #lag = 0;
-  /** Lasts until the copy works again. */
+  /** The last failure. It is cleared when an import succeeds, or when the source has nothing to copy. */
   #failure: { readonly message: string; readonly count: number; readonly mayPass: boolean } | null = null;
 
   constructor(owner: Owner, partition: number) {
@@ -70,7 +73,7 @@ export class PartitionCopy implements PartitionRequest {
     return this.#source;
   }
 
-  /** The offsets that were left to copy when that was last known. */
+  /** The number of offsets that were left to copy at the last fetch or import. */
   get lag(): number {
     return this.#lag;
   }
@@ -122,14 +125,14 @@ export class PartitionCopy implements PartitionRequest {
 
   onImported(from: Located, { endOffset, lastEpoch }: Import): void {
     this.#failure = null;
-    // A doubt that came up during the transfer remains.
+    // If `locateAgain` was called during the transfer, the partition stays unlocated.
     if (this.#state === from) this.#moveTo({ ...from, endOffset, lastEpoch, isEmpty: from.isEmpty && endOffset <= from.offset });
   }
 
   fail(error: unknown): void {
     const message = `partition ${this.partition}: ${messageOf(error)}`;
     if (error instanceof DivergedError) this.owner.divergence ??= `${message}; ${COPY_AGAIN}`;
-    // Locating finds out whether an offset that is out of range is a problem.
+    // An offset that is out of range is not reported immediately. The partition is located again, which shows whether records are missing.
     const mayPass = error instanceof ProtocolError && (error.retriable || error.error === "OFFSET_OUT_OF_RANGE");
     this.#failure = { message, count: this.failureCount + 1, mayPass };
   }

@@ -18,14 +18,18 @@ export interface Bounds {
   readonly end: number;
 }
 
-/** Records, for a new mirror, up to which offsets it makes its first copy. A partition whose end is unknown has no first copy. */
+/**
+ * The setting that records the source's end offsets when a mirror is created. Copying up to these offsets is the "first copy". During it,
+ * the source may delete uncopied records without stopping the mirror, as long as no group of the topic has moved. A partition whose end is
+ * unknown has no first copy.
+ */
 export function firstCopySettings(topic: Topic, sourceEnds: Offsets): Record<string, string> {
   const ends = partitionsOf(topic).map((each) => sourceEnds.get(keyOf(each)));
   const value = FIRST_COPY + ends.map((end) => (typeof end === "number" ? end : 0)).join();
   return value.length > MAX_SETTING_LENGTH ? {} : { [mirrorSettings.endOffsets]: value };
 }
 
-/** Serves one pass over partitions, because it reads the target's groups only once. */
+/** Create a new instance for each pass over the partitions, because an instance reads the target's groups only once. */
 export class SourceStarts {
   readonly #route: Route;
   #topicsInUse: Promise<ReadonlySet<string>> | null = null;
@@ -57,7 +61,7 @@ async function neverHadRecords(target: Side, topic: Topic, partition: number, { 
   return true;
 }
 
-/** @returns their ids */
+/** The ids of the topics that are read by a group that has moved to the target. */
 async function topicsOfMovedGroups(target: Side): Promise<Set<string>> {
   const ids = new Set<string>();
   await forEachConcurrently(await target.admin.listGroups(target.limits), CONCURRENCY, async (listing) => {

@@ -1,4 +1,4 @@
-// What a running mirror knows of a topic. A restart finds all of it in the two clusters again.
+// What a running mirror knows about a topic. None of it is saved locally: after a restart, the mirror reads it from the two clusters.
 import { offsetIn, type Offsets } from "../side.ts";
 import { type MirroredPair, syncedMs } from "../topics/pairs.ts";
 import { tombstoneRisk, trusted } from "../topics/synced.ts";
@@ -23,7 +23,7 @@ export class TopicCopy {
     this.#toEnd.reachedMs = this.syncedMs;
   }
 
-  /** Another mirror may have done the work meanwhile. */
+  /** Takes over the synced time from the target's settings if it is later, because another mirror may have copied records meanwhile. */
   update(pair: MirroredPair, nowMs: number): void {
     this.pair = pair;
     this.#toStable.reachedMs = Math.max(trusted(this.syncedMs, nowMs), trusted(syncedMs(pair.target), nowMs));
@@ -35,7 +35,7 @@ export class TopicCopy {
     return this.#toStable.reachedMs;
   }
 
-  /** The same, including the records that wait behind an open transaction. */
+  /** Like `syncedMs`, but the copy must also have the records that wait behind an open transaction. */
   get completeMs(): number {
     return this.#toEnd.reachedMs;
   }
@@ -52,7 +52,7 @@ export class TopicCopy {
     return ends.length === this.partitions.length ? ends : null;
   }
 
-  /** @param timeMs from before the offsets were requested */
+  /** @param timeMs the wall time just before the offsets were requested */
   onSourceOffsets(timeMs: number, { stable, ends }: Readonly<Record<"stable" | "ends", Offsets>>): void {
     const { partitions } = this;
     const own = (offsets: Offsets): number[] => partitions.map((each) => offsetIn(offsets, each));

@@ -60,7 +60,7 @@ export class TopicFollower {
     const notes = this.#deletedNames.map(deletedText);
     const copying = this.pairs.filter((pair): pair is MirroredPair => pair.state === "copying");
     await forEach(copying, async (pair) => {
-      // Before the first record: the target's default might be to compact.
+      // The settings are copied before the first record, because the target might compact topics by default.
       const leftOut = await copySettings(target, pair.name, differingSettings(pair.source, pair.target));
       notes.push(...leftOut.map((setting) => leftOutText(pair.name, setting)));
       this.#startCopying(pair);
@@ -78,7 +78,7 @@ export class TopicFollower {
       target.offsets(partitions, "start"),
       target.offsets(partitions, "end"),
     ]);
-    // In a quiet partition no import would notice that the target has lost records.
+    // Checks whether the target has lost records. An import would notice that, but a quiet partition has no imports.
     for (const [each, state] of states)
       if (state.kind === "located" && Number(copiedEnds.get(keyOf(each))) < state.endOffset) each.locateAgain();
     await forEach(copying, async ({ name }) => {
@@ -141,7 +141,10 @@ export class TopicFollower {
       await this.#route.target.setTopic(name, { [mirrorSettings.syncedMs]: String(Math.floor(copy.syncedMs)) });
   }
 
-  /** A copy that lags behind the source's start keeps its records: they may be the only ones left. */
+  /**
+   * Deletes the records that the source has deleted. A copy that ends below the source's start keeps its records, because they may be the
+   * only ones left.
+   */
   async #followStarts({ partitions, pair }: TopicCopy, starts: Offsets, copiedStarts: Offsets): Promise<void> {
     const { admin, limits } = this.#route.target;
     const deletions = partitions.flatMap((each) => {

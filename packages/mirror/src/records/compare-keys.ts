@@ -6,15 +6,17 @@ import type { Side } from "../side.ts";
 import { recordsOf } from "./decode.ts";
 import { type Range, readRange } from "./read.ts";
 
-/** About 50 MB. A partition with more keys is read several times. */
+/** This many keys take about 50 MB of memory. A partition with more keys is read in several passes. */
 const KEYS_PER_PASS = 250_000;
 const MAX_UNHASHED_KEY_BYTES = 31;
-/** While later records are read, still newer ones may replace them. */
+/** How often the records after the range are read. Once is not enough, because compaction may replace them with newer ones meanwhile. */
 const LATER_ROUNDS = 3;
 
-/** @param records about how many the range has
+/**
+ * @param records the approximate number of records in the range
  * @param options.mayLackKeys whether the target may have deleted keys with tombstones of its own that have expired
- * @returns the first difference as a sentence, or null */
+ * @returns the first difference as a sentence, or null
+ */
 export async function compareKeys(
   { source, target }: Route,
   range: Range,
@@ -31,7 +33,7 @@ export async function compareKeys(
     ] as const)
       await forEachKey(side, range, isInPass, (key, { offset, value }) => (value === null ? latest.delete(key) : latest.set(key, offset)));
     const differing = new Map([...(mayLackKeys ? [] : originals), ...copies].filter(([key]) => originals.get(key) !== copies.get(key)));
-    // A later record lets compaction remove all that the range had of its key.
+    // A key that has a record after the range is not a difference, because compaction may have removed its records from the range.
     for (const side of [source, target])
       for (let round = 0, from = range.until; round < LATER_ROUNDS && differing.size > 0; round++) {
         const until = await side.offset(range, "stable");

@@ -6,7 +6,7 @@ import { DivergedError } from "./plan-import.ts";
 import type { Range } from "./read.ts";
 
 const FIRST_TAIL_OFFSETS = 32;
-/** If those offsets hold more than this, only the last record is compared, or each check would take minutes on a slow link. */
+/** If the first tail is larger than this, only the last record is compared. Otherwise each check could take minutes on a slow link. */
 const FIRST_TAIL_BYTES = 64 * 1024;
 const TAIL_GROWTH = 16;
 const LOST = "the source has lost records that were copied";

@@ -10,9 +10,9 @@ export type OnRecords = (count: number, bytes: number) => void;
 export interface Comparison {
   /** How many records both sides have. */
   equalRecords: number;
-  /** Whether one side has further records after the last of those. */
+  /** Whether one side has further records after the last record that both have. */
   endsUnmatched: boolean;
-  /** The first one, as a sentence. */
+  /** The first difference, as a sentence. */
   difference: string | null;
   /** The source's leader epoch at the range's last offset, unless compaction has removed that batch. */
   lastEpoch: number | undefined;
@@ -46,7 +46,7 @@ export async function compareRange({ source, target }: Route, range: Range, opti
   let [original, copy] = await Promise.all([next(sources), next(targets)]);
   while ((original !== null || copy !== null) && result.difference === null) {
     const [one, other] = [original?.header, copy?.header];
-    // Compaction keeps the first and last offset of a batch, so batches that overlap must be versions of one.
+    // Compaction keeps the first and last offset of a batch. So two batches that overlap must have come from the same original batch.
     const isSourceBehind = one !== undefined && one.lastOffset < (other?.baseOffset ?? Infinity);
     const isTargetBehind = other !== undefined && other.lastOffset < (one?.baseOffset ?? Infinity);
     if (original === null || copy === null || isSourceBehind || isTargetBehind) {

@@ -21,7 +21,7 @@ function textOf({ bytes }: Pick<ReadBatch, "bytes">): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-test("committed batches keep their offsets and bytes, whatever gaps and aborted batches lie between them", () => {
+test("committed batches keep their offsets and bytes, even with unused offsets and aborted batches between them", () => {
   const shape = fc.record({ gap: fc.nat(2), count: fc.integer({ min: 1, max: 3 }), hasRecords: fc.boolean() });
   fc.assert(
     fc.property(fc.nat(100), fc.array(shape, { minLength: 1, maxLength: 6 }), (from, shapes) => {
@@ -38,7 +38,7 @@ test("committed batches keep their offsets and bytes, whatever gaps and aborted 
   );
 });
 
-test("batches that lie side by side in a response are not copied, and one that is left out does not come along", () => {
+test("adjacent batches are imported from the response's own buffer, and an aborted batch between two others is left out", () => {
   const response = Buffer.concat([0, 1, 2].map((offset) => batchAt(offset, 1).bytes));
   const read = Array.from(batches(response), (batch) => ({ ...batch, hasRecords: true, followsCompaction: false }));
   expect(planImport(read, 0, 0).bytes.buffer).toBe(response.buffer);
@@ -46,7 +46,7 @@ test("batches that lie side by side in a response are not copied, and one that i
   expect(imported(planImport(withAborted, 0, 0), 0)).toEqual([batchAt(0, 1), batchAt(2, 1)].map(textOf));
 });
 
-test("offsets without any batch are covered too", () => {
+test("a range of offsets in which the source has no batch is covered by an empty batch", () => {
   expect(planImport([], 5, 9)).toMatchObject({ bytes: emptyBatch({ baseOffset: 5, lastOffset: 8, leaderEpoch: -1 }), endOffset: 9 });
   expect(planImport([], 5, 5)).toMatchObject({ bytes: new Uint8Array(), endOffset: 5 });
 });
@@ -54,7 +54,7 @@ test("offsets without any batch are covered too", () => {
 test.each([
   ["after", limits.importedOffsets + 7, limits.importedOffsets],
   ["across", limits.importedOffsets - 1, limits.importedOffsets - 1],
-])("a batch %s the last offset that one import may have comes with the next", (_, offset, endOffset) => {
+])("a batch %s the offset limit of one import is left for the next import", (_, offset, endOffset) => {
   const [near, far] = [batchAt(0, 1), batchAt(offset, 2)];
   const first = planImport([near, far], 0, 0);
   expect(first).toMatchObject({ endOffset, lastEpoch: undefined });

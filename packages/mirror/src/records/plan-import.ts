@@ -1,4 +1,4 @@
-// Turns what the source has sent into batches without gaps.
+// Turns the batches that the source has sent into a sequence of batches that covers every offset.
 import { emptyBatch, limits } from "@ottla/protocol";
 import { MirrorError } from "../errors.ts";
 import type { ReadBatch } from "./read.ts";
@@ -34,7 +34,7 @@ export function planImport(batches: Iterable<ReadBatch>, from: number, emptyUnti
   const maxOffset = from + limits.importedOffsets;
   const parts: Uint8Array[] = [];
   let coveredTo = from;
-  /** Of the batches that were left out since `coveredTo`. */
+  /** The largest timestamp of the batches that were left out since `coveredTo`. */
   let maxTimestamp = -1;
   const coverUntil = (until: number): void => {
     for (let baseOffset = coveredTo; baseOffset < until; baseOffset += limits.batchOffsets)

@@ -12,7 +12,7 @@ test.each([
   expect(isOnKafkasDisk(new Map(Object.entries(settings)))).toBe(expected);
 });
 
-test("a marker that stands for an empty batch may hide a tombstone", () => {
+test("a marker that Ottla sends in place of an empty batch counts as a sign of compaction", () => {
   const records = Buffer.concat(endingInMarker([emptyBatch({ baseOffset: 7, lastOffset: 7, leaderEpoch: 3 })]));
   expect([...batchesOf(pb.FetchedPartition.create({ records }), 7)]).toMatchObject([
     { header: { isControl: true, lastOffset: 7, leaderEpoch: 3 }, hasRecords: false, followsCompaction: true },

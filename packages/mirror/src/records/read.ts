@@ -23,19 +23,24 @@ export interface Position extends PartitionRequest {
 }
 
 export interface ReadBatch extends ImportedBatch {
-  /** False for an aborted batch, a marker, or an empty one. Otherwise `bytes` no longer has the producer that `header` names. */
+  /**
+   * False for an aborted batch, a marker or an empty batch. If it is true, the producer id has been cleared in `bytes`, although `header`
+   * still has it.
+   */
   readonly hasRecords: boolean;
   /** Whether compaction has removed records from it, or just before it. */
   readonly followsCompaction: boolean;
 }
 
-/** The room of a window, unless that is too little to be worth a request. */
+/** The size of the next fetch: the free room in the window, but at least enough to be worth a request. */
 export function nextFetchBytes(window: AdaptiveWindow): number {
   return Math.max(MIN_FETCH_BYTES, window.roomBytes);
 }
 
-/** One attempt.
- * @throws ProtocolError */
+/**
+ * Sends one fetch to the given broker, without retries.
+ * @throws ProtocolError
+ */
 export async function fetchFrom(
   { cluster }: Side,
   node: number,
@@ -56,8 +61,10 @@ export async function fetchFrom(
   return response.partitions;
 }
 
-/** From the partition's leader, with retries. It asks for less than `maxBytes` if the link is slow.
- * @throws ProtocolError */
+/**
+ * Fetches from the partition's leader, with retries. It asks for less than `maxBytes` if the link is slow.
+ * @throws ProtocolError
+ */
 export async function fetchAt(
   side: Side,
   { topic, partition }: PartitionRequest,
@@ -96,7 +103,7 @@ export function* batchesOf(fetched: pb.FetchedPartition, from: number): Generato
   for (const { header, bytes } of batches(fetched.records)) {
     const isSkipped = aborted.has(header) || header.isControl;
     if (header.lastOffset < nextOffset) continue;
-    // Skipped batches are checked too: a damaged header must not turn records into a gap.
+    // This also checks the CRC of skipped batches. Otherwise a damaged header could make us skip committed records.
     detachBatch(bytes, header);
     const followsCompaction =
       header.baseOffset > nextOffset || isGapMarker(header) || (!isSkipped && header.recordCount <= header.lastOffsetDelta);
@@ -127,8 +134,10 @@ export interface Range extends PartitionRequest {
   readonly maxBytes?: number;
 }
 
-/** Yields the batches that overlap the range. If it ends in a gap, the batch after that comes last.
- * @throws ProtocolError, also if the leader sends nothing for a request's timeout */
+/**
+ * Yields the batches that overlap the range. If no batch covers the range's last offsets, the next batch after them is yielded too.
+ * @throws ProtocolError if a fetch fails, or if the leader sends no batch within the request timeout
+ */
 export async function* readRange(
   side: Side,
   { topic, partition, from, until, maxBytes = MAX_FETCH_BYTES }: Range,

@@ -10,7 +10,7 @@ import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
 import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProgress, readProgress, startOf } from "./progress.ts";
 
-/** Workers bring no settings to a group that a reset has created. */
+/** The advice includes copying the settings, because workers apply their settings only to a new group, and the reset creates the group. */
 const BY_HAND =
   "stop its producers, let it finish its jobs in the source, and wait until the lag is 0; before the finish, copy its settings with `ottla group config`, and reset it to the latest offsets in the target with kafka-share-groups.sh, since `ottla group reset-offsets` would create a consumer group";
 const ONLY_STARTS =
@@ -21,9 +21,9 @@ type Listings = readonly [source: GroupListing, target: GroupListing | undefined
 type Compared = Pick<GroupPair, "state" | "detail" | "share">;
 
 interface PartitionPair {
-  /** In the source. */
+  /** The progress in the source, before it is cut at `end`. */
   readonly whole: Progress;
-  /** Of the jobs that both sides have or will have; null if it is unknown. */
+  /** The offset below which both sides have, or will have, the same jobs; null if it is unknown. */
   readonly end: number | null;
   readonly wanted: Progress;
   readonly present: Progress | undefined;
@@ -44,7 +44,7 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   const { source, target } = route;
   const byId = new Map(pairs.map((pair) => [source.cluster.metadata.topic(pair.name)?.id, pair]));
   const pairOf = ({ topicId }: pb.TopicPartition): Pair | undefined => byId.get(uuidFromBytes(topicId));
-  // The target first: whatever it has then is older than what the source says next.
+  // The target is read first, so that the progress read from the source is never older than the target's copy.
   const inTarget = copy?.type === "share" ? await readProgress(target, group, (each) => pairOf(each) !== undefined) : NO_PROGRESS;
   const read = members === 0 ? readFinalProgress : readProgress;
   const inSource = await read(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
@@ -87,7 +87,7 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   return result("ready", inSource.supportsCopies || all.every(({ wanted }) => wanted.drained) ? "" : ONLY_STARTS);
 }
 
-/** Beyond the finish, the same offsets hold different jobs. */
+/** The offset up to which both sides have the same jobs. After the finish, each side may have its own jobs at the later offsets. */
 function sharedEnd(pair: Pair | undefined, partition: number): number | null {
   if (pair?.state === "finished") return finishOffsets(pair.target)?.[partition] ?? null;
   return pair?.state === "stopped" ? null : Infinity;
@@ -102,7 +102,10 @@ function whyAhead({ whole, end, wanted, present }: PartitionPair): string[] {
   return [...(isBehind ? [again] : []), ...(startOf(whole) > end ? [missing] : [])];
 }
 
-/** After an unclean election, stored progress covers the offsets of new jobs until the group's next fetch corrects it. */
+/**
+ * Cuts the progress to the records that the source still has. After an unclean election, the stored progress may cover offsets that now
+ * belong to new jobs, until the group's next fetch corrects it.
+ */
 async function surviving({ cluster, limits }: Side, progress: Progress): Promise<Progress> {
   const { topicId, partition, leaderEpoch, endOffset } = progress;
   const topic = cluster.metadata.topicById(uuidFromBytes(topicId));
@@ -110,7 +113,7 @@ async function surviving({ cluster, limits }: Side, progress: Progress): Promise
   return cutAt(progress, (await survivingHistory(cluster, { topic: topic.name, partition, leaderEpoch, endOffset }, limits)) ?? endOffset);
 }
 
-/** A worker brings its settings only to a new group, and the copy is not new to it. */
+/** The group's settings must be copied: a worker applies its settings only to a new group, and the copied group already exists. */
 async function differingSettings({ source, target }: Route, group: string): Promise<ShareChanges["settings"]> {
   const [wanted, present] = await Promise.all([
     source.admin.describeGroupConfigs(group, source.limits),

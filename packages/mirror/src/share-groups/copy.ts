@@ -1,11 +1,11 @@
-// Writes the progress of share groups to the target, never beyond the records that it has (M5).
+// Writes the progress of share groups to the target, never beyond the records that the target has (M5 in docs/internals/invariants.md).
 import { errorOfResponse } from "@ottla/client/internal";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
 import { keyOfResponse, type Offsets, type Side } from "../side.ts";
 import { cutAt, isSameProgress, type Progress, readProgress, RUNS_PER_REQUEST } from "./progress.ts";
 
-/** The size of a record without its runs and its group id, and of the largest run. */
+/** Estimated sizes in the controllers' log: of one record without its runs and its group id, and of one run at most. */
 const RECORD_BYTES = 60;
 const RUN_BYTES = 20;
 
@@ -15,9 +15,11 @@ export interface ShareChanges {
   readonly settings: readonly (readonly [name: string, value: string])[];
 }
 
-/** @param changes or why they are unknown
- * @param copiedEnds by partition; negative while a copy is being checked
- * @throws ProtocolError */
+/**
+ * @param changes what to copy, or the error that prevented the comparison
+ * @param copiedEnds the end offset of each partition's copy; negative while the copy is being checked
+ * @throws ProtocolError
+ */
 export async function copyShareGroup(
   target: Side,
   group: string,
@@ -29,12 +31,13 @@ export async function copyShareGroup(
     const end = copiedEnds.get(keyOfResponse(wanted));
     if (end === undefined) return [];
     const cut = cutAt(wanted, Math.max(0, end));
-    // Another mirror may have come further.
+    // Another mirror may have copied later progress, which must not be replaced.
     const isOvertaken =
       cut !== wanted && present !== undefined && present.endOffset > cut.endOffset && present.endOffset <= wanted.endOffset;
     return isOvertaken || isSameProgress(cut, present) ? [] : { ...cut, seenReset: present?.reset ?? 0 };
   });
-  // The settings first, since the progress creates the group. One that is rejected must not hold up anything else.
+  // The settings go first, because writing the progress creates the group. A rejected setting must not keep the others or the progress from
+  // being copied, so its error is thrown last.
   const settings = await Promise.allSettled(
     changes.settings.map(([name, value]) => target.admin.alterGroupConfigs(group, { [name]: value }, target.limits)),
   );
@@ -42,7 +45,10 @@ export async function copyShareGroup(
   for (const outcome of settings) if (outcome.status === "rejected") throw outcome.reason;
 }
 
-/** Call this before a failover. If the target has lost copied records, new jobs get their offsets, and would count as finished. */
+/**
+ * Cuts copied progress at the target's end offsets. Call this before a failover: if the target has lost copied records, new jobs get the
+ * offsets of those records, and would count as finished.
+ */
 export async function cutCopiedProgress(target: Side, ends: Offsets): Promise<void> {
   const endOf = (partition: pb.TopicPartition): number => {
     const end = ends.get(keyOfResponse(partition));
@@ -58,7 +64,7 @@ export async function cutCopiedProgress(target: Side, ends: Offsets): Promise<vo
         Array.from(partitions.values(), (each) => ({ ...cutAt(each, endOf(each)), seenReset: each.reset })),
       );
     } catch (error) {
-      // The mirror has not copied a group that its user may not use.
+      // If this user may not access the group, the mirror cannot have copied it, so there is nothing to cut.
       if (!(error instanceof ProtocolError) || error.error !== "GROUP_AUTHORIZATION_FAILED") throw error;
     }
   }

@@ -3,10 +3,10 @@ import { OFFSETS_PER_SHARE_BLOCK, type pb, uuidFromBytes } from "@ottla/protocol
 import { splitBySize } from "@ottla/runtime";
 import { keyOf, keyOfResponse, offsetIn, type Side } from "../side.ts";
 
-/** Up to 2 MB, which is half of what the controllers change at once. */
+/** This many runs take up to 2 MB, which is half of what the controllers accept in one change. */
 export const RUNS_PER_REQUEST = 100_000;
 
-/** All jobs below `endOffset` are finished, except those in `blocks`. It is -1 if the group has not begun. */
+/** All jobs below `endOffset` are finished, except those in `blocks`. `endOffset` is -1 if the group has not begun. */
 export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
   readonly endOffset: number;
   /** Whether Kafka says that no job is left. */
@@ -39,8 +39,8 @@ export async function readProgress(
 }
 
 /**
- * Kafka's start offset stays before the last acknowledged jobs. A lag of 0 shows that those are finished too, up to an end that was read
- * before the lag.
+ * Reads the progress of a group that has no members. Kafka's start offset stays behind the last acknowledged jobs, so those would run
+ * again. We read the end offsets, and then the lag: if the lag is 0, all jobs below those end offsets are finished.
  */
 export async function readFinalProgress(
   source: Side,
@@ -80,7 +80,7 @@ export function isSameProgress(one: Progress, other: Progress | undefined): bool
   return one.endOffset === other?.endOffset && JSON.stringify(one.blocks) === JSON.stringify(other.blocks);
 }
 
-/** Forgets the offsets from `endOffset` on, which other jobs may come to have. */
+/** Drops the progress from `endOffset` on, because those offsets may be given to other jobs. */
 export function cutAt(progress: Progress, endOffset: number): Progress {
   if (progress.endOffset <= endOffset) return progress;
   const blocks = progress.blocks.flatMap((each): pb.ShareBlock[] => {

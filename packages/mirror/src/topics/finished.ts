@@ -1,4 +1,5 @@
-// Remembers which topics were finished, because their settings are deleted with them (docs/internals/formats/mirror.md).
+// Remembers in an internal topic which topics were finished. A topic's own settings say so too, but they are gone once the topic is deleted
+// (docs/internals/formats/mirror.md).
 import { ProtocolError } from "@ottla/protocol";
 import { asBuffer, messageOf } from "@ottla/runtime";
 import { recordsOfTopic } from "../records/decode.ts";
@@ -28,13 +29,16 @@ export async function rememberFinished(target: Side, includes: Route["includes"]
   }
 }
 
-/** The names of the finished topics that the target has deleted. None if it has deleted all, since that is how a rehearsal ends. */
+/**
+ * The names of the finished topics that the target has deleted. If it has deleted all finished topics, the result is empty: that is how a
+ * rehearsal ends, and the topics are then copied again.
+ */
 export async function findDeleted(target: Side, pairs: readonly Pair[]): Promise<Set<string>> {
   const deleted = pairs.some(({ state }) => state === "finished") ? await onceFinished(target, pairs) : [];
   return new Set(deleted.map(({ name }) => name));
 }
 
-/** Call this before the new ones among the pairs get their mirrors. */
+/** Removes the record of an earlier finish for the pairs in state `new`. Call this before their mirrors are created. */
 export async function forgetFinished(target: Side, pairs: readonly Pair[]): Promise<void> {
   const tombstones = (await onceFinished(target, pairs)).map(({ id }) => ({ key: id, value: null }));
   await write(target, tombstones);
@@ -48,7 +52,7 @@ async function onceFinished(target: Side, pairs: readonly Pair[]): Promise<Topic
     for await (const { key, value } of recordsOfTopic(target, FINISHED_TOPIC))
       if (key !== null) isFinished.set(asBuffer(key).toString(), value !== null);
   } catch (error) {
-    // A user who may use only some topics is warned by the finish.
+    // A user who may access only some topics cannot read this one. The finish warns that user when it cannot write to it.
     if (!(error instanceof ProtocolError) || error.error !== "TOPIC_AUTHORIZATION_FAILED") throw error;
   }
   return uncopied.filter(({ id }) => isFinished.get(id) === true);

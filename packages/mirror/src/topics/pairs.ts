@@ -13,7 +13,7 @@ export interface MirroredPair {
 export type Pair =
   | MirroredPair
   | { readonly name: string; readonly state: "new"; readonly source: Topic }
-  /** `stopped` needs an operator, and `unknown` may pass. */
+  /** A `stopped` topic needs an operator. An `unknown` topic could not be described, and a retry may succeed. */
   | {
       readonly name: string;
       readonly state: "stopped" | "unknown";

@@ -5,7 +5,7 @@ import type { Side, Topic } from "../side.ts";
 
 const OF_KAFKA_STREAMS = /-(?:repartition|subscription-(?:registration|response).*-topic)$/i;
 
-/** Whether a stream program deletes the topic's records as soon as it has processed them, so that nobody misses them. */
+/** Whether this is a repartition topic. A stream application deletes its records once it has processed them, so nobody misses them. */
 export async function isRepartitionTopic(side: Side, { name, settings }: Topic): Promise<boolean> {
   if (settings.get("retention.ms") !== "-1" || settings.get("cleanup.policy") !== "delete") return false;
   if (OF_KAFKA_STREAMS.test(name)) return true;

@@ -28,7 +28,7 @@ test.each(["retention.ms", "max.compaction.lag.ms", "segment.ms", "compression.t
   },
 );
 
-test.each(["min.insync.replicas", "local.retention.ms"])("the source's default for %s is only named", (name) => {
+test.each(["min.insync.replicas", "local.retention.ms"])("the source's default for %s is reported, but not copied", (name) => {
   const [source, target] = [topic({ defaults: { [name]: "1" } }), topic({ defaults: { [name]: "2" } })];
   expect(differingSettings(source, target)).toEqual([]);
   expect(leftOutDefaults(source, target)).toEqual([`${name}=1`]);
@@ -57,11 +57,11 @@ test.each([
   ]);
 });
 
-test("the state of an earlier mirror is not copied", () => {
+test("the mirror.* settings of a source topic that was once a mirror itself are not copied", () => {
   expect(differingSettings(topic({ explicit: { "mirror.end.offsets": "7" } }), topic({}))).toEqual([]);
 });
 
-test("Kafka's largest number is the same as Ottla's", () => {
+test("Kafka's largest 64-bit value and Ottla's largest safe integer count as the same setting value", () => {
   const source = topic({ explicit: { "max.compaction.lag.ms": "9223372036854775807" } });
   expect(differingSettings(source, topic({ explicit: { "max.compaction.lag.ms": `${Number.MAX_SAFE_INTEGER}` } }))).toEqual([]);
 });

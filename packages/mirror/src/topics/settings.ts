@@ -46,7 +46,7 @@ function whyNeverCopied(name: string): string | null {
   return LEFT_OUT.find(([names]) => names.test(name))?.[1] ?? null;
 }
 
-/** Ottla shows numbers beyond 2^53 as the largest that it has. */
+/** Ottla reports any number beyond 2^53 as Number.MAX_SAFE_INTEGER, so all such numbers count as equal. */
 export function isSameValue(one: string, other: string | undefined): boolean {
   const numberOf = (text: string | undefined): number => Math.min(Number(text), Number.MAX_SAFE_INTEGER);
   return one === other || numberOf(one) === numberOf(other);

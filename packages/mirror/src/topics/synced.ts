@@ -4,9 +4,9 @@ import { tombstoneRetentionMs, type Topic } from "../side.ts";
 import { type MirroredPair, syncedMs } from "./pairs.ts";
 
 const MAX_CLOCK_SKEW_MS = 60_000;
-/** Mirrors of earlier releases have the same, so `isOverdue` must not expect less. */
+/** Mirrors of earlier releases save the synced time only this often. With a lower value, `isOverdue` would report them as not running. */
 const MAX_UNSAVED_MS = 3_600_000;
-/** For slow rounds, and for a mirror whose clock is behind that of the status. */
+/** Extra time for slow rounds, and for a mirror whose clock is behind the clock of the machine that runs `ottla mirror status`. */
 const GRACE_MS = 900_000;
 
 /** How far a running mirror lets the setting fall behind. */
@@ -19,14 +19,17 @@ export function isOverdue({ source, target }: MirroredPair, nowMs: number): bool
   return nowMs - syncedMs(target) > maxUnsavedMs(source) + GRACE_MS;
 }
 
-/** A time from a clock that was ahead would turn off the check of tombstones, so it counts as 0. */
+/**
+ * Returns 0 for a time in the future. Such a time comes from a clock that was ahead, and would turn off the check for missed tombstones.
+ */
 export function trusted(timeMs: number, nowMs: number): number {
   return timeMs <= nowMs + MAX_CLOCK_SKEW_MS ? Math.max(0, timeMs) : 0;
 }
 
 /**
- * The source keeps a tombstone for delete.retention.ms after compaction first meets it. For the keys that the copy has, that was after the
- * synced time (M2).
+ * Decides whether compaction in the source may have removed a tombstone that the copy needs (M2 in docs/internals/invariants.md). The
+ * source keeps a tombstone for delete.retention.ms after compaction first meets it. An uncopied tombstone was first met after the synced
+ * time, so it is still there as long as the synced time is no older than delete.retention.ms.
  * @param lagMs the age of the synced time
  * @returns the error for a copy whose source has compacted uncopied records; null if that is harmless
  */
