@@ -16,15 +16,15 @@ const CHANCE_STEPS = 2 ** 30;
 export interface AuditOptions {
   readonly store: ObjectStore;
   readonly random: Random;
-  /** Their objects must have been stored before the call. */
+  /** The remote logs to check. Their objects must have been stored before the call. */
   readonly logs: readonly pb.RemoteLogRecord[];
-  /** About how much to download of the records; Infinity for all. */
+  /** About how many bytes of records to download; Infinity for all. */
   readonly sampleBytes: number;
 }
 
 export interface AuditFinding {
   readonly log: pb.RemoteLogRecord;
-  /** If so, `ranges` has all offsets of the log, which may be none. */
+  /** If the manifest is lost, `ranges` covers all offsets of the log. It is then empty if the log is empty. */
   readonly isManifestLost: boolean;
   readonly ranges: pb.OffsetRange[];
 }
@@ -50,7 +50,7 @@ class Auditor {
   readonly #options: AuditOptions;
   readonly #signal: AbortSignal;
   readonly #read: BlobReader;
-  /** The part of all records that the sample may have. */
+  /** The fraction of all record bytes that is downloaded as a sample. */
   readonly #share: number;
   #sampleBytesLeft: number;
   #packs: Listing | null = null;
@@ -93,7 +93,8 @@ class Auditor {
   /** @returns false if the extent was downloaded, and is damaged */
   async #sample({ blob, aborted, sizeBytes }: pb.Extent): Promise<boolean> {
     const cost = Math.max(sizeBytes, MIN_SAMPLE_BYTES);
-    // The expected costs add up to the limit, so it is not used up by the first partitions.
+    // The chance is chosen so that the expected costs of all extents add up to `sampleBytes`. Otherwise the first partitions would use up
+    // the whole sample.
     const chance = (this.#share * Math.max(sizeBytes, 1)) / cost;
     if (this.#sampleBytesLeft <= 0 || this.#options.random.below(CHANCE_STEPS) >= chance * CHANCE_STEPS) return true;
     this.#sampleBytesLeft -= cost;

@@ -8,7 +8,10 @@ import { unionOf } from "./ranges.ts";
 import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
-/** A manifest lists up to this many extents of one level itself. Small objects, as in tests, get small pages too. */
+/**
+ * Once a manifest lists this many extents of one level, the older ones move into a page. With a small object size, as in tests, the limit
+ * is lower.
+ */
 const MAX_FANOUT = 64;
 const MIN_FANOUT = 4;
 const OBJECT_BYTES_PER_FANOUT = 1024;
@@ -24,7 +27,7 @@ export interface ChainContext {
   readonly rewrittenTo: () => number;
   /** The start offset of the remote log. */
   readonly startOffset: number;
-  /** Begins the keys of the partition's objects. */
+  /** The prefix of the keys of the partition's objects. */
   readonly prefix: string;
   readonly objectBytes: number;
   readonly objects: ObjectWriter;
@@ -32,12 +35,12 @@ export interface ChainContext {
   readonly clock: Clock;
 }
 
-/** Stores the blobs of one extent: small ones in an object that partitions share. */
+/** Stores the blobs of one extent. A small extent goes into an object that partitions share, and a larger one into its own object. */
 export function writeBlobs({ objects, prefix, objectBytes }: ChainContext, blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> {
   return (blobs[0]?.length ?? 0) < smallExtentBytes(objectBytes) ? objects.writeShared(blobs) : objects.writeAlone(prefix, blobs);
 }
 
-/** Makes the next version of a chain of extents from a leader's log. */
+/** Makes the next version of a chain from a leader's log. A chain is the list of a partition's uploaded extents, in order of offset. */
 export class ChainWriter {
   readonly #context: ChainContext;
   readonly #fanout: number;
@@ -74,8 +77,9 @@ export class ChainWriter {
   }
 
   /**
-   * Whether compaction has removed tombstones or markers that the chain never got, so that it would keep deleted keys. Gaps are removed
-   * with them, so a transaction that has been open since before then cannot be compared with the log either.
+   * Whether compaction has removed tombstones or markers that were never uploaded, so that the chain would keep deleted keys. The log
+   * forgets its gaps below the same offset. So this is also true if the chain has a transaction that has been open since before that
+   * offset, because that transaction can no longer be compared with the log.
    */
   get hasMissedTombstones(): boolean {
     return this.#context.log.tombstonesRemovedTo > Math.max(this.stableOffset, this.#tombstonesRemovedTo);
@@ -89,7 +93,7 @@ export class ChainWriter {
     this.#tombstonesRemovedTo = this.#context.log.tombstonesRemovedTo;
   }
 
-  /** Removes the extents at the end that are not of the log's history. */
+  /** Removes the extents at the end whose records the leader's log does not have, as after an unclean election. */
   async dropDiverged(): Promise<void> {
     const { log, read, startOffset, clock } = this.#context;
     for (let last = this.#extents.at(-1); last !== undefined && !continuesLog(last, log); last = this.#extents.at(-1)) {
@@ -102,7 +106,7 @@ export class ChainWriter {
       this.#open = last.open;
       const until = log.startOffset;
       if (Math.max(startOffset, last.baseOffset) >= until) continue;
-      // Only the extent has its records below the local start offset.
+      // The extent's records below the local start offset exist nowhere else, so they are kept in a shorter extent.
       const kept = [...batches(await read(last.blob))].filter(({ header }) => header.lastOffset < until);
       const { lastOffset = last.baseOffset - 1, leaderEpoch = -1 } = kept.at(-1)?.header ?? {};
       const range = { from: last.baseOffset, until: lastOffset + 1, open: last.open };
@@ -123,7 +127,7 @@ export class ChainWriter {
     return true;
   }
 
-  /** Whether offsets from this one on were given up before their upload. */
+  /** Whether the chain lacks any offsets from `offset` on, because they were given up before their upload or their objects are lost. */
   hasGivenUpFrom(offset: number): Promise<boolean> {
     const { read, startOffset } = this.#context;
     return hasGivenUp(read, this.#extents, { from: Math.max(offset, startOffset), until: this.#endOffset });
@@ -146,7 +150,7 @@ export class ChainWriter {
       if (last.level > 0) await this.#appendContentOf(last);
       else rewritten.unshift(last);
     }
-    // One may have begun in an extent that is deleted.
+    // The settled transactions are removed from the open ones explicitly, because they may have begun in an extent that is already deleted.
     this.#open = (rewritten[0]?.open ?? this.#open).filter(({ producerId, firstOffset }) => firstOffsets.get(producerId) !== firstOffset);
     const dropped: pb.OffsetRange[] = [];
     for (const { blob, baseOffset, endOffset, lastEpoch, newestMs } of rewritten) {
@@ -162,15 +166,19 @@ export class ChainWriter {
     return unionOf(dropped);
   }
 
-  /** Forgets all other open transactions. Their markers were lost, and they would hold back the stable offset for ever. */
+  /**
+   * Forgets the open transactions of all producers that are not in `transactions`. Their markers were lost, so they would hold back the
+   * stable offset forever.
+   */
   keepOpen(transactions: readonly pb.OpenTransaction[]): void {
     const producerIds = new Set(transactions.map(({ producerId }) => producerId));
     this.#open = this.#open.filter(({ producerId }) => producerIds.has(producerId));
   }
 
   /**
-   * Replaces a run of small extents at the end by one, so that a quiet partition does not need a request for each minute of its history. An
-   * extent takes part only if the later ones are as large together, so a record is uploaded again only a few times.
+   * Replaces a run of small extents at the end by a single extent, so that reading a quiet partition does not take a request for each
+   * minute of its history. An extent is merged only if the later extents together are at least as large, so each record is uploaded again
+   * only a few times.
    */
   async mergeSmall(): Promise<void> {
     const { log, objectBytes, clock } = this.#context;
@@ -195,7 +203,7 @@ export class ChainWriter {
   async finish(): Promise<pb.ExtentChain> {
     const { objects, prefix } = this.#context;
     for (let level = 0; level <= (this.#extents[0]?.level ?? -1); level++) {
-      // Levels never rise along the chain.
+      // Older extents never have a lower level than newer ones, so the extents of one level are adjacent.
       while (this.#extents.filter((extent) => extent.level === level).length >= this.#fanout) {
         const at = this.#extents.findIndex((extent) => extent.level === level);
         const extents = this.#extents.slice(at, at + Math.ceil((this.#fanout * 3) / 4));
@@ -224,7 +232,10 @@ export class ChainWriter {
   }
 }
 
-/** The log that the extents came from may have other batches of the same size at given-up offsets. */
+/**
+ * Whether `bytes` is exactly what the extents contain. Comparing sizes is not enough: the extents may have come from another replica, which
+ * had different batches of the same size at offsets that were given up.
+ */
 function hasBytesOf(extents: readonly pb.Extent[], bytes: Uint8Array): boolean {
   let at = 0;
   return extents.every(({ sizeBytes, blob }) => crc32c(bytes.subarray(at, (at += sizeBytes))) === (blob?.crc ?? 0)) && at === bytes.length;

@@ -4,7 +4,7 @@ import { ModelBackup, signal } from "./backup.test.kit.ts";
 import { choosePoint } from "./choose-point.ts";
 import { pointKey } from "./keys.ts";
 
-test("the newest point is chosen also if the server lists in another order", async () => {
+test("the newest point is chosen even if the server does not list objects in key order", async () => {
   const model = new ModelBackup();
   await model.point();
   const { barrier } = await model.point();
@@ -28,20 +28,20 @@ async function chosenAt(hour: number, ...times: [named: number, stored: number][
   return (await choosePoint(store, { untilMs: hour * HOUR }, signal)).barrier;
 }
 
-test("a point of a clock that was behind is not chosen for a time before it was stored", async () => {
+test("a point whose controller's clock was behind is not chosen for a time before it was stored", async () => {
   expect(await chosenAt(101, [100, 100], [50, 102], [103, 103])).toBe(1);
   expect(await chosenAt(102, [100, 100], [50, 102], [103, 103])).toBe(2);
 });
 
-test("a time between two copies of a store is rejected, and does not choose the last point of the first copy", async () => {
+test("if a store was copied in two passes, a time between them is rejected as ambiguous", async () => {
   await expect(chosenAt(103, [99, 100], [100, 100], [102, 104], [104, 104])).rejects.toThrow(/restore point 3 .* copied .* --point/);
 });
 
-test("a point of a clock that was ahead does not hide the later ones", async () => {
+test("a point whose controller's clock was ahead does not keep later points from being chosen", async () => {
   expect(await chosenAt(103, [100, 100], [900, 101], [102, 102], [104, 104])).toBe(3);
 });
 
-test("the points of a copied store are chosen by their own times", async () => {
+test("in a copied store, points are chosen by the times in their names, not by when they were stored", async () => {
   expect(await chosenAt(101, [100, 200], [101, 200], [102, 200], [201, 201])).toBe(2);
 });
 
@@ -56,7 +56,7 @@ test("a time is rejected if the points' order contradicts their times, and the s
   expect(await chosenAt(200, ...copied)).toBe(3);
 });
 
-test("a time is rejected if it may be before a point for which the store's clock was behind too", async () => {
+test("if both clocks were behind for a point, a time that may be before that point is rejected as ambiguous", async () => {
   await expect(chosenAt(101, [100, 100], [50, 50], [110, 110])).rejects.toThrow(/point 1 has the time .* the later point 2/);
   expect(await chosenAt(110, [100, 100], [50, 50], [110, 110])).toBe(3);
 });

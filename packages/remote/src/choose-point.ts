@@ -4,14 +4,17 @@ import { BackupError } from "./errors.ts";
 import type { PointName } from "./keys.ts";
 import { type ListedPoint, listPoints } from "./points.ts";
 
-/** A point is stored soon after its barrier. Two times that differ by more than this do not confirm each other. */
+/**
+ * A point is stored soon after its barrier. If the time in its name and the store's time of the object differ by more than this, a clock
+ * was wrong or the object was copied.
+ */
 const AGREEMENT_MS = 60_000;
 
 /** Which restore point is wanted; by default the one with the highest number. */
 export interface PointChoice {
-  /** The newest at or before this time. */
+  /** Chooses the newest point at or before this time. */
   readonly untilMs?: number | undefined;
-  /** The one with this number. */
+  /** Chooses the point with this number. */
   readonly number?: number | undefined;
 }
 
@@ -43,33 +46,38 @@ export async function choosePoint(store: ObjectStore, { untilMs, number }: Point
   );
 }
 
-/** The last point that is certainly not after a time (B17). A point's own time is from a controller's clock, which may have been wrong. */
+/**
+ * The last point that is certainly not after `untilMs` (B17). Each point has two times, and either may be wrong: its own time, from the
+ * controller's clock, and the time at which the store says that it was stored.
+ */
 function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint | undefined {
   let chosen: ListedPoint | undefined;
   let firstLater: ListedPoint | undefined;
   /** Of the points so far that are not after `untilMs`, the one with the latest time. */
   let latest: { readonly point: ListedPoint; readonly ms: number } | undefined;
-  // Copying a store gives its objects new times, so those count only from a point on whose own time confirms them.
+  // Copying a store gives its objects new times. So the store's times are trusted only from the first point on whose two times agree.
   let hasOriginalTimes = false;
   for (const point of points) {
     const { timeMs, modifiedMs = Infinity } = point;
     const agrees = Math.abs(modifiedMs - timeMs) <= AGREEMENT_MS;
     hasOriginalTimes ||= agrees;
     const storedMs = hasOriginalTimes && !agrees ? modifiedMs : timeMs;
-    // Its own time fits the order, so it may as well have been copied later as have had a clock that was behind.
+    // The point's own time is before `untilMs` and fits the order of the points, but it was stored after `untilMs`. We cannot tell whether
+    // it was copied later or the controller's clock was behind.
     if (firstLater === undefined && latest !== undefined && latest.ms < timeMs && timeMs <= untilMs && storedMs > untilMs)
       throw new BackupError(
         "AMBIGUOUS_TIME",
         `Cannot tell whether restore point ${point.barrier} is from before ${isoTime(untilMs)}: it has the time ${isoTime(timeMs)}, but was stored at ${isoTime(storedMs)}, because it was copied or a clock was wrong; see ottla backup list, and choose one with --point`,
       );
-    // Its clock was ahead if it was stored before its own time, and then it says nothing about the later points.
+    // If a point was stored before its own time, the controller's clock was ahead. Its own time then says nothing about the later points.
     if (Math.min(storedMs, modifiedMs + AGREEMENT_MS) > untilMs) firstLater ??= point;
     if (Math.max(timeMs, storedMs) > untilMs) continue;
     if (firstLater !== undefined) throw ambiguous(untilMs, firstLater, point);
     chosen = point;
     if (latest === undefined || storedMs > latest.ms) latest = { point, ms: storedMs };
   }
-  // A store on the node's machine confirms a clock that is behind, and a copy cannot correct it. Nothing says then when the point was made.
+  // The chosen point has an earlier time than a point before it, so the controller's clock was behind. The store's time does not help if
+  // the store shares that clock, or if the object was copied later. Then we cannot tell when the point was made.
   if (chosen !== undefined && latest !== undefined && untilMs !== Infinity && chosen.timeMs < latest.ms - AGREEMENT_MS) {
     const { modifiedMs = Infinity } = chosen;
     if (modifiedMs < latest.ms - AGREEMENT_MS || modifiedMs > untilMs) throw ambiguous(untilMs, latest.point, chosen);

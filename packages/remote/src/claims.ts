@@ -7,28 +7,36 @@ import { CLAIMS, padded } from "./keys.ts";
 
 /** The version of the store's layout. */
 const FORMAT = 1;
-/** A store has a few, and one more for each copy of its cluster that was ever started on it. */
+/**
+ * The most objects that are accepted below `claims/`. A store has a few, plus one for each copy of its cluster that was ever started on it.
+ */
 const MAX_OBJECTS = 10_000;
 
 /** Says which cluster writes to the store. */
 export interface Claim {
   readonly clusterId: string;
-  /** 32 random hexadecimal digits, by which brokers know that their URL names the store of the controllers. */
+  /** 32 random hexadecimal digits. Brokers compare them to check that their URL names the same store as the controllers' URL. */
   readonly storeId: string;
 }
 
-/** Tells copies of one cluster apart. Each active controller writes a new one, which no copy that was made before knows. */
+/**
+ * An owner object tells copies of one cluster apart, such as nodes started from a disk snapshot. Each active controller writes a new owner
+ * object, whose id an earlier copy cannot know.
+ */
 export interface Owner {
   readonly number: number;
   /** 32 random hexadecimal digits. */
   readonly id: string;
   /** A hash of the writer's remote.storage.url. */
   readonly place: number;
-  /** The rivals with lower numbers have been overruled. */
+  /** The number of the first owner object after the last take-over, or 0. Rival objects with lower numbers no longer count. */
   readonly takenOverAt: number;
 }
 
-/** Left by a copy of the cluster that has found an owner that it does not know. It has the id of the copy's own last owner object. */
+/**
+ * A copy of the cluster writes a rival object when it finds an owner object that it does not know. The rival object has the id of that
+ * copy's own last owner object.
+ */
 export type Rival = Pick<Owner, "number" | "id">;
 
 type Listed<Content> = Content & { readonly key: string; readonly modifiedMs: number | undefined };

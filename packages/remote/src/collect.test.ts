@@ -44,7 +44,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
   },
 );
 
-test("records below a partition's start go once no point has them", async () => {
+test("records below a partition's start offset are deleted once no kept point needs them", async () => {
   const model = new ModelBackup();
   const topic = model.create("orders");
   for (let count = 0; count < 30; count++) {
@@ -79,7 +79,7 @@ test("an unfinished compacted copy, uploads that may still be committed, and for
   expect(model.bucket.keys()).not.toContain(orphan.key);
 });
 
-test("a point that the controllers did not commit frees nothing", async () => {
+test("a point that the controllers did not commit causes no object to be deleted", async () => {
   const model = new ModelBackup();
   const topic = model.create("orders");
   await model.point();
@@ -106,7 +106,7 @@ test("a point with a wrong time neither expires the earlier ones nor keeps them 
   expect(await barriers(model)).toEqual([4, 5, 6, 7]);
 });
 
-test("nothing is deleted while a manifest cannot be read, or the committed point is not in the store", async () => {
+test("no records are deleted while a manifest cannot be read, or the committed point is not in the store", async () => {
   const model = new ModelBackup();
   model.create("deleted").append();
   await model.point();
@@ -123,7 +123,7 @@ test("nothing is deleted while a manifest cannot be read, or the committed point
   expect(model.bucket.keys()).toEqual(keys.filter((each) => !each.startsWith("points/000000000001")));
 });
 
-test("a point that a copy of the cluster wrote while it was taken over frees nothing", async () => {
+test("a point that another copy of the cluster wrote during a take-over causes no object to be deleted", async () => {
   const model = new ModelBackup();
   model.create("orders").append();
   await model.point();
@@ -138,7 +138,7 @@ test.each([
   ["only the store's clock says so", { nowMs: 29, storeNowMs: 900 }, 0],
   ["the store's clock has been set back", { nowMs: 30, storeNowMs: 5 }, 0],
   ["the store has no clock", { nowMs: 30, storeNowMs: undefined }, 1],
-])("the newest point that is as old as the retention, if %s", (_, times, index) => {
+])("a point expires only if every available clock says that it is older than the retention: %s", (_, times, index) => {
   const points = [10, 20, 30].map((timeMs) => ({ barrier: timeMs, timeMs, modifiedMs: timeMs }));
   expect(lastExpired(points, { ...times, committedPoint: 30, retentionMs: 10 })).toBe(index);
 });

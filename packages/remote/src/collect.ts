@@ -1,8 +1,8 @@
-// Deletes expired restore points, and the objects that no remaining point needs (B11; ADR 0026).
-//
-// Only the oldest point that is kept, the floor, is read. That is enough because a reference that was dropped never returns, and whatever
-// is committed after the floor has a generation of at least its barrier. So what is garbage for one floor is garbage for all later ones,
-// and a collection may be interrupted anywhere or run beside another one (B10).
+// Deletes expired restore points, and the objects that no remaining point needs (ADR 0026; B10 and B11 in docs/internals/invariants.md).
+// The oldest point that is kept is called the floor, and it is the only point that is read. That is enough for two reasons: a manifest
+// never gets back a reference that it has dropped, and every object that is committed after the floor has a generation of at least the
+// floor's barrier. So an object that one floor does not need is not needed by any later floor. A collection may therefore be interrupted
+// anywhere, or run at the same time as another collection.
 
 import { type Codecs, forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
@@ -37,8 +37,9 @@ export interface Swept {
 }
 
 /**
- * The newest committed point from before the retention time, or else the oldest point if that is committed. A point that a controller
- * wrote but did not commit has stopped no uploads of earlier generations, so it cannot be the floor.
+ * Finds the next floor: the newest committed point that is older than the retention, or else the oldest point if that is committed. A point
+ * that a controller wrote but did not commit cannot be the floor, because uploads with objects of earlier generations could still be
+ * committed after it.
  * @param all the points of the store
  * @throws ObjectStoreError, or the signal's reason
  */
@@ -55,7 +56,10 @@ export async function findFloor(
   return points.slice(0, candidate + 1).find(({ barrier }) => barrier === committed);
 }
 
-/** The first of the points that can be read, and that no copy of the cluster has written while it was being taken over (B14). */
+/**
+ * The first of the points that can be read and has this cluster's store id. A point with another id was written by a copy of the cluster
+ * during a take-over (B14).
+ */
 async function readOwnPoint(
   { store, codecs, storeId }: Backup,
   names: readonly PointName[],
@@ -73,7 +77,8 @@ export function lastExpired(points: readonly ListedPoint[], { nowMs, storeNowMs 
   let last = 0;
   for (const [index, { timeMs, modifiedMs = 0 }] of points.entries()) {
     if (modifiedMs > storeNowMs - retentionMs && modifiedMs <= storeNowMs) break;
-    // A time that is too early must not expire the points before it, nor one in the future keep all later ones.
+    // A clock may have been wrong. A point whose time is too early must not make the points before it expire, and a point whose time is in
+    // the future must not keep all later points from expiring.
     if (timeMs <= nowMs - retentionMs && modifiedMs <= storeNowMs) last = index;
     else if (timeMs > nowMs - retentionMs && timeMs <= nowMs) break;
   }
@@ -110,8 +115,10 @@ export async function collect(backup: Backup, barrier: number, signal: AbortSign
   };
 }
 
-/** Reads every manifest and page, but remembers only the shared objects. The keys below a partition's prefix are read again when they are
- * asked for, which must be one partition after the other. */
+/**
+ * Returns a function that tells whether the partitions need a key. To save memory, it remembers only the keys of shared objects, and reads
+ * a partition's own keys again when it is asked about that partition. So the caller must ask about one partition after the other.
+ */
 async function neededBy(
   partitions: readonly pb.PointPartition[],
   read: BlobReader,

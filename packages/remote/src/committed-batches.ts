@@ -46,7 +46,7 @@ function missingOffsets(from: number, until: number): Error {
   return new BackupError("DAMAGED_BACKUP", `the backup lacks the offsets ${from} to ${until - 1}`);
 }
 
-/** @param aborted in order of their ends */
+/** @param aborted the aborted transactions, in order of their end offsets */
 function* withoutAborted(bytes: Uint8Array, aborted: readonly pb.AbortedRange[], from: number): Generator<StoredBatch> {
   const latestFirst = new Map<number, pb.AbortedRange[]>();
   for (const range of aborted.toReversed())

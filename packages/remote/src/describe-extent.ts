@@ -5,7 +5,7 @@ import { assert, batches, type pb, readEndMarker } from "@ottla/protocol";
 /** The batches of an extent that is not stored yet. */
 export interface NewExtent {
   readonly bytes: Uint8Array;
-  /** Lacks only the references. */
+  /** The extent, still without its blob references. */
   readonly extent: pb.Extent;
   readonly aborted: pb.AbortedRange[];
   /** The transactions that are open at its end. */
@@ -18,8 +18,8 @@ export interface ExtentRange extends Readonly<pb.OffsetRange> {
 }
 
 /**
- * The transactions are followed in the batches themselves. A replica's own state would not do: it knows nothing of a transaction's records
- * below the start of its log.
+ * Describes batches as an extent. Open and aborted transactions are worked out from the batches themselves. The replica's transaction state
+ * would not do, because it knows nothing about a transaction's records below the start of the local log.
  */
 export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch: number, nowMs: number): NewExtent {
   const open = new Map(range.open.map((transaction) => [transaction.producerId, transaction]));

@@ -7,7 +7,7 @@ export interface DownloadedExtent {
   readonly bytes: Uint8Array;
 }
 
-/** Downloads extents ahead of the logs that write them. All logs share one limit on the memory. */
+/** Downloads extents ahead of the logs to which they will be written. All logs share one memory limit. */
 export class Downloads {
   #freeBytes: number;
   /** A request counts as at least this much, which limits their number. */
@@ -19,7 +19,7 @@ export class Downloads {
     this.#minCost = maxBytes / maxRequests;
   }
 
-  /** Yields the extents in order. The memory of each counts until the caller asks for the next. */
+  /** Yields the extents in order. Each counts toward the memory limit until the caller asks for the next. */
   async *inOrder(read: BlobReader, extents: AsyncIterable<pb.Extent>): AsyncGenerator<DownloadedExtent, void, undefined> {
     const ahead: { readonly extent: pb.Extent; readonly bytes: Promise<Uint8Array> }[] = [];
     try {

@@ -8,17 +8,20 @@ import { cutOf, listPoints, readPoint } from "./points.ts";
 const MAX_POINTS_READ = 8;
 
 export interface RecoveredChain {
-  /** It ends where the lost manifest's did. If the earlier manifest ends before that, the last extent refers to no readable object. */
+  /**
+   * The chain to use in place of the lost manifest's, with the same end offset. If the earlier manifest ends before that, one more extent
+   * covers the remaining offsets, and refers to no readable blob.
+   */
   readonly chain: pb.ExtentChain;
-  /** What the earlier manifest has; `emptyChain` if none was found. */
+  /** The chain of the earlier manifest; `emptyChain` if none was found. */
   readonly known: pb.ExtentChain;
-  /** The barrier of the restore point that has it; 0 for none. */
+  /** The barrier of the restore point that has the earlier manifest; 0 if none was found. */
   readonly barrier: number;
 }
 
 /**
- * Finds, for a manifest that is lost, an earlier one in the restore points. The objects of the records are probably still there, but only
- * a manifest says where. It remembers what it has read, because one object has the manifests of many partitions.
+ * Finds an earlier manifest in the restore points to replace a lost one. The objects with the records are probably still there, but only a
+ * manifest says where. The points that were read are cached, because one lost object usually held the manifests of many partitions.
  */
 export class EarlierManifests {
   readonly #store: ObjectStore;
@@ -43,7 +46,7 @@ export class EarlierManifests {
     const isContinued = known !== emptyChain && known.endOffset >= startOffset;
     const rest: pb.Extent = {
       level: 0,
-      // No single byte has this checksum, so the extent stays unreadable if the manifest comes back.
+      // No single byte has the checksum 0, so this extent stays unreadable even if the lost manifest's object comes back.
       blob: lost.manifest && { ...lost.manifest, length: 1, crc: 0 },
       baseOffset: isContinued ? known.endOffset : Math.min(startOffset, lost.endOffset),
       endOffset: lost.endOffset,
@@ -73,7 +76,7 @@ export class EarlierManifests {
       const isEarlier = upload.version < lost.version && upload.endOffset <= lost.endOffset;
       const manifest = isEarlier ? await unlessLost(readManifest(blobReader(this.#store, this.#signal), upload)) : null;
       if (manifest !== null) return { known: manifest.log, barrier: point.barrier };
-      // All points since its upload have the same manifest.
+      // This manifest cannot be used. All points since its upload refer to the same manifest, so they are skipped.
       latest = Math.min(latest, generationOf(upload));
     }
     return null;

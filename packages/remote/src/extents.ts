@@ -37,7 +37,9 @@ export async function* extentsFrom(
   }
 }
 
-/** Whether some of these offsets were given up before their upload, or are lost, so that nobody can tell. */
+/**
+ * Whether some of these offsets were given up before their upload. It is also true if their objects are lost, because then we cannot tell.
+ */
 export async function hasGivenUp(read: BlobReader, extents: readonly pb.Extent[], { from, until }: pb.OffsetRange): Promise<boolean> {
   const isWhole = async (): Promise<boolean> => {
     let next = from;

@@ -8,7 +8,7 @@ import type { PointName } from "./keys.ts";
 import { readPoint } from "./points.ts";
 
 const CONCURRENT_READS = 8;
-/** So many of the newest points are read without a gap. */
+/** This many of the newest points are all read, before the search begins to sample the older ones. */
 const NEWEST_POINTS = 32;
 
 export interface FindTopicOptions {
@@ -28,12 +28,15 @@ export interface FoundTopic {
   readonly namesake: PointName | undefined;
 }
 
-/** Among several topics of one name, a short-lived one that is not in the newest points may be passed over for an older one.
+/**
+ * Finds the last point that has a topic of this name. If several topics have had the name, the search may miss a short-lived one that is
+ * not in the newest points, and return an older one.
  * @returns undefined if no point has the name
- * @throws ObjectStoreError; DamagedObjectError if a damaged point may be the last one with the topic */
+ * @throws ObjectStoreError; DamagedObjectError if a damaged point may be the last one with the topic
+ */
 export async function findTopic(options: FindTopicOptions, signal: AbortSignal): Promise<FoundTopic | undefined> {
   const { store, codecs, name, onLongSearch } = options;
-  // An age is an index in this list.
+  // The "age" of a point is its index in this list, so the newest point has the age 0.
   const points = options.points.toReversed();
   const ids = new Map<number, string | null>();
   const damaged = new Map<number, DamagedObjectError>();
@@ -87,7 +90,7 @@ async function topicIdIn(store: ObjectStore, codecs: Codecs, point: PointName, n
       record.case === "topic" && record.value.name === name ? uuidFromBytes(record.value.topicId) : [],
     );
     const configs = records.flatMap((record) => (record.case === "config" && record.value.resource === id ? record.value : []));
-    // A mirror that was created again has the same id.
+    // A mirror that was deleted and created again has the same topic id, so its first leader epoch is added to tell the two apart.
     if (id !== undefined) return `${id} ${configs.find((config) => config.name === mirrorSettings.firstEpoch)?.value ?? ""}`;
   } catch (error) {
     // The point has expired since the listing.
@@ -96,7 +99,7 @@ async function topicIdIn(store: ObjectStore, codecs: Codecs, point: PointName, n
   return null;
 }
 
-/** An age above `no`, and at most `yes`, for which the test holds while it fails for the age before. */
+/** Finds an age for which `test` holds while it fails for the age before. The result is above `no`, and at most `yes`. */
 async function bisect(no: number, yes: number, test: (age: number) => Promise<boolean>): Promise<number> {
   if (yes - no <= 1) return yes;
   const middle = Math.floor((no + yes) / 2);
@@ -107,7 +110,7 @@ function* steps(from: number, until: number, step: number): Generator<number> {
   for (let age = from; age < until; age += step) yield age;
 }
 
-/** `from`, ages at twice the distance each time, and the last one. */
+/** Yields `from`, then ages whose distance from it doubles each time, and finally the last age. */
 function* doubling(from: number, until: number): Generator<number> {
   for (let distance = 0; from + distance < until - 1; distance = Math.max(1, distance * 2)) yield from + distance;
   if (from < until) yield until - 1;

@@ -10,7 +10,7 @@ export const LOGS = "logs/";
 /** Objects that partitions share. */
 export const PACKS = "packs/";
 
-/** Keys sort as text. */
+/** Numbers are padded with zeros, because a store sorts keys as text. */
 export const padded = (barrier: number): string => String(barrier).padStart(12, "0");
 
 export function logPrefix(topicId: Uuid, partition: number): string {

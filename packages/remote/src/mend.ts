@@ -11,9 +11,9 @@ export interface LocalCopy {
   readonly startOffset: number;
   /** The leader epoch at `startOffset`. */
   readonly firstEpoch: number;
-  /** Whether these transactions, which are open in a chain at `offset`, are open there in this copy too. */
+  /** Whether the transactions that are open in the chain at `offset` are also open at that offset in this copy. */
   continues(open: readonly pb.TransactionStart[], offset: number): Promise<boolean>;
-  /** One extent from the start of the range. */
+  /** Reads one extent from the start of the range. */
   read(range: ExtentRange): Promise<NewExtent>;
 }
 
@@ -21,9 +21,11 @@ export interface MendOptions {
   readonly read: BlobReader;
   /** The start offset of the remote log. */
   readonly startOffset: number;
-  /** The extents with these offsets are read. */
+  /** Only the extents that overlap these offsets are read and checked. */
   readonly suspect: Ranges;
-  /** An extent with only these offsets is dropped if there is no copy of it. */
+  /**
+   * The offsets whose loss an operator has accepted. A lost extent that lies within them is dropped if `copy` does not have its records.
+   */
   readonly givenUp: Ranges;
   /** No further extent is read after this many. */
   readonly maxExtents: number;
@@ -37,9 +39,9 @@ export interface Mended {
   readonly isChanged: boolean;
   /** The suspect offsets below this one were read. */
   readonly examinedTo: number;
-  /** The chain still refers to their objects, which may come back. */
+  /** The offsets that cannot be read and were not replaced. The chain still refers to their objects, which may come back. */
   readonly lost: pb.OffsetRange[];
-  /** The chain has no records for them any more. */
+  /** The offsets whose records were removed from the chain, because they were given up. */
   readonly dropped: pb.OffsetRange[];
   /** The first offsets of the transactions that count as aborted, because their markers were dropped. */
   readonly abortedFrom: number[];
@@ -50,7 +52,7 @@ export async function mendChain(chain: pb.ExtentChain, options: MendOptions): Pr
   return await new Mender(chain, options).run();
 }
 
-/** What to say, after the dropped offsets, about the transactions that went with them. */
+/** The end of a message about dropped offsets. It names the transactions that count as aborted because their markers were dropped. */
 export function abortedText(abortedFrom: readonly number[]): string {
   return abortedFrom.length === 0 ? "" : `; the transactions that began at offsets ${abortedFrom.join(", ")} count as aborted`;
 }
@@ -128,7 +130,8 @@ class Mender {
       return null;
     }
     const extents: pb.Extent[] = [];
-    // The markers among deleted offsets are in no copy, and the transactions before them have no records left.
+    // If the copy starts within the extent, the offsets before its start are deleted, and their markers cannot be read anywhere. The
+    // transactions that were open before the extent are then ignored, because their earlier records are deleted too.
     const openBefore = !lacksRecords && copyFrom > lost.baseOffset ? [] : await this.#openBefore(lost);
     let end = { endOffset: lost.baseOffset, open: openBefore };
     const add = async (next: NewExtent): Promise<void> => {
@@ -151,7 +154,10 @@ class Mender {
     return extents;
   }
 
-  /** Whether the copy has the chain's transactions open at both ends of an extent. Either may have given up a marker. */
+  /**
+   * Whether the copy and the chain agree on the open transactions at both ends of an extent. They may differ if the offset of a marker was
+   * given up in only one of them.
+   */
   async #fits(copy: LocalCopy, lost: pb.Extent, atStart: pb.TransactionStart[], atEnd: pb.TransactionStart[]): Promise<boolean> {
     const after = await this.#startAfter(lost);
     const goesOn = ({ producerId, firstOffset }: pb.TransactionStart): boolean => {
@@ -166,7 +172,7 @@ class Mender {
   async #openBefore({ level, baseOffset, open }: pb.Extent): Promise<pb.TransactionStart[]> {
     if (this.#replacedTo?.endOffset === baseOffset) return this.#replacedTo.open;
     if (level === 0) return open;
-    // The summary of a page does not have them.
+    // The extent of a page does not list the open transactions, so they are worked out from the extent before it.
     const previous = baseOffset > this.#options.startOffset ? await this.#firstKnown(this.#chain.extents, baseOffset - 1) : null;
     if (previous === null || previous.baseOffset >= baseOffset) return [];
     const bytes = await unlessLost(this.#options.read(previous.blob));
@@ -194,8 +200,9 @@ class Mender {
 type ExtentStart = Pick<pb.Extent, "baseOffset" | "open">;
 
 /**
- * An extent without records for offsets that are given up (B18). The markers of earlier transactions were among them, so it gets new ones:
- * a producer's next marker would otherwise decide two transactions. One that may have been aborted is aborted.
+ * Makes an extent without records for offsets that were given up (B18). The markers of transactions that began earlier were among these
+ * offsets, so the extent gets new markers. Otherwise a producer's next marker would end two transactions. A transaction gets a commit
+ * marker only if the manifest proves that it was not aborted.
  * @param after the first offset from the end of `lost` on at which the open transactions are known
  */
 function gapIn(lost: pb.Extent, range: ExtentRange, after: ExtentStart, epoch: number): NewExtent {
@@ -203,7 +210,8 @@ function gapIn(lost: pb.Extent, range: ExtentRange, after: ExtentStart, epoch: n
   const leaderEpoch = Math.max(epoch, 0);
   const nextOf = ({ producerId }: pb.TransactionStart): number =>
     after.open.find((each) => each.producerId === producerId)?.firstOffset ?? Number.MAX_SAFE_INTEGER;
-  // Each marker must precede the first offset of its producer's next transaction, or a consumer would take it for the end of that one.
+  // Each marker must precede the first offset of its producer's next transaction. Otherwise a consumer would take it for the end of that
+  // next transaction.
   const ended = range.open
     .filter((each) => nextOf(each) !== each.firstOffset)
     .sort((one, other) => nextOf(one) - nextOf(other))

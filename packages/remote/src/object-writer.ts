@@ -45,8 +45,10 @@ export class ObjectWriter {
     this.#options = options;
   }
 
-  /** Writes blobs as an object of their own.
-   * @param prefix that of the partition */
+  /**
+   * Writes blobs as an object of their own.
+   * @param prefix the prefix of the partition's keys
+   */
   async writeAlone(prefix: string, blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> {
     const object = this.#newObject(prefix);
     const references = blobs.map((bytes) => object.add(bytes));
@@ -57,7 +59,7 @@ export class ObjectWriter {
   /** Writes blobs into an object that partitions share, because a store charges for each request. */
   async writeShared(blobs: readonly Uint8Array[]): Promise<pb.BlobRef[]> {
     const pack = (this.#pack ??= this.#newObject(PACKS));
-    // The bytes may be a small part of a large buffer, which the pack would keep alive.
+    // The bytes are copied, because they may be a small part of a large buffer that the pack would otherwise keep alive.
     const references = blobs.map((bytes) => pack.add(new Uint8Array(bytes)));
     if (pack.sizeBytes >= this.#options.objectBytes) await this.#putPack();
     return references;

@@ -3,7 +3,7 @@ import { type pb, uuidFromBytes } from "@ottla/protocol";
 /** Whether a transaction that is open at a cut was committed before the barrier. Every other one counts as aborted. */
 export type IsCommitted = (cut: Pick<pb.PartitionCut, "topicId" | "partition">, open: pb.OpenTransaction) => boolean;
 
-/** The outcomes of the transactions whose markers the partitions of a restore point were still owed. */
+/** The outcomes of the transactions that were decided at a restore point, but whose markers were not yet written to all partitions. */
 export function outcomesAt({ facts }: pb.RestorePoint): IsCommitted {
   const owed = new Map(facts.flatMap(({ record }) => (record.case === "markers" ? [[record.value.producerId, record.value]] : [])));
   return ({ topicId, partition }, open) => {
@@ -11,7 +11,7 @@ export function outcomesAt({ facts }: pb.RestorePoint): IsCommitted {
     if (markers?.committed !== true) return false;
     const id = uuidFromBytes(topicId);
     if (!markers.partitions.some((each) => uuidFromBytes(each.topicId) === id && each.partitions.includes(partition))) return false;
-    // The log may have this marker already. What is open then is the producer's next transaction.
+    // The log may already have this marker. In that case the open transaction is the producer's next one, which is not committed.
     return open.producerEpoch < markers.producerEpoch || (open.producerEpoch === markers.producerEpoch && open.lastEnded < markers.number);
   };
 }

@@ -39,8 +39,10 @@ export class PacedDownloads {
     this.#clock = clock;
   }
 
-  /** As {@link blobReader}. After an abort, a download that waits for its turn fails at that turn.
-   * @param isAwaited whether somebody waits for the reader's blobs. It is asked again before each request */
+  /**
+   * Like {@link blobReader}. If the signal aborts, a queued download fails only when its turn comes.
+   * @param isAwaited whether somebody is waiting for this reader's blobs. It is called again before each request
+   */
   reader(signal: AbortSignal, isAwaited = (): boolean => true): BlobReader {
     const store = this.#store;
     const get = (key: string, range: ByteRange | null): Promise<Uint8Array> =>

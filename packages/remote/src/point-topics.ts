@@ -4,7 +4,7 @@ import { pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 export interface PointTopic {
   readonly id: Uuid;
   readonly name: string;
-  /** The settings that it has of its own. */
+  /** The settings that are set on the topic itself. */
   readonly configs: Map<string, string>;
   /** In order. */
   readonly partitions: {

@@ -40,7 +40,7 @@ export async function writePoint(
   return header.length + body.length;
 }
 
-/** Protobuf messages that are concatenated decode as one, whose lists have the items of all. */
+/** Splits a point into parts that are encoded one by one. Concatenated protobuf messages decode as one message with the lists joined. */
 function* partsOf(point: pb.RestorePoint): Iterable<pb.RestorePoint> {
   const { facts, partitions } = point;
   const empty = { clusterId: "", barrier: 0, timeMs: 0, previous: 0, storeId: "", facts: [], partitions: [] };
@@ -63,13 +63,13 @@ export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointN
   const point = await decode(codecs, body).catch((error: unknown) => {
     throw damaged(`it cannot be decoded, or has more than ${MAX_POINT_BYTES} bytes`, error);
   });
-  // A collection would take the objects of the point that the name stands for as unneeded.
+  // If an object had the name of one point and the content of another, a collection would delete objects that the named point needs.
   if (point.barrier !== name.barrier) throw damaged(`it has restore point ${point.barrier}`);
   return point;
 }
 
 async function decode(codecs: Codecs, body: Uint8Array): Promise<pb.RestorePoint> {
-  // No two facts are the same, so each takes more than a byte even when compressed.
+  // The limit on list items grows with the compressed size. No two facts are equal, so each takes more than a byte even when compressed.
   return pb.RestorePoint.decodeLarge(await codecs.decompress("gzip", body, MAX_POINT_BYTES), limits.listItems + body.length);
 }
 
@@ -87,7 +87,7 @@ export async function listPoints(store: ObjectStore, signal: AbortSignal, afterB
     const name = parsePointKey(key);
     if (name !== null && name.barrier > afterBarrier) points.push({ ...name, modifiedMs });
   }
-  // Some servers, such as Storj's, do not list in key order. The wrong point would be restored, or be kept as the oldest.
+  // Some servers, such as Storj's, do not list in key order. Without sorting, the wrong point would be restored or kept as the oldest.
   return points.sort((one, other) => one.barrier - other.barrier);
 }
 

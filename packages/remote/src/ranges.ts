@@ -35,7 +35,7 @@ export function overlaps(set: Ranges, range: pb.OffsetRange): boolean {
   return set.some(({ from, until }) => from < range.until && range.from < until);
 }
 
-/** Closes the smallest gaps, so that at most `count` ranges are left. */
+/** Joins the ranges that are closest to each other, until at most `count` ranges are left. */
 export function coarsened(set: Ranges, count: number): pb.OffsetRange[] {
   const gaps = set.slice(1).map(({ from }, at) => ({ from: set[at]?.until ?? from, until: from }));
   gaps.sort((one, other) => one.until - one.from - (other.until - other.from));

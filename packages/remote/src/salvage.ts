@@ -12,7 +12,7 @@ import { cutOf } from "./points.ts";
 const PARTITIONS_AT_ONCE = 8;
 const EVERYTHING = [{ from: 0, until: Infinity }];
 
-/** Offsets of which a backup has lost the records. */
+/** A range of offsets whose records the backup has lost. */
 export interface MissingOffsets {
   readonly topic: string;
   readonly partition: number;
@@ -28,7 +28,7 @@ export interface MissingOffsets {
  * pages are only in memory, and the backup is not changed. To find what is lost, it downloads every record once.
  */
 export class Salvage {
-  /** The backup with the objects that the salvaged uploads refer to. */
+  /** A read-only view of the backup's store that also has the new manifests and pages, which exist only in memory. */
   readonly store: ObjectStore;
   readonly #objects = new Map<string, Uint8Array>();
   readonly #earlier: EarlierManifests;
@@ -59,8 +59,10 @@ export class Salvage {
     };
   }
 
-  /** @param isWanted the other topics are left as they are
-   * @throws ObjectStoreError if the store fails */
+  /**
+   * @param isWanted selects the topics to salvage; the others are left as they are
+   * @throws ObjectStoreError if the store fails
+   */
   async point(
     point: pb.RestorePoint,
     isWanted: (topic: string) => boolean = () => true,

@@ -1,7 +1,7 @@
 import type { pb } from "@ottla/protocol";
 import { describeExtent, type ExtentRange, type NewExtent } from "./describe-extent.ts";
 
-/** What an upload needs of a leader's `Log`, which describes the members. */
+/** The part of a leader's `Log` that an upload needs. The members are documented in `Log`. */
 export interface SourceLog {
   readonly startOffset: number;
   readonly endOffset: number;
@@ -31,13 +31,13 @@ export function continuesLog(uploaded: Pick<pb.RemoteUpload, "endOffset" | "last
 export async function readExtent(log: SourceLog, range: ExtentRange, maxBytes: number, nowMs: number): Promise<NewExtent | null> {
   const parts: Uint8Array[] = [];
   let at = Math.min(range.until, Math.max(range.from, log.startOffset));
-  // A read ends with its segment. One that is nearly full is not topped up, which would mean copying it.
+  // A read stops at the end of a segment. If we have at least half of `maxBytes`, we read no more, because joining the parts copies them.
   for (let bytes = 0; at < range.until && bytes < maxBytes / 2;) {
     const read = await log.read({ from: at, until: range.until, maxBytes: maxBytes - bytes });
     if (read.nextOffset === at) break;
     parts.push(...read.parts);
     bytes += read.bytes;
-    // A read passes given-up offsets even beyond `until`.
+    // A read skips offsets that were given up, so its next offset may be beyond `until`.
     at = Math.min(read.nextOffset, range.until);
   }
   if (at === range.from) return null;

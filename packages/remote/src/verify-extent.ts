@@ -3,7 +3,7 @@
 import { messageOf } from "@ottla/host";
 import { batchCrcMatches, batches, type pb, readEndMarker } from "@ottla/protocol";
 
-/** Checks an extent of level 0 against its batches. Their offsets may have gaps, which compaction leaves. */
+/** Checks an extent of level 0 against its batches. The batches need not cover every offset, because compaction removes some. */
 export function batchesFault(extent: pb.Extent, bytes: Uint8Array, aborted: readonly pb.AbortedRange[]): string | null {
   const abortMarkers = new Set(aborted.map(({ endOffset }) => endOffset));
   const inTransaction = new Set<number>();

@@ -9,7 +9,7 @@ export const CONCURRENT_READS = 8;
 
 /** Something wrong with a range of offsets. */
 export interface Fault {
-  /** The key; null if no object is at fault but the restore point. */
+  /** The key of the faulty object; null if the fault is in the restore point itself. */
   readonly object: string | null;
   readonly baseOffset: number;
   /** Exclusive. */
@@ -34,7 +34,9 @@ export function reasonOf(error: unknown): string {
   throw error;
 }
 
-/** Verifies one partition in one restore point after the other, oldest first. What the previous point had too is not read again. */
+/**
+ * Verifies one partition in one restore point after the other, oldest first. Extents that the previous point also had are not read again.
+ */
 export class PartitionVerifier {
   readonly #options: PartitionVerifierOptions;
   #previous: { readonly manifest: string; readonly log: pb.ExtentChain; readonly range: Range; readonly faults: Fault[] } | null = null;

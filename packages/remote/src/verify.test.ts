@@ -93,7 +93,7 @@ test("a damaged point, a partition without a cut and one without an upload are f
   ]);
 });
 
-test("what a collection deletes meanwhile is no problem", async () => {
+test("points that a collection deletes during the verification count as expired, not as damaged", async () => {
   const { model } = await thirtyPoints();
   const points = await listPoints(model.store, signal);
   let collection: Promise<unknown> | undefined;
@@ -106,7 +106,7 @@ test("what a collection deletes meanwhile is no problem", async () => {
   expect(await verify({ ...model.source, store, points }, signal)).toMatchObject({ points: 6, expiredPoints: 24, problems: [] });
 });
 
-test("a store that fails is an error, and no verdict about the backup", async () => {
+test("if the store fails, the verification throws instead of reporting damage", async () => {
   const { model } = await thirtyPoints();
   model.stores.fault = ({ key }) => (key.startsWith("logs/") ? "refuse" : null);
   await expect(verifyAll(model)).rejects.toThrow("simulated failure");

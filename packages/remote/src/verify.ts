@@ -35,7 +35,7 @@ export interface Verification {
   /** The restore points that were verified, and how many of them have a problem. */
   points: number;
   damagedPoints: number;
-  /** The restore points that a collection deleted meanwhile. They count for nothing else. */
+  /** The number of restore points that a collection deleted during the verification. They are not included in the other counts. */
   expiredPoints: number;
   /** The time of the newest point without a problem. */
   newestIntactMs: number | null;
@@ -72,7 +72,7 @@ export async function verify({ store, codecs, points, onRead }: VerifyOptions, s
       (point) => verifier.verify(point),
       (error: unknown): Finding[] => [{ object: pointKey(name), topic: null, partition: null, offsets: null, reason: reasonOf(error) }],
     );
-    // A collection deletes a point before its objects. So if the point is still there, it is not why they are missing.
+    // A collection deletes a point before its objects. So if the point still exists, its objects were not removed by a collection.
     if (findings.length > 0 && !(await exists(store, pointKey(name), signal))) {
       result.expiredPoints++;
       continue;
@@ -93,7 +93,7 @@ export async function verify({ store, codecs, points, onRead }: VerifyOptions, s
 
 class PointVerifier {
   readonly #options: PartitionVerifierOptions;
-  /** Those of the previous point. */
+  /** The verifiers of the previous point's partitions, which remember the extents that they have checked. */
   #partitions = new Map<string, PartitionVerifier>();
 
   constructor(options: PartitionVerifierOptions) {
