@@ -24,7 +24,7 @@ function cut({ host, partition }: Rig, endingProducers: number[]) {
   return { goal: cuts.goalOf(partition.requireLeader()), reports };
 }
 
-test("no restore point is made while a transaction ends whose records may all be damaged", async () => {
+test("the barrier is abandoned if a transaction that is ending may have all its records in a gap", async () => {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   expect(cut(rig, [6])).toMatchObject({ goal: { open: [transactional] }, reports: [] });

@@ -17,23 +17,32 @@ export interface CutsOptions {
   report(command: pb.ReportBackupCommand): Promise<boolean>;
 }
 
-/** What is in the way of the backup. */
+/** Describes what holds up the backup, for a report to the controllers. */
 export function obstacle(partition: { readonly topicId: Uuid; readonly index: number } | null, reason: string): pb.BackupObstacle {
   return { topicId: partition === null ? new Uint8Array(0) : uuidToBytes(partition.topicId), partition: partition?.index ?? 0, reason };
 }
 
-/** This broker's part of one restore point: where the logs that it led at the barrier started and ended, until that is uploaded. */
+/**
+ * This broker's part of one restore point. A "cut" is the start and end offset that a log had at the barrier. This class keeps the cuts of
+ * the logs that the broker led then, until their records are uploaded (ADR 0026).
+ */
 export class Cuts {
   readonly barrier: number;
   readonly #options: CutsOptions;
   readonly #cuts = new Map<Leader, pb.PartitionCut>();
   /** Deletions that wait for an upload. */
   readonly #waiting = new Set<() => void>();
-  /** The partitions of which a deletion has had to wait. Their uploads go first, or regular deletions could prevent every restore point. */
+  /**
+   * The partitions in which a deletion has had to wait. They are uploaded first. Otherwise regular deletions could prevent every restore
+   * point.
+   */
   readonly urgent = new Set<Leader>();
   #timer: Timer | null = null;
 
-  /** Must be called in the turn in which the barrier is applied, before any marker that was decided after it is written (B3). */
+  /**
+   * Must be called in the same turn of the event loop in which the barrier is applied, so that no marker that was decided after the barrier
+   * is written before the cuts are taken (B3).
+   */
   constructor(options: CutsOptions, barrier: number) {
     const { image, nodeId, partitions } = options;
     this.barrier = barrier;
@@ -55,7 +64,7 @@ export class Cuts {
           return;
         }
         const { log, producers } = leader.replica;
-        // The cut would not list a decided transaction whose records are all damaged, and a restore would abort it.
+        // If all records of a decided transaction are in a gap, the cut would not list the transaction, and a restore would abort it.
         if (producers.unseenGapAfter(-1) !== undefined && [...image.markers.keys()].some((id) => producers.mayHaveUnseenRecords(id))) {
           this.giveUp(obstacle({ topicId: topic.id, index: partition }, "its damaged offsets may hold a transaction that is ending"));
           return;
@@ -71,7 +80,7 @@ export class Cuts {
       }
   }
 
-  /** False once the cuts are reported or given up. */
+  /** False once the cuts are reported, or the barrier is abandoned. */
   get isPending(): boolean {
     return this.#timer !== null;
   }
@@ -102,7 +111,10 @@ export class Cuts {
     if (await report({ barrier: this.barrier, report: { case: "cuts", value: { partitions: [...this.#cuts.values()] } } })) this.end();
   }
 
-  /** Resolves once the cut needs no records below `offset` from the local log. After `waitMs` the restore point is given up for that (B1). */
+  /**
+   * Resolves once the cut no longer needs the local records below `offset`, so that they may be deleted. If that takes longer than
+   * `waitMs`, the barrier is abandoned instead (B1).
+   */
   async release(leader: Leader, offset: number, waitMs: number): Promise<void> {
     const isNeeded = (): boolean => {
       const goal = this.goalOf(leader);
@@ -140,7 +152,8 @@ export class Cuts {
 
   #scheduleReport(): void {
     this.#timer = this.#options.clock.after(REPORT_EVERY_MS, () => {
-      // Waiting longer would keep the other partitions from uploading beyond their cuts.
+      // If a cut is still not committed, the barrier is abandoned. Waiting longer would keep the other partitions from uploading beyond
+      // their cuts.
       const uncommitted = this.#firstUncommitted();
       if (uncommitted !== undefined) return this.giveUp(obstacle(uncommitted.replica, "its newest records are not on enough replicas"));
       const value = obstacle(this.#firstNotUploaded()?.replica ?? null, "its records are still being uploaded");

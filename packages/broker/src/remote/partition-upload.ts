@@ -19,9 +19,12 @@ import { rewrittenTo } from "../partition/mirror.ts";
 
 /** One partition gets at most this many extents in a round, so that it does not hold up the others. */
 const EXTENTS_PER_ROUND = 16;
-/** The small extents that a compacted log may keep after they can no longer be merged. */
+/** A compacted log may keep this many "stranded" extents: small extents that cannot be merged, because the log was compacted there. */
 const MAX_STRANDED_EXTENTS = 2;
-/** Uploading the size of one object again must free this many of them, because the objects that they hold may be small too. */
+/**
+ * A log is uploaded again only if that removes this many stranded extents for each full object that is uploaded. The shared objects that
+ * those extents keep in the store may be small, so removing a few would not pay.
+ */
 const EXTENTS_PER_UPLOADED_OBJECT = 64;
 
 /** The offsets that the remote log of a partition should have. */
@@ -32,7 +35,7 @@ export interface UploadGoal {
   readonly startOffset: number;
   /** Exclusive, and not above the high watermark. */
   readonly endOffset: number;
-  /** If false, what does not fill an object is left for later. */
+  /** If true, the upload must end exactly at `endOffset`, as for a cut. If false, records that do not fill an object are left for later. */
   readonly isExact: boolean;
   /** The transactions that are open at `endOffset`, if the leader knows them. */
   readonly open?: readonly pb.OpenTransaction[];
@@ -66,7 +69,7 @@ function hasRecordsToUpload(goal: UploadGoal, objectBytes: number): boolean {
 
 export interface PartitionUpload {
   readonly change: pb.RemoteLogChange;
-  /** The manifest that the remote log has with the change; null if it is lost, and cannot be replaced. */
+  /** The manifest that the remote log has once the change is committed; null if the manifest is lost and cannot be replaced. */
   readonly manifest: Manifest | null;
 }
 
@@ -91,7 +94,7 @@ export async function uploadPartition(
     startOffset,
     prefix: logPrefix(topicId, index),
   };
-  // The log is no copy of a history that it is about to replace.
+  // If the log has diverged from the remote log, it has other records at the same offsets, so it must not be used to repair damage.
   const { manifest, isChanged, report, revivedPoint } = await repair(
     isDiverged ? withoutDamage(goal) : goal,
     known,
@@ -155,11 +158,13 @@ export async function uploadPartition(
   return { change: { ...change, upload }, manifest: next };
 }
 
-/** Ends the transactions that an earlier leader has left open in a chain, unless they are open at the same offset of this leader's log.
- * @param isStored false if the chain may have extents of this round, which cannot be read yet
- * @returns false if the chain must not be continued before the next round */
+/**
+ * Ends the transactions that an earlier leader has left open in a chain, unless they are open at the same offset of this leader's log.
+ * @param isStored false if the chain may have extents that were added in this round, which cannot be read yet
+ * @returns false if the chain must not be continued before the next round
+ */
 async function matchTransactions(chain: ChainWriter, { replica, startOffset }: Leader, isStored: boolean): Promise<boolean> {
-  // Offsets are given up while a node is stopped, so a chain that this leader has continued matches its log.
+  // A chain that this leader has already continued matches its log, because offsets can be given up only while a node is stopped.
   if (chain.open.length === 0 || chain.endOffset > startOffset || chain.hasMissedTombstones) return true;
   const { unmatched, outcomeOf } = await compareTransactions(replica, chain);
   if (unmatched.length === 0 || !isStored) return unmatched.length === 0;
@@ -172,8 +177,10 @@ async function matchTransactions(chain: ChainWriter, { replica, startOffset }: L
   return true;
 }
 
-/** Uploads more of a compacted log for the second time.
- * @returns whether the replacement has reached `endOffset` */
+/**
+ * Continues the replacement, which is a new upload of a compacted log from its start.
+ * @returns whether the replacement has reached `endOffset`
+ */
 async function catchUp(replacement: ChainWriter, endOffset: number): Promise<boolean> {
   if (replacement.endOffset > endOffset || replacement.hasMissedTombstones) replacement.clear();
   for (let count = 0; count < EXTENTS_PER_ROUND && replacement.endOffset < endOffset; count++) {
@@ -182,7 +189,7 @@ async function catchUp(replacement: ChainWriter, endOffset: number): Promise<boo
   return replacement.endOffset === endOffset;
 }
 
-/** For a log that was compacted beyond the remote log's end, as while the backup was off. */
+/** Starts the upload over. That is needed if the log was compacted beyond the remote log's end, for example while the backup was off. */
 function startAgain(chain: ChainWriter, { leader, startOffset }: UploadGoal): void {
   if (startOffset < leader.replica.log.startOffset)
     throw new Error(`its log does not continue the remote log at offset ${chain.endOffset}`);
@@ -212,7 +219,10 @@ function isBloated(goal: UploadGoal, remoteBytes: number, objectBytes: number): 
   return isReplaceable(goal) && remoteBytes > 2 * goal.leader.replica.log.sizeBytes + smallExtentBytes(objectBytes);
 }
 
-/** Whether uploading the log again is cheap, compared with the records of other partitions that its small extents keep in the store. */
+/**
+ * Whether to upload a compacted log again in order to free shared objects. Each of its small extents keeps a whole shared object in the
+ * store, including other partitions' records that are no longer needed. That is worth an upload if the log is small.
+ */
 function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBytes: number): boolean {
   const { log } = goal.leader.replica;
   const smallBytes = smallExtentBytes(objectBytes);

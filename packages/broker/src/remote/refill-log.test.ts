@@ -44,14 +44,14 @@ test.each([
   ["is downloaded", {}, 2],
   ["lies before the end that a tiered partition downloads", { tiered: true }, UNKNOWN_TRANSACTION_NUMBER],
   ["is deleted", { deletesMarkers: true }, UNKNOWN_TRANSACTION_NUMBER],
-])("an open transaction gets no wrong number if the previous end marker %s", async (_, options, lastEnded) => {
+])("a refill knows the previous transaction's number only from its end marker: the marker %s", async (_, options, lastEnded) => {
   const source = await withThirdTransaction(options);
   await source.upload();
   const { replica, open } = await refill(source);
   expect(open.map((each) => provenLastEnded(replica, each))).toEqual([lastEnded]);
 });
 
-test("a replica that skips records forgets the producers of its old log", async () => {
+test("a replica whose refill skips offsets forgets the producers of its old log", async () => {
   const source = await withThirdTransaction({ tiered: true });
   await endTransaction(source, 3, true);
   await source.upload();

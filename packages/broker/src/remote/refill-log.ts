@@ -23,8 +23,8 @@ export interface RefillSource {
 }
 
 /**
- * Makes a log continue its remote log. It keeps the batches on which the two agree, and drops others only once it has downloaded what
- * replaces them. After an error or a crash, another call goes on from there.
+ * Downloads what a log lacks of its remote log. The log keeps the batches on which the two agree, and drops other batches only once their
+ * replacements have been downloaded. After an error or a crash, another call continues from there.
  * @throws errors of the log and of the store
  */
 export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, source: RefillSource): Promise<void> {
@@ -42,12 +42,14 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     tombstonesRemovedTo: chain.tombstonesRemovedTo,
     hasGivenUp: (range) => hasGivenUp(read, chain.extents, range),
   });
-  // A tiered partition needs only its open transactions on the disk, and the last batch, by whose epoch the logs are compared.
+  // A tiered partition needs only a tail on disk: the records of its open transactions, and the last batch, whose leader epoch is used to
+  // compare the log with the remote log.
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
   const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;
   const differing = log.endOffset > neededFrom ? await firstDiffering(read, chain, Math.max(startOffset, log.startOffset), log) : undefined;
-  // Compaction makes batches of its own in each copy, and the log may have records whose tombstones the remote log no longer has. The
-  // marker of a transaction that spans given-up offsets may lie among them in the remote log.
+  // The local log is not kept in two cases. If the logs differ at compacted offsets, their batches may not line up, and the local log may
+  // have records whose tombstones the remote log no longer has. If an open transaction spans offsets that were given up, the remote log may
+  // have its marker at one of those offsets.
   const spansGap = producers.transactionsOpenBefore(Infinity).some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset));
   const keepsLog =
     differing !== undefined &&
@@ -59,7 +61,8 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   for await (const each of downloads.inOrder(read, extentsFrom(read, chain.extents, from))) {
     signal.throwIfAborted();
     if (replica.refusesWrites) throw log.failure ?? new Error("its disk is full");
-    // What is left of a damaged remote log may not have the epoch of its end.
+    // If the last extent of the remote log was lost, its replacement may lack the leader epoch. So we use the epoch that the controllers
+    // have.
     const lastEpoch = each.extent.endOffset === upload.endOffset ? (remote.upload?.lastEpoch ?? -1) : each.extent.lastEpoch;
     const downloaded = { ...each, extent: { ...each.extent, lastEpoch } };
     const agreedTo = !isFirst ? log.endOffset : keepsLog ? agreementWith(downloaded, log) : -1;
@@ -70,7 +73,7 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
     await appender.append(downloaded);
   }
   await log.flush();
-  // The first batch may begin below the start.
+  // The first downloaded batch may begin below the start offset.
   if (log.startOffset < startOffset) {
     await producers.save();
     await log.deleteRecordsTo(startOffset);
@@ -92,7 +95,10 @@ async function firstDiffering(read: BlobReader, chain: pb.ExtentChain, from: num
   return (await extentsFrom(read, chain.extents, from, differs).next()).value ?? undefined;
 }
 
-/** The offset up to which a log has the batches of an extent. One offset in one epoch is the same record everywhere (P1). */
+/**
+ * The offset up to which a log has the batches of an extent. Comparing leader epochs is enough, because the same offset in the same epoch
+ * is the same record in every replica (P1).
+ */
 function agreementWith({ extent, bytes }: DownloadedExtent, log: Log): number {
   for (const { header } of batches(bytes)) {
     if (header.lastOffset < log.startOffset) continue;

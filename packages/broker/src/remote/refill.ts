@@ -12,7 +12,7 @@ import { refillLog } from "./refill-log.ts";
 const LOGS_AT_ONCE = 32;
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 4000;
-/** Records that were given up are dropped because the store fails only after so many attempts in a row have failed. */
+/** Even after an operator has given up the records, a failing store is tried this many times in a row before they are dropped. */
 const ATTEMPTS_BEFORE_DROPPING = 3;
 const COMMAND_TIMEOUT_MS = 10_000;
 const { signal: NEVER } = new AbortController();
@@ -37,7 +37,10 @@ interface Shared extends RefillsOptions {
 
 type Salvaged = Awaited<ReturnType<Salvage["partition"]>> & { readonly store: ObjectStore };
 
-/** Keeps a replica that has lost uploaded records from leading until it has them back from the object store (B15). */
+/**
+ * Keeps a replica that has lost uploaded records from leading until it has downloaded them from the object store, which is called a refill
+ * (B15).
+ */
 export class Refills implements PartitionRefills {
   readonly #shared: Shared;
 
@@ -62,9 +65,9 @@ class Refill implements PartitionRefill {
   readonly #leaderEpoch: number;
   readonly #shared: Shared;
   readonly #stop = new AbortController();
-  /** The offsets whose objects the store has lost, and the end of the log when they were looked for. Null while the store fails. */
+  /** The offsets whose objects the store has lost, and the log's end offset at the time of that search. Null while the store fails. */
   #missing: { readonly ranges: Ranges; readonly logEnd: number } | null = null;
-  /** The attempts in a row in which the store has failed after all was given up. */
+  /** How many attempts in a row the store has failed since an operator gave up all offsets that the log lacks. */
   #failuresAfterGivingUp = 0;
   #reported = "";
 
@@ -112,7 +115,7 @@ class Refill implements PartitionRefill {
   async #fill(): Promise<void> {
     const { store } = this.#shared;
     const { remoteLog } = this.#replica;
-    // The topic is being deleted, or the backup starts again in another store.
+    // There is no remote log if the topic is being deleted, or if the backup starts again in another store.
     if (remoteLog === undefined) return;
     try {
       await this.#fillFrom(store, remoteLog, remoteLog.upload).catch(async (error: unknown) => {
@@ -130,7 +133,7 @@ class Refill implements PartitionRefill {
     const { signal } = this.#stop;
     const replica = this.#replica;
     const { log } = replica;
-    // A salvage has a store of its own, with the objects that it has rewritten.
+    // After a salvage, `store` is a view that also has the rewritten objects, so it cannot use the shared downloads.
     const paced = store === this.#shared.store ? this.#shared.paced : store && new PacedDownloads(store, this.#shared.host.clock);
     const read = paced?.reader(signal) ?? (() => Promise.reject(new Error(NO_STORE)));
     await refillLog(replica, remoteLog, { upload, read, downloads: this.#shared.downloads, signal });
@@ -142,11 +145,13 @@ class Refill implements PartitionRefill {
     replica.raiseHighWatermark(remoteLog.upload?.endOffset ?? 0);
   }
 
-  /** Leaves out the lost objects, if an operator has given up all of them (B18).
-   * @throws `cause` if not */
+  /**
+   * Refills the log without the lost objects, if an operator has given up all their offsets (B18).
+   * @throws `cause` if some of them are not given up
+   */
   async #fillWithGaps(store: ObjectStore, remoteLog: pb.RemoteLogRecord, cause: unknown): Promise<void> {
     const { endOffset } = this.#replica.log;
-    // The search downloads everything, so it is not repeated in every attempt.
+    // The search for lost objects downloads everything, so it is not repeated in every attempt.
     if (this.#missing?.logEnd === endOffset && !isGivenUp(remoteLog, this.#missing.ranges)) throw cause;
     const salvaged = await this.#salvage(store, remoteLog, remoteLog.startOffset);
     this.#missing = { ranges: salvaged.dropped, logEnd: endOffset };
@@ -154,8 +159,11 @@ class Refill implements PartitionRefill {
     await this.#fillFromSalvaged(remoteLog, salvaged);
   }
 
-  /** An operator who has given up all that the log lacks wants the partition back, even if the store is gone for good.
-   * @throws `cause` until then */
+  /**
+   * Refills the log although the store fails. An operator who has given up all offsets that the log lacks wants the partition back, even if
+   * the store is gone for good.
+   * @throws `cause` until those offsets are given up and `ATTEMPTS_BEFORE_DROPPING` further attempts have failed
+   */
   async #fillWithoutStore(remoteLog: pb.RemoteLogRecord, cause: unknown): Promise<void> {
     this.#missing = null;
     if (!isGivenUp(remoteLog, [this.#lacking(remoteLog)]) || ++this.#failuresAfterGivingUp <= ATTEMPTS_BEFORE_DROPPING) throw cause;
@@ -190,14 +198,14 @@ class Refill implements PartitionRefill {
       );
   }
 
-  /** The uploaded offsets that the log lacks, or at least the last one. */
+  /** The uploaded offsets that the log lacks. The range always includes the last uploaded offset. */
   #lacking({ upload, startOffset, tiered }: pb.RemoteLogRecord): pb.OffsetRange {
     const { endOffset: until = 0, stableOffset = 0 } = upload ?? {};
     const from = Math.max(startOffset, this.#replica.log.endOffset, tiered ? stableOffset : 0);
     return { from: Math.max(Math.min(from, until - 1), 0), until };
   }
 
-  /** The status then names the offsets, and an operator can give them up. */
+  /** Reports the missing offsets to the controllers, so that `ottla backup status` names them and an operator can give them up. */
   async #reportFailure(error: unknown, isFirst: boolean): Promise<void> {
     const { remoteLog, name, environment } = this.#replica;
     const why = `it cannot copy lost records back from the object store: ${messageOf(error)}`;
@@ -208,17 +216,20 @@ class Refill implements PartitionRefill {
     const lacking = this.#lacking(remoteLog);
     const lost = [...(this.#missing?.ranges ?? [lacking])];
     if (JSON.stringify(lost) === this.#reported) return;
-    // What a store that works has is no longer lost, and no longer given up.
+    // If the store works, the offsets that it does have are reported as examined. They then no longer count as lost or given up.
     const examined = this.#missing === null ? [] : without([lacking], lost);
     await report(this.#replica, this.#leaderEpoch, this.#shared, { examined, lost, suspect: [] }, this.#stop.signal);
     this.#reported = JSON.stringify(lost);
   }
 }
 
-/** Makes a new leader find out which of the offsets that were reported lost it has, or the store has after all. */
+/**
+ * Marks the offsets that were reported lost as suspect, so that the new leader reads them again. Its log may have them, or their objects
+ * may be back.
+ */
 function examineLost(replica: Replica, leaderEpoch: number, shared: Shared): void {
   const suspect = replica.remoteLog?.damage?.lost ?? [];
-  // If this fails, an operator's repair has the same effect.
+  // A failure is ignored, because `ottla backup repair` has the same effect.
   if (suspect.length > 0) report(replica, leaderEpoch, shared, { examined: [], lost: [], suspect }).catch(() => {});
 }
 

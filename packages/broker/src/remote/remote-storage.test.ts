@@ -10,8 +10,10 @@ import { RemoteStorage } from "./remote-storage.ts";
 
 const storeId = "0".repeat(32);
 
-/** A leader with ten records, and controllers that have committed a barrier which it learns of only when it asks them.
- * @param backlog how many records of 1 KiB a second partition has */
+/**
+ * A leader with ten records. The controllers have committed a barrier, but the leader learns of it only when it asks them.
+ * @param backlog how many records of 1 KiB a second partition has
+ */
 async function behindTheBarrier(config = testConfig(), backlog = 0) {
   const host = memoryHost();
   const { clock, random } = host;
@@ -76,7 +78,7 @@ test("records that are deleted after a barrier are in its restore point, even if
 });
 
 test.each(["before", "during"])(
-  "a deletion that comes %s the long upload of another partition does not cost the restore point",
+  "a deletion that comes %s the long upload of another partition does not prevent the restore point",
   async (when) => {
     const { partition, run, clock, reports, controllers, stores } = await behindTheBarrier(
       testConfig({ remoteStorageObjectBytes: 1024 }),
@@ -95,7 +97,7 @@ test.each(["before", "during"])(
   },
 );
 
-test("a store that hangs delays a deletion, and then costs the restore point", async () => {
+test("if the store hangs, a deletion waits for a while, and then the barrier is abandoned", async () => {
   const { partition, run, reports, stores } = await behindTheBarrier();
   stores.fault = () => "hang";
   expect(await run(partition.deleteRecords(10, 4_000))).toBe(10);

@@ -13,7 +13,7 @@ import { Uploader } from "./uploader.ts";
 
 /** How often the partitions are checked for records to upload. */
 const CHECK_EVERY_MS = 1000;
-/** The same while cuts are pending, or uploads are behind. */
+/** How often they are checked while cuts are pending, or while uploads lag. */
 const CHECK_CUTS_EVERY_MS = 20;
 /** The next round follows at once if a partition has this many objects to upload. */
 const BACKLOG_OBJECTS = 2;
@@ -38,9 +38,9 @@ export class RemoteStorage implements BackupHolds {
   readonly #options: RemoteStorageOptions;
   readonly #uploader: Uploader;
   readonly #stop = new AbortController();
-  /** Those of the newest barrier that this broker has seen pending. */
+  /** The cuts for the newest barrier that this broker has seen pending. */
   #cuts: Cuts | null = null;
-  /** The barrier after which the controllers were last told of a change. */
+  /** The last barrier after which this broker has told the controllers that its logs have changed. */
   #changedAfter = -1;
   /** Whether the controllers have not replied to the last commit. */
   #isUnheard = false;
@@ -138,7 +138,8 @@ export class RemoteStorage implements BackupHolds {
     const urgentBefore = cuts?.urgent.size ?? 0;
     const endsEarly = (): boolean => urgent.length === 0 && (this.#cuts?.urgent.size ?? 0) > urgentBefore;
     const found = due.length === 0 ? null : await this.#upload(urgent.length > 0 ? urgent : due, backup, endsEarly);
-    // A barrier may have come during the upload. Its cuts have not been tried yet.
+    // The failure abandons only the barrier that was pending before the upload. If a new barrier came meanwhile, its cuts have not been
+    // tried yet.
     if (found !== null) cuts?.giveUp(found);
     await this.#cuts?.review();
     if (this.#cuts?.isPending === true) return CHECK_CUTS_EVERY_MS;
@@ -149,7 +150,7 @@ export class RemoteStorage implements BackupHolds {
 
   #goals(): UploadGoal[] {
     const { partitions, image } = this.#options;
-    // Only whole objects are uploaded until all cuts are committed, so that the small remainders of all partitions share one.
+    // Only whole objects are uploaded until all cuts are committed, so that the small remainders of all partitions can share one object.
     const areCutsCommitted = this.#cuts?.areCommitted ?? true;
     return partitions.all().flatMap(({ leader, topicId, index, highWatermark }) => {
       if (leader === null) return [];

@@ -21,7 +21,7 @@ import { compareTransactions } from "../partition/producers/compare-transactions
 import type { Replica } from "../partition/replica.ts";
 import type { UploadGoal } from "./partition-upload.ts";
 
-/** As many as a round uploads of one partition. */
+/** The most extents that one round checks. It is the same number that a round uploads of one partition. */
 const EXTENTS_PER_ROUND = 16;
 
 /** What a leader knows of the manifest that the controllers have committed. */
@@ -32,21 +32,25 @@ export interface KnownManifest {
 }
 
 export interface Repair {
-  /** What the next upload builds on. Null if none is possible without losing records. */
+  /** The manifest that the next upload builds on. Null if no upload is possible without losing records. */
   readonly manifest: Manifest | null;
-  /** Whether it has to be uploaded even if there are no new records. */
+  /** Whether the manifest has to be uploaded even if there are no new records. */
   readonly isChanged: boolean;
   readonly report: pb.DamageReport | undefined;
   readonly revivedPoint: number;
 }
 
 export function suspectsOf({ leader, remote, startOffset }: UploadGoal): Ranges {
-  // A pending cut can need records that retention has deleted since. They would seem lost.
+  // A pending cut may start below the local log's start, because retention has deleted records since. A repair would take those records for
+  // lost, so it has to wait.
   return remote?.tiered === false && startOffset < leader.replica.log.startOffset ? [] : (remote?.damage?.suspect ?? []);
 }
 
-/** @param earlier null below the metadata.version that lets a manifest refer to dropped objects again
- * @throws errors of the log and of the store */
+/**
+ * @param earlier finds a replacement for a lost manifest; null if the metadata.version does not let a manifest refer to dropped objects
+ * again
+ * @throws errors of the log and of the store
+ */
 export async function repair(
   goal: UploadGoal,
   known: KnownManifest,
@@ -58,7 +62,8 @@ export async function repair(
   const suspect = suspectsOf(goal);
   if (suspect.length === 0) return { manifest, isChanged: isLost, report: undefined, revivedPoint: 0 };
   const { chain, isChanged, examinedTo, lost } = await mend(goal, manifest.log, suspect, EXTENTS_PER_ROUND, context);
-  // The log has all records, but compaction has changed their batches.
+  // A log that is not tiered has all its records. If some could not be replaced, compaction has changed their batches, so the whole log is
+  // uploaded again.
   if (lost.length > 0 && goal.remote?.tiered === false) return startingFrom(emptyChain, goal, 0);
   const examined = without(suspect, [{ from: examinedTo, until: Infinity }]);
   return {
@@ -84,11 +89,12 @@ async function replaceManifest(goal: UploadGoal, context: ChainContext, earlier:
   if (remote.tiered && suspect.length === 0 && knownLost.length > 0) return blocked;
   const recovered = await earlier.recover(topicId, index, remote.upload, startOffset);
   if (!remote.tiered) return startingFrom(recovered.known, goal, recovered.barrier);
-  // Replicas may be deleting what was uploaded, so a tiered remote log must not become shorter, not even for a while.
+  // Replicas of a tiered partition may be deleting the records that were uploaded. So its remote log must never become shorter, not even
+  // for a while.
   const unknown = unionOf([{ from: recovered.known.endOffset, until: remote.upload.endOffset }]);
   const { chain, lost } = await mend(goal, recovered.chain, unknown, Infinity, context);
   if (lost.length > 0) return { ...blocked, report: { examined: unionOf(suspect, lost), lost, suspect: [] } };
-  // What the earlier manifest refers to is examined in the next round.
+  // The extents of the earlier manifest stay suspect, and are examined in the next round.
   const report = {
     examined: unionOf(unknown, without(suspect, [{ from: startOffset, until: recovered.known.endOffset }])),
     lost: [],

@@ -66,7 +66,7 @@ test("a partition with a record a minute needs one object a minute, and few exte
   expect(await rig.stored()).toHaveLength(600);
 });
 
-test("nothing is committed if an object may not be stored", async () => {
+test("no upload is committed if the response to one of its writes is lost", async () => {
   const rig = await uploading(1024);
   for (let count = 0; count < 100; count++) await rig.produce(batchOf(rig.host));
   rig.host.objectStores.shared.fault = ({ kind, key }) => (kind === "put" && key.startsWith("logs/") ? "lose-answer" : null);
@@ -88,7 +88,7 @@ test("a compacted log is uploaded again once the store has twice its size", { ta
   );
 });
 
-test("a quiet compacted log does not keep the objects that it shares with other partitions", { tags: "slow" }, async () => {
+test("a quiet compacted log is uploaded again, so that it refers to few shared objects", { tags: "slow" }, async () => {
   const rig = await uploading(8 << 20, { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" });
   for (let count = 1; count <= 300; count++) {
     await rig.produce(keyed(`k${count % 5}`, `v${count}`));

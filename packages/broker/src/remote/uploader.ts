@@ -14,7 +14,7 @@ import type { Leader } from "../partition/leader/leader.ts";
 import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
 import { type KnownManifest, lostManifestError, suspectsOf } from "./repair.ts";
 
-/** A round ends with one command to the controllers. It takes no more partitions beyond these limits, so that a failure wastes little. */
+/** A round is committed with one command to the controllers. These limits keep it short, so that a failure wastes little work. */
 const PARTITIONS_PER_ROUND = 5000;
 const OBJECTS_PER_ROUND = 32;
 const PARTITIONS_AT_ONCE = 4;
@@ -59,9 +59,11 @@ export class Uploader {
     return this.#manifests.get(leader)?.manifest.replacement !== undefined;
   }
 
-  /** @param endsEarly whether to leave the extents that have not begun to a later round
-   * @returns the partitions that have failed on their own
-   * @throws when the store or the controllers fail */
+  /**
+   * @param endsEarly returns true if the extents that have not been started should be left to a later round
+   * @returns the partitions that have failed for a reason of their own
+   * @throws when the store or the controllers fail
+   */
   async runRound(
     wanted: readonly UploadGoal[],
     { storeId, barrier: generation, ownership }: pb.BackupRecord,
@@ -135,8 +137,11 @@ export class Uploader {
     this.#manifests.set(leader, { version: upload?.version ?? 0, key: upload?.manifest?.key ?? "", manifest });
   }
 
-  /** Objects in another store than that of the controllers would be in no restore point.
-   * @param isRepair a store that has been swapped or unmounted since the last call would make every object seem lost */
+  /**
+   * Checks that this broker uses the same store as the controllers. Objects in another store would be in no restore point.
+   * @param isRepair check again even if an earlier check passed, because a store that has been swapped or unmounted since would make every
+   * object seem lost
+   */
   async #verifyStore(storeId: string, isRepair: boolean): Promise<void> {
     const { store, signal } = this.#options;
     if (this.#verifiedStoreId === storeId && !isRepair) return;
