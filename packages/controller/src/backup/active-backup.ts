@@ -23,7 +23,7 @@ export interface ActiveBackup {
   /** Starts the work that an operator has asked for.
    * @returns false if this controller has no store */
   request(action: BackupAction): boolean;
-  /** The offsets of a partition for whose lack a new store was rejected. */
+  /** If a new store was rejected because it lacks records, the offsets that it lacks of this partition. */
   missingInNewStore(log: pb.RemoteLogRecord): readonly pb.OffsetRange[];
   onCommitted(index: number, changes: readonly Change[]): void;
   tick(nowMs: number): void;

@@ -32,7 +32,7 @@ function acceptLoss({ entry, backup }: Context, { topic: name, partition }: pb.A
   const { state } = entry;
   const topic = state.topics.byName(name);
   const partitions = topic?.partitions.filter((each) => each.partition === (partition ?? each.partition)) ?? [];
-  // Clients would retry UNKNOWN_TOPIC_OR_PARTITION until their timeout.
+  // The error is not UNKNOWN_TOPIC_OR_PARTITION, because clients would retry that until their timeout.
   if (partitions.length === 0)
     throw new ProtocolError(
       "INVALID_TOPIC_EXCEPTION",

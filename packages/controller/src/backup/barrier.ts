@@ -5,7 +5,7 @@ import type { FactSnapshot } from "../state/in-flight.ts";
 import type { State } from "../state/state.ts";
 import { BackupDelayedError, problem } from "./problems.ts";
 
-/** Brokers that work on their cuts say so every few seconds. */
+/** The barrier is abandoned if a broker is silent for this long. A broker that is still uploading reports that every few seconds. */
 export const MAX_SILENCE_MS = 25_000;
 
 type PartitionId = Pick<pb.PartitionRecord, "topicId" | "partition">;
@@ -19,13 +19,16 @@ interface AwaitedBroker {
   waitsFor: pb.BackupProblem | null;
 }
 
-/** Gathers the leaders' cuts at one committed barrier: one of every partition, in the leader epoch of the barrier (B2). */
+/**
+ * Gathers the leaders' cuts for one committed barrier. A cut is the start and end offset that a log had at the barrier. Every partition
+ * needs one, from the leader epoch that the partition had at the barrier (B2).
+ */
 export class Barrier {
   readonly number: number;
   readonly timeMs: number;
   /** The controllers' state at the barrier. */
   readonly facts: FactSnapshot;
-  /** Rejects with {@link BackupDelayedError} if the barrier is given up. */
+  /** Rejects with {@link BackupDelayedError} if the barrier is abandoned. */
   readonly cuts: Promise<pb.PointPartition[]>;
   readonly #clock: Clock;
   /** The present state. */
@@ -45,10 +48,11 @@ export class Barrier {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    // The entries that are committed together with the barrier can end it before anybody waits.
+    // Entries that are committed together with the barrier can abandon it before anybody awaits the promise. That must not be an unhandled
+    // rejection.
     this.cuts.catch(() => {});
     for (const partition of o.facts.partitions) this.#expect(partition);
-    // A later decision in the barrier's entry may have taken a leader away.
+    // All partitions had leaders when the barrier was decided, but a later decision in the same log entry may have removed a leader.
     const [leaderless] = this.#leaders.get(-1)?.partitions.values() ?? [];
     if (leaderless) this.#giveUp(this.#problem(leaderless, -1, "The partition has no leader"));
     if (this.#leaders.size === 0) this.#resolve([]);

@@ -4,7 +4,9 @@ import { findPartition } from "../topics/find-topic.ts";
 import { changeBackup } from "./commit.ts";
 import { damageAfter, hasStoreChecks, NO_DAMAGE } from "./remote-damage.ts";
 
-/** Commits the uploads of partition leaders (B7), the starts of their remote logs, and what they have found missing. */
+/**
+ * Commits what partition leaders report: their uploads (B7), the start offsets of their remote logs, and the damage that they have found.
+ */
 export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsCommand): pb.ChangeRemoteLogsReply {
   const outcomes = command.changes.map((change) => {
     try {
@@ -52,6 +54,7 @@ function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeR
     damage: hasChecks ? damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset) : undefined,
   };
   entry.write({ case: "remoteLog", value });
-  // The restore points since that one lack objects that are needed again, so a collection must not go by them (B10).
+  // The upload builds on the manifest of an earlier restore point. The points since then do not refer to some objects that are needed
+  // again, so none of them may become the floor of a collection (B10).
   if (change.upload !== undefined && change.revivedPoint > 0) changeBackup(entry, ({ barrier }) => ({ minFloor: barrier + 1 }));
 }

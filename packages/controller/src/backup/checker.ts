@@ -7,50 +7,53 @@ import { damageProblems, hasStoreChecks, missingProblems, writeSuspect } from ".
 import type { BackupComponents } from "./store-claim.ts";
 
 const MAX_RETRY_MS = 600_000;
-/** So many partitions are marked in one entry of the log. */
+/** At most this many partitions are marked as suspect in one entry of the controllers' log. */
 const PARTITIONS_PER_ENTRY = 1000;
 
 /** How much of the records a check downloads: none, remote.backup.check.bytes, or all. */
 type Depth = "listing" | "sample" | "everything";
 
 export interface CheckerOptions extends BackupComponents {
-  /** Called when only a new restore point is missing for an intact backup. */
+  /** Called when the backup will be intact again as soon as a new restore point is made. */
   onPointNeeded(): void;
   /** Called when a check that an operator has requested ends. */
   onVerified(): void;
 }
 
 /**
- * Checks that the store has the newest restore point and all that the partitions need, and has the leaders replace what it lacks (B16).
- * After their repairs it checks again, so that the status rests on the store and not on their word.
+ * Checks that the store has the newest restore point and all objects that the partitions need, and makes the leaders replace missing ones
+ * (B16). After their repairs it checks again, so that the status is based on what the store has, and not on the leaders' reports.
  */
 export class Checker {
-  /** When the last check ended, and the last that downloaded everything, by the wall clock; 0 before the first. */
+  /** The wall times at which the last check ended, and the last check that downloaded everything; 0 before the first. */
   readonly times = { checkedMs: 0, verifiedMs: 0 };
   readonly #options: CheckerOptions;
-  /** Why the last check failed. A store that refuses to be read cannot be restored from; any other failure may be brief. */
+  /**
+   * Why the last check failed. If the store refuses reads, a restore would fail too, so that is a problem. Any other failure may be brief,
+   * and is only a warning.
+   */
   #failure: { readonly text: string; readonly isRefused: boolean } | null = null;
-  /** By the monotonic clock, like `#recheckMs`. */
+  /** When the next regular check is due, by the monotonic clock. `#recheckMs` uses the same clock. */
   #dueMs = 0;
   #recheckMs = 0;
-  /** The checks in a row that have failed, or have found something new. */
+  /** How many checks in a row have failed or have found new damage. */
   #setbacks = 0;
   /** Operators' requests for a check that downloads everything: how many were made, and how many are done. */
   readonly #requests = { made: 0, done: 0 };
-  /** What the last check has found that was not known to be lost. */
+  /** The damage that the last check has found, and that no leader had reported as lost. */
   #unconfirmed: AuditFinding[] = [];
-  /** The samples that a check could not take because a manifest was lost, by partition. The next check takes them. */
+  /** By partition, how many bytes a check would have downloaded if the manifest had not been lost. The next check downloads them. */
   #owedBytes = new Map<string, number>();
   /** Leaders' repairs: how many were made, and how many of them before the last complete check began. */
   readonly #repairs = { made: 0, checked: 0 };
-  /** The newest restore point, if it cannot be read; else 0. */
+  /** The barrier of the newest restore point if that point cannot be read; otherwise 0. */
   #lostPoint = 0;
 
   constructor(options: CheckerOptions) {
     this.#options = options;
   }
 
-  /** Whether an operator who has asked for a repair should wait for more. */
+  /** Whether a check or a repair is still under way, so that an operator who has asked for a repair should keep waiting. */
   get isWorking(): boolean {
     return this.#isRequested || this.#hasSuspects || (this.#needsRecheck && this.#setbacks <= 1);
   }
@@ -85,7 +88,7 @@ export class Checker {
       ...(this.#failure?.isRefused === true ? [problem(this.#failure.text)] : []),
       ...damageProblems(state),
       ...unconfirmed.flatMap(({ log, ranges }) => {
-        // What a leader has confirmed since the check is among the problems above.
+        // Offsets that a leader has reported as lost since the check are already listed by `damageProblems`.
         const lost = state.remoteLogs.get(uuidFromBytes(log.topicId), log.partition)?.damage?.lost ?? [];
         return missingProblems(state, log, without(ranges, lost), () => advice);
       }),
@@ -156,7 +159,8 @@ export class Checker {
       await commit(proposer, signal, (entry) => {
         for (const { log, ranges } of suspects.slice(at, at + PARTITIONS_PER_ENTRY)) writeSuspect(entry, log, ranges, false);
       });
-    // A lost object may have had more than a leader has replaced, so a repair counts only now.
+    // Repairs count as checked only after this check has committed its findings, because a lost object may have held more than the leader
+    // has replaced.
     this.#repairs.checked = repairsBefore;
     const hadFindings = this.#unconfirmed.length > 0;
     this.#unconfirmed = findings.filter(isNews);
@@ -196,17 +200,19 @@ function nameOf({ topicId, partition }: pb.RemoteLogRecord): string {
 }
 
 function isNews({ log, isManifestLost, ranges }: AuditFinding): boolean {
-  // A leader that cannot replace a manifest reports only the offsets that no earlier manifest has.
+  // A leader that cannot replace a lost manifest reports only the offsets that no earlier manifest has. So any lost offsets mean that the
+  // loss of the manifest is known.
   return isManifestLost ? (log.damage?.lost ?? []).length === 0 : without(ranges, log.damage?.lost ?? []).length > 0;
 }
 
-/** What the leader should read: what is missing, and what was lost and may be back. */
+/** The offsets that the leader should read: those that are newly missing, and those that were lost and may be back. */
 function suspectsOf(log: pb.RemoteLogRecord, finding: AuditFinding | undefined, depth: Depth): pb.OffsetRange[] {
   const lost = log.damage?.lost ?? [];
   const missing = finding?.ranges ?? [];
   const again = depth === "everything" ? lost : depth === "sample" ? without(lost, missing) : [];
   if (finding === undefined || !isNews(finding)) return again;
-  // Any suspect offset makes it read the manifest. With all of them it would download the whole log.
+  // For a lost manifest, only the last offset is marked. Any suspect offset makes the leader read the manifest, and marking all of them
+  // would make it download the whole log.
   const end = Math.max(log.upload?.endOffset ?? 0, 1);
   return [...again, ...(finding.isManifestLost ? [{ from: end - 1, until: end }] : without(missing, lost))];
 }

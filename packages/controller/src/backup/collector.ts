@@ -6,10 +6,13 @@ import type { Replica } from "../replica.ts";
 import { changeBackup, commit } from "./commit.ts";
 import type { StoreClaim } from "./store-claim.ts";
 
-/** A collection lists the whole store, so there are few of them. Objects stay up to twice this fraction of the retention longer. */
+/**
+ * A collection lists the whole store, so only this many run in one retention period. An object may therefore outlive the retention by up to
+ * two intervals between collections.
+ */
 const COLLECTIONS_PER_RETENTION = 7;
 const MAX_RETRY_MS = 600_000;
-/** A longer pause between two barriers than this fraction of the retention may be a clock that has jumped. */
+/** If the pause between two barriers is longer than the retention divided by this number, the clock may have jumped. */
 const PAUSES_PER_RETENTION = 4;
 
 export interface CollectorOptions {
@@ -22,8 +25,9 @@ export interface CollectorOptions {
 }
 
 /**
- * The barrier before which no restore point expires. A store on the node's own machine shares its clock, so a jump looks to both like a
- * long pause. After either, the cluster has to run for as long as the pause seemed (B17).
+ * The barrier before which no restore point expires. This guards against a clock that jumps ahead, which would make all points seem
+ * expired. A store on the node's own machine shares the node's clock, so a jump cannot be told from a long pause. After either, the cluster
+ * must complete barriers for as long as the pause seemed to last, but at most for the retention time (B17).
  */
 export function keepUntilBarrier(
   { barrier, completeToMs, keepUntilBarrier: before }: pb.BackupRecord,
@@ -37,8 +41,8 @@ export function keepUntilBarrier(
 }
 
 /**
- * Deletes expired restore points and their objects. The objects go one collection after their points, so that a restore that has just
- * chosen the oldest point can finish.
+ * Deletes expired restore points and their objects. The objects are deleted one collection later than their points, so that a restore that
+ * has just chosen the oldest point can finish.
  */
 export class Collector {
   readonly #options: CollectorOptions;
@@ -51,7 +55,7 @@ export class Collector {
   /** @param backup must be committed, with a barrier that this controller has just completed */
   isDue({ collectedMs, completeToMs }: pb.BackupRecord): boolean {
     const { host, claim } = this.#options;
-    // The wall clock may have been set back.
+    // The absolute difference counts, because the wall clock may have been set back.
     return claim.mayDelete && host.clock.monotonicMs() >= this.#retryAtMs && Math.abs(completeToMs - collectedMs) >= this.#everyMs;
   }
 
@@ -65,7 +69,7 @@ export class Collector {
     const { host, store, claim, retentionMs } = this.#options;
     const { floor, collectedFloor, minFloor, storeId, completeToMs: nowMs } = backup;
     const expiry: Expiry = { committedPoint: backup.point, nowMs, storeNowMs: undefined, retentionMs };
-    // A lost manifest is replaced from an earlier point.
+    // No point expires while a remote log is damaged, because an earlier point may be needed to replace a lost manifest.
     const isDamaged = [...this.#options.replica.state.remoteLogs.all()].some(({ damage }) => damage !== undefined);
     const points = isDamaged || floor === backup.point || backup.barrier < backup.keepUntilBarrier ? [] : await listPoints(store, signal);
     const mayRise = (points[lastExpired(points, expiry)]?.barrier ?? 0) >= Math.max(floor + 1, minFloor);
@@ -76,7 +80,7 @@ export class Collector {
     if (collectedFloor < floor) await this.#collectObjects(backup, signal);
     const next = mayRise ? await findFloor({ store, codecs: host.codecs, storeId }, points, { ...expiry, storeNowMs }, signal) : undefined;
     const after = await this.#change(signal, (present) => {
-      // A repair or a take-over meanwhile has raised `minFloor`.
+      // A repair or a take-over may have raised `minFloor` in the meantime.
       const rises = next !== undefined && next.barrier > present.floor && next.barrier >= present.minFloor;
       return { collectedMs: nowMs, ...(rises && { floor: next.barrier, oldestPointMs: next.timeMs }) };
     });
@@ -98,7 +102,8 @@ export class Collector {
   async #collectObjects(backup: pb.BackupRecord, signal: AbortSignal): Promise<void> {
     const { host, logger, store } = this.#options;
     const { floor, storeId } = backup;
-    // The last collection may have been interrupted. No point is left without its objects.
+    // The last collection may have been interrupted before it deleted its points. They are deleted first, so that no point is left without
+    // its objects.
     const points = await removePointsBefore(store, floor, signal);
     const objects = await collect({ store, codecs: host.codecs, storeId }, floor, signal);
     await this.#change(signal, ({ storedBytes }) => ({

@@ -115,7 +115,7 @@ describe("a restore point", () => {
     expect((await cluster.points()).at(-1)).toMatchObject({ barrier: barrier + 1, partitions: [] });
   });
 
-  test("keeps older objects out of a partition that has its cut, because they would be collected", async () => {
+  test("makes the controller reject uploads of an older generation once the partition has its cut", async () => {
     const cluster = await backedUpCluster();
     const { one, two } = cluster;
     one.responds = two.responds = false;

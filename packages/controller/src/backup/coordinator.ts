@@ -22,9 +22,12 @@ const FIRST_RETRY_MS = 1000;
 const MAX_RETRY_MS = 15_000;
 /** Routine delays are reported once a restore point is this late. */
 const REPORT_DELAY_AFTER_MS = 10_000;
-/** A store that was rejected as incomplete is read again for at most this fraction of the time. */
+/**
+ * A store that was rejected as incomplete is checked repeatedly. The pauses are so long that the checks take at most this fraction of the
+ * time.
+ */
 const REJECTED_STORE_SHARE = 1 / 20;
-/** For this long after an operator's request, a blocked backup may be about to recover. */
+/** For this long after an operator's request, the status says that work is in progress even if the backup is still blocked. */
 const REQUEST_PATIENCE_MS = 30_000;
 
 export interface CoordinatorOptions extends BackupComponents {
@@ -42,7 +45,7 @@ export class Coordinator implements ActiveBackup {
   #hasClaim = false;
   /** The barrier that is decided but not committed yet. */
   #proposed: { readonly index: number; readonly number: number; readonly timeMs: number } | null = null;
-  /** The committed barrier, until the record of its outcome is committed or it is given up. */
+  /** The committed barrier, until the record of its outcome is committed or the barrier is abandoned. */
   #barrier: Barrier | null = null;
   /** When the first attempt at the present point began, by the monotonic clock; null between points. */
   #dueMs: number | null = null;
@@ -52,7 +55,7 @@ export class Coordinator implements ActiveBackup {
   #loggedAsStuck = false;
   /** Ends the pause before the next attempt. */
   #wake = new AbortController();
-  /** An operator's request that the store be acquired again, until that has been tried. */
+  /** An operator's request to acquire the store again. It is cleared after the attempt. */
   #reclaim: { readonly takeOver: TakeOver } | null = null;
   #requestedMs = -Infinity;
 
@@ -113,7 +116,7 @@ export class Coordinator implements ActiveBackup {
   }
 
   whyRejectUpload(nodeId: number, generation: number, change: pb.RemoteLogChange): string | null {
-    // Whoever else uses the store would collect the objects as orphans.
+    // The other cluster that uses the store would delete the uploaded objects as orphans.
     if (this.#conflict !== null) return this.#conflict.message;
     if (this.#claim.isAtNewPlace) return "the new remote.storage.url of the active controller has not been checked yet";
     const barrier = this.#barrier;
@@ -214,7 +217,7 @@ export class Coordinator implements ActiveBackup {
     try {
       this.#upkeep.onAcquired(await this.#claim.acquire(reclaim?.takeOver ?? null));
     } catch (error) {
-      // The status must have the outcome by the time that the request is no longer pending.
+      // The failure is recorded before the request is cleared, so that the status never shows the request as done without its outcome.
       this.#failure = error;
       throw error;
     } finally {
@@ -290,13 +293,14 @@ export class Coordinator implements ActiveBackup {
     }
     if (!newConflict && replica.state.backup?.pending !== true) return;
     await this.#commit((entry) => {
-      // The brokers may release what they keep for the barrier.
+      // Ending the barrier lets the brokers delete the records that they have kept for its cuts.
       if (entry.state.backup?.pending) changeBackup(entry, () => ({ pending: false }));
       if (!newConflict) return;
       if (entry.state.backup !== null && hasStoreChecks(entry.state)) changeBackup(entry, () => ({ suspended: true }));
       writeEvent(entry, "backup", {}, error.message);
     });
-    // Logged only now, because a controller that has lost its leadership would mistake the points of its successor for a conflict.
+    // A conflict is logged only after the commit. A controller that is no longer the active one would mistake its successor's points for a
+    // conflict, but it cannot commit.
     if (newConflict) logger.error({}, error.message);
     this.#loggedAsStuck ||= newConflict;
   }
@@ -313,7 +317,7 @@ export class Coordinator implements ActiveBackup {
 
   #withDamage(problems: readonly pb.BackupProblem[]): readonly pb.BackupProblem[] {
     if (this.#failure instanceof IncompleteStoreError) return problems;
-    // While the store fails, records only seem lost, so that comes first.
+    // While the store fails, records may seem lost although they are not, so the store's failure is listed first.
     return this.#failure instanceof ObjectStoreError
       ? [...problems, ...this.#upkeep.problems()]
       : [...this.#upkeep.problems(), ...problems];

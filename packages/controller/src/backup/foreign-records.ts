@@ -16,13 +16,15 @@ import type { State } from "../state/state.ts";
 
 const PARTITIONS_AT_ONCE = 16;
 
-/** Finds the records that a take-over would give up: those of the store's newest restore point that this cluster has not uploaded (B15). */
+/**
+ * Finds the records that a take-over would lose: the records in the store's newest restore point that this cluster has not uploaded (B15).
+ */
 export class ForeignRecords {
   readonly #store: ObjectStore;
   readonly #codecs: Codecs;
-  /** A cluster that gives way asks again every few seconds. */
+  /** The newest point is cached, because a cluster that has found another owner of the store retries every few seconds. */
   #newest: pb.RestorePoint | null = null;
-  /** The results of {@link continues} for that point. They last, because the cluster uploads nothing meanwhile. */
+  /** The results of {@link continues} for that point. They stay valid, because this cluster uploads nothing during the conflict. */
   readonly #isContinued = new WeakMap<pb.RemoteUpload, boolean>();
 
   constructor(store: ObjectStore, codecs: Codecs) {
@@ -30,13 +32,15 @@ export class ForeignRecords {
     this.#codecs = codecs;
   }
 
-  /** @returns those records in words for the operator, or null if there are none
-   * @throws ObjectStoreError */
+  /**
+   * @returns a description of those records for the operator, or null if there are none
+   * @throws ObjectStoreError
+   */
   async describe(state: State, signal: AbortSignal): Promise<string | null> {
     const name = await this.#newestName(signal);
     if (name === undefined) return null;
     if (name.barrier !== this.#newest?.barrier) this.#newest = await unlessLost(readPoint(this.#store, this.#codecs, name, signal));
-    // An earlier point cannot prove that this one had no more.
+    // We do not fall back to an earlier point, because the unreadable point may have had more records.
     if (this.#newest === null)
       return `any records that only the other has, which are unknown because restore point ${name.barrier} cannot be read`;
     const partitions = partitionsOf(this.#newest, state);
@@ -85,8 +89,8 @@ function partitionsOf(point: pb.RestorePoint, { remoteLogs }: State): Compared[]
 }
 
 /**
- * Whether one upload has the last extent of another. Leader epochs would prove nothing, because two copies can choose the same. An extent
- * that was merged or compacted since counts as different.
+ * Whether this cluster's upload has the same extent as the other cluster's at the other's last offset. Comparing leader epochs would prove
+ * nothing, because two copies of a cluster can choose the same epoch. An extent that was merged or compacted since counts as different.
  */
 async function continues(read: BlobReader, own: pb.RemoteUpload, theirs: pb.RemoteUpload): Promise<boolean> {
   if (own.manifest?.key === theirs.manifest?.key) return true;

@@ -21,7 +21,7 @@ function snapshotOf({ state }: Decisions, uncommitted: readonly PendingEntry[] =
   return inFlight.committedSnapshot();
 }
 
-test("the facts of a point leave out what is decided but not committed, and whatever follows", async () => {
+test("a point's facts leave out uncommitted decisions, and decisions that are made after the snapshot", async () => {
   const decisions = withTopic();
   const atBarrier = snapshotOf(decisions);
   const expected = await clock.run(factsForPoint(clock, atBarrier));

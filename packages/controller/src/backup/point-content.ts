@@ -22,7 +22,8 @@ export async function fingerprintOf(clock: Clock, facts: FactSnapshot, partition
     if (++count % FACTS_PER_TURN === 0) await nextTurn(clock);
   }
   for (const { cut, upload, tiered } of partitions) {
-    // The upload counts, because the objects that compaction has replaced are collected only after a later point.
+    // A new upload changes the fingerprint even if the offsets are the same. Objects that were replaced after a compaction can be collected
+    // only once there is a later point.
     digest.add(pb.PointPartition.encode({ cut: cut && { ...cut, leaderEpoch: 0 }, upload, tiered }));
     if (++count % FACTS_PER_TURN === 0) await nextTurn(clock);
   }

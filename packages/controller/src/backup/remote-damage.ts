@@ -8,7 +8,10 @@ import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import { problem } from "./problems.ts";
 
-/** Beyond this, ranges also cover intact offsets between them. That is safe, because a leader drops only what it cannot read. */
+/**
+ * If there are more ranges, neighboring ranges are joined, and then include intact offsets. That is safe, because a leader drops only what
+ * it cannot read.
+ */
 const MAX_RANGES = 32;
 
 export const NO_DAMAGE: pb.RemoteDamage = { suspect: [], lost: [], givenUp: [] };
@@ -18,7 +21,7 @@ export function hasStoreChecks(state: State): boolean {
   return metadataVersionOf(state) >= METADATA_VERSION_WITH_STORE_CHECKS;
 }
 
-/** The damage after a leader's report, and after the log's start has risen. */
+/** The damage that remains after a leader's report, without the offsets below the log's start. */
 export function damageAfter(
   before: pb.RemoteDamage,
   report: pb.DamageReport | undefined,
@@ -27,7 +30,8 @@ export function damageAfter(
   const { examined = [], lost: found = [], suspect = [] } = report ?? {};
   const lost = unionOf(without(before.lost, examined), found);
   const deleted = [{ from: 0, until: startOffset }];
-  // The leader may have the rest of a range that retention has shortened. And an operator may have given one up during the examination.
+  // Two kinds of lost ranges become suspect again. If retention has shortened a range, the leader may have the rest of it. And if an
+  // operator has given a range up while the leader examined it, the leader can now drop it.
   const again = [
     ...lost.filter(({ from, until }) => from < startOffset && startOffset < until),
     ...found.filter((range) => covers(before.givenUp, range)),
@@ -39,8 +43,10 @@ export function damageAfter(
   });
 }
 
-/** Makes the leader of a partition read these offsets.
- * @param isGivenUp whether it may drop those that it cannot replace */
+/**
+ * Marks offsets as suspect, which makes the partition's leader read them from the store.
+ * @param isGivenUp whether the leader may drop the offsets that it cannot replace
+ */
 export function writeSuspect(entry: PendingEntry, { topicId, partition }: pb.RemoteLogRecord, ranges: Ranges, isGivenUp: boolean): void {
   const log = entry.state.remoteLogs.get(uuidFromBytes(topicId), partition);
   if (log === undefined || ranges.length === 0) return;

@@ -34,8 +34,8 @@ export interface Adoption {
 }
 
 /**
- * Makes a store the cluster's own: its first one, another one, or one that it takes over. The claim gets a new id, so that brokers that
- * still have the former URL cannot commit uploads.
+ * Makes a store the cluster's own. That happens with the cluster's first store, after a change of remote.storage.url, and in a take-over.
+ * The claim gets a new id, so that brokers that still have the previous URL cannot commit uploads.
  */
 export class StoreAdoption {
   readonly #options: StoreClaimOptions;
@@ -52,8 +52,11 @@ export class StoreAdoption {
     if (other !== undefined) throw this.#conflict(`cluster ${other.clusterId} has claimed it; ${USE_NEW_PREFIX}`);
   }
 
-  /** For a store without claims: some tools leave out empty objects when they copy.
-   * @throws StoreConflictError, ObjectStoreError */
+  /**
+   * Rejects a store whose newest restore point belongs to another cluster. This is for a store without claims: they are empty objects,
+   * which some tools leave out when they copy a store.
+   * @throws StoreConflictError, ObjectStoreError
+   */
   async rejectBackupOfOther(): Promise<void> {
     const { host, store, replica, signal } = this.#options;
     const newest = (await listPoints(store, signal)).at(-1);
@@ -76,12 +79,13 @@ export class StoreAdoption {
     const points = await listPoints(store, signal);
     if (!adoption.takesOver && listed.claims.length === 0) {
       const traces = listed.owners.length + points.length;
-      // A write that was under way when a directory was unmounted ends up in the mount point.
+      // An unmounted directory may still have one object, because a write that was under way during the unmount ends up in the mount point.
       if (traces <= 1) this.#rejectUnmountedDirectory(adoption.place);
       if (traces === 0 && !hasManifests) await this.#rejectUnknownObjects();
     }
     const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
-    // A partition that has lost its replicas needs the former store, and has yet to say so.
+    // The backup does not start again while a partition has no leader. That partition may have lost its replicas and need the previous
+    // store, without having reported it yet.
     const leaderless = continues || manifests === 0 ? [] : leaderlessPartitions(state);
     if (leaderless.length > 0) throw new BackupDelayedError(leaderless);
 
@@ -110,13 +114,16 @@ export class StoreAdoption {
     // A store that is emptied later must get another id.
     this.#newStoreId = null;
     logger.info({ event: "backup" }, outcome.text);
-    // A claim that stays does no harm until the next adoption.
+    // A failure to remove the old claims is ignored. They do no harm, and the next adoption tries again.
     const replaced = listed.claims.filter(({ storeId }) => storeId !== claim.storeId).map(({ key }) => key);
     if (replaced.length > 0) void store.remove(replaced, signal).catch(() => {});
     return outcome.barrier;
   }
 
-  /** Only the store has the older records of tiered partitions, and those of a partition that has lost its replicas (B16). */
+  /**
+   * Rejects a store that lacks records of which the store has the only copy: the older records of tiered partitions, and the records of a
+   * partition that has lost its replicas (B16).
+   */
   #requireOnlyCopies(findings: readonly AuditFinding[]): void {
     const { store, replica } = this.#options;
     const missing = findings
@@ -131,7 +138,10 @@ export class StoreAdoption {
     throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
   }
 
-  /** The backup would go to the local disk, and be hidden by the next mount. */
+  /**
+   * Rejects a directory that has lost this cluster's claim, as after an unmount. Otherwise the backup would go to the local disk, and be
+   * hidden by the next mount.
+   */
   #rejectUnmountedDirectory(place: number): void {
     const { store, replica } = this.#options;
     if (isDirectory(store) && replica.state.backup?.ownership?.place === place)
@@ -140,7 +150,10 @@ export class StoreAdoption {
       );
   }
 
-  /** They may be the tiered records of a restored cluster that has not been started yet, and would be collected as orphans. */
+  /**
+   * Rejects a store that has objects but no claim. They may be the tiered records of a restored cluster that has not been started yet, and
+   * we would delete them as orphans.
+   */
   async #rejectUnknownObjects(): Promise<void> {
     const { store, signal } = this.#options;
     for (const prefix of [LOGS, PACKS])
@@ -154,7 +167,8 @@ export class StoreAdoption {
     const { host, store, replica, signal } = this.#options;
     const storeId = (this.#newStoreId ??= uuidFromBytes(host.random.uuid()));
     await writeClaim(store, { clusterId: replica.clusterId ?? "", storeId }, signal);
-    // Of two clusters that claim the store at the same time, at least one sees the other here. The other does before its first point.
+    // If two clusters claim the store at the same time, at least one sees the other's claim in this listing. The other cluster sees the
+    // conflict before it writes its first point.
     const listed = await listOwnership(store, signal);
     this.rejectClaimOfOther(listed);
     const claim = listed.claims.find((each) => each.storeId === storeId);

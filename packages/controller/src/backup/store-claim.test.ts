@@ -18,7 +18,7 @@ test("a URL that cannot be used fails the start", async () => {
   await expect(startController(memoryHost({ seed: 1 }), { config: { remoteStorageUrl: "ftp://backups" } })).rejects.toThrow(/s3:\/\//);
 });
 
-test("a second cluster is told whose prefix it is, writes nothing, and takes over once the prefix is empty", async () => {
+test("a second cluster with the same prefix names the owner, writes nothing, and starts once the prefix is empty", async () => {
   const first = await withRecords();
   const bucket = first.stores.bucket(URL);
   const keys = bucket.keys();
@@ -87,7 +87,7 @@ test("the backup starts again when the bucket has been emptied", async () => {
   expect((await cluster.events()).at(-1)).toContain("everything is uploaded again");
 });
 
-test("an old copy of the data directory does not write among the later points", { tags: "slow" }, async () => {
+test("a cluster started from an old copy of the data directory writes only a rival object", { tags: "slow" }, async () => {
   const cluster = await withRecords();
   const copy = cluster.host.image();
   await cluster.commitOffset(1);

@@ -13,13 +13,16 @@ import { type Survey, survey } from "./store-survey.ts";
 
 const MAX_WATCH_MS = 600_000;
 const WATCHES_PER_RETENTION = 4;
-/** A copy of the cluster that runs has looked at the store this often before anything is deleted. */
+/**
+ * A controller waits this many watch periods before it deletes anything. By then, any running copy of the cluster has looked at the store
+ * and written a rival object.
+ */
 const WATCHES_BEFORE_DELETING = 3;
-/** An owner object whose request seemed to fail may still appear. */
+/** The ids of this many owner objects are remembered, because an object whose write seemed to fail may still appear. */
 const REMEMBERED_OWNERS = 16;
 const MAX_CLOCK_DIFFERENCE_MS = 300_000;
 
-/** An operator's decision that a copy of this cluster has to give way; null without one. */
+/** An operator's decision that this cluster keeps the store although a copy of it has written there; null if there is no such decision. */
 export type TakeOver = "takeOver" | "takeOverWithLoss" | null;
 
 /** What the parts of the active controller's backup work with. */
@@ -36,7 +39,10 @@ export interface StoreClaimOptions extends BackupComponents {
   readonly signal: AbortSignal;
 }
 
-/** Makes sure, for one leadership, that this cluster is the only one that writes to the object store, and deletes there (B14). */
+/**
+ * Makes sure that no other cluster, and no copy of this one, writes or deletes in the object store (B14). An instance lasts as long as this
+ * controller is the active one.
+ */
 export class StoreClaim {
   /** How often the store must be looked at, also in an idle cluster. */
   readonly watchMs: number;
@@ -44,16 +50,21 @@ export class StoreClaim {
   readonly #place: number;
   readonly #adoption: StoreAdoption;
   readonly #foreignRecords: ForeignRecords;
-  /** A listing is compared with the state, so neither may change meanwhile. */
+  /**
+   * Operations run one at a time. Each compares a listing of the store with the controllers' state, so no other may change either
+   * meanwhile.
+   */
   readonly #oneAtATime = new Limiter(1);
   /** This cluster has written no point at a later barrier, not even by a request that seemed to fail. */
   #ownPointsTo: number;
   /** The monotonic time from which deleting is allowed; null until this leadership has an owner object. */
   #deletesFromMs: number | null = null;
   #hasRival = false;
-  /** A newest restore point of this cluster that a listing lacked. The store may have been put back to a snapshot, and lack more. */
+  /**
+   * The cluster's newest restore point, if a listing did not have it. The store may have been rolled back to a snapshot, and may lack more.
+   */
   #missingPoint = { barrier: 0, isReported: true };
-  /** The store's clock minus the monotonic one; null if it agreed with the wall clock. */
+  /** The store's clock minus the monotonic clock; null if the store's clock agreed with the wall clock. */
   #storeClockOffsetMs: number | null = null;
 
   constructor(options: StoreClaimOptions) {
@@ -105,9 +116,11 @@ export class StoreClaim {
     });
   }
 
-  /** Claims the store unless this cluster has.
-   * @returns whether the store needs a check: it is another one than before, was taken over, or has lost objects
-   * @throws StoreConflictError, ObjectStoreError */
+  /**
+   * Claims the store, unless this cluster has already done so.
+   * @returns whether the store needs a check, because it is a different store than before, was taken over, or has lost objects
+   * @throws StoreConflictError, ObjectStoreError
+   */
   acquire(takeOver: TakeOver): Promise<boolean> {
     return this.#oneAtATime.run(async () => {
       const { replica, signal } = this.#options;
@@ -139,9 +152,11 @@ export class StoreClaim {
     });
   }
 
-  /** Writes a new owner object, which proves that no copy of the cluster has written one.
+  /**
+   * Writes a new owner object, and checks that no copy of the cluster has written one.
    * @returns the time by the store's clock, if it has one
-   * @throws BackupError if the store must be acquired again; ObjectStoreError */
+   * @throws BackupError if the store must be acquired again; ObjectStoreError
+   */
   renew(): Promise<number | undefined> {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
@@ -177,24 +192,29 @@ export class StoreClaim {
     const { modifiedMs } = written;
     const differs = modifiedMs !== undefined && Math.abs(modifiedMs - clock.wallMs()) > MAX_CLOCK_DIFFERENCE_MS;
     this.#storeClockOffsetMs = differs ? modifiedMs - clock.monotonicMs() : null;
-    // No restore point waits for this. Credentials that may not delete still give a backup, and the collection reports them.
+    // The old owner objects are removed in the background, and a failure is ignored. So the backup also works with credentials that may not
+    // delete. The collection reports the missing permission.
     const replaced = before.owners.map(({ key }) => key);
     if (replaced.length > 0) void store.remove(replaced, signal).catch(() => {});
     return modifiedMs;
   }
 
-  /** Asks the copy of the cluster that owns the store to delete nothing.
-   * @param foreign describes the records that only that copy has uploaded */
+  /**
+   * Leaves the store to the copy of the cluster that owns it, and writes a rival object, which tells that copy to delete nothing.
+   * @param foreign describes the records that only that copy has uploaded
+   */
   async #giveWay({ owners, rivals }: Ownership, foreign: string | null): Promise<StoreConflictError> {
     const { store, replica, signal } = this.#options;
     const { backup } = replica.state;
-    // A copy that still runs objects again after a take-over, because the operator may have given the command to the wrong cluster.
+    // After a take-over, a copy that still runs writes a new rival object, because the operator may have run the command on the wrong
+    // cluster.
     const ownNumber = Math.max(backup?.ownership?.number ?? 0, ...owners.map(({ takenOverAt }) => takenOverAt));
     const rival = { number: ownNumber, id: backup?.ownership?.ids.at(-1) ?? "0".repeat(32) };
     if (backup !== null && !rivals.some(({ number, id }) => number === rival.number && id === rival.id)) {
-      // A controller that has lost its leadership takes its successor for a copy, but it cannot commit.
+      // The commit comes first. A controller that is no longer the active one mistakes its successor for a copy, but it cannot commit, and
+      // so writes no rival object.
       await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: hasStoreChecks(entry.state) })));
-      // A copy may have credentials that only read. The next attempt tries again.
+      // A failure is ignored, because this copy may have read-only credentials. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }
     const loss = foreign === null ? "" : ` --accept-loss. That gives up ${foreign}; ottla restore into an empty directory keeps them`;
@@ -203,7 +223,9 @@ export class StoreClaim {
     );
   }
 
-  /** Nothing tells a staging copy from production that has moved with an outdated data directory. */
+  /**
+   * This is only a warning, because we cannot tell a staging copy from a production cluster that was moved with an outdated data directory.
+   */
   async #warnOfLaterCopy(leftOut: string): Promise<void> {
     const { logger, store, replica, signal } = this.#options;
     const text = `${store.url} was copied from another state of this cluster than its data directory, so it continues without ${leftOut}. That is normal for a staging copy. Otherwise keep the original store, and get them back with ottla restore from there into an empty directory`;
@@ -211,7 +233,7 @@ export class StoreClaim {
     await commit(replica.proposer, signal, (entry) => writeEvent(entry, "backup", {}, text));
   }
 
-  /** This cluster can have several claims, if a former active controller was writing one too. */
+  /** Lists the claims, owners and rivals. This cluster can have several claims, if a previous active controller was also writing one. */
   async #look(): Promise<{ readonly listed: Ownership; readonly found: Survey }> {
     const { logger, store, replica, signal } = this.#options;
     const listed = await listOwnership(store, signal);
@@ -237,7 +259,7 @@ export class StoreClaim {
     const point = replica.state.backup?.point ?? 0;
     const listed = await listPoints(store, signal, point === 0 ? this.#ownPointsTo : point - 1);
     if (point > this.#missingPoint.barrier && listed[0]?.barrier !== point) this.#missingPoint = { barrier: point, isReported: false };
-    // A point may have been written during the listing.
+    // `#ownPointsTo` is read after the listing, because this cluster may have written a point meanwhile.
     return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }
 

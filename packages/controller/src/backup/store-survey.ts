@@ -1,4 +1,4 @@
-// What the claims and owner objects of a store say to a cluster (ADR 0026).
+// Interprets the claims, owner objects and rival objects of a store from one cluster's point of view (ADR 0026).
 
 import type { pb } from "@ottla/protocol";
 import type { Ownership } from "@ottla/remote";
@@ -6,13 +6,13 @@ import type { Ownership } from "@ottla/remote";
 export interface Survey {
   /**
    * - "same": the store that the cluster has been using.
-   * - "copy": certainly not that one, nor the store of any foreign owner, but a copy of it.
-   * - "other": any other.
+   * - "copy": a copy of that store's objects at another URL. It is certainly not the store itself, nor one that a foreign owner uses.
+   * - "other": any other store.
    */
   readonly store: "same" | "copy" | "other";
   /** Whether the newest owner object is from a copy of this cluster. */
   readonly hasForeignOwner: boolean;
-  /** Whether a copy of this cluster has asked to keep everything, and no take-over has overruled it. */
+  /** Whether a copy of this cluster has written a rival object, which forbids deletions, and no take-over has overruled it. */
   readonly hasRival: boolean;
   /** The highest number of an owner object or a rival. */
   readonly lastNumber: number;
@@ -24,10 +24,10 @@ export function survey({ claims, owners, rivals }: Ownership, backup: pb.BackupR
   const hasSameTime = known === undefined || known.claimMs === (claim?.modifiedMs ?? 0);
   const isSame = claim !== undefined && hasSameTime && (known === undefined || known.place === place);
   const newest = Math.max(0, ...owners.map(({ number }) => number));
-  // A take-over says nothing about the owners of another store.
+  // A take-over overrules only the owners of the store in which it happened.
   const overruledBelow = isSame ? (known?.takenOverAt ?? 0) : 0;
   const foreign = owners.filter(({ number, id }) => number === newest && number >= overruledBelow && known?.ids.includes(id) !== true);
-  // With a claim that this cluster does not know, a later state of it has moved there.
+  // If the store has a claim that this cluster does not know, it is not a mere copy: a later state of this cluster has adopted it.
   const isCopy =
     claim !== undefined && claims.length === 1 && !hasSameTime && known?.place !== place && foreign.every((owner) => owner.place !== place);
   return {

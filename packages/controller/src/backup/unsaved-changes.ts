@@ -11,7 +11,7 @@ export class UnsavedChanges {
   #barrier = 0;
   #completedBarrier = 0;
 
-  /** @param oldestMs from when on there may be changes that this controller has not heard of */
+  /** @param oldestMs the time since which there may be changes that this controller has not heard of */
   constructor(clock: Clock, oldestMs: number) {
     this.#clock = clock;
     this.#oldestMs = oldestMs;

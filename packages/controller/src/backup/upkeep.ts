@@ -15,21 +15,29 @@ export interface UpkeepOptions extends StoreClaimOptions {
   onPointNeeded(): void;
 }
 
-/** The work on an acquired store that no restore point waits for: it is watched for copies of the cluster, checked, and collected. */
+/**
+ * The background work on an acquired store, for which no restore point waits: watching for copies of the cluster, checking the objects, and
+ * deleting expired ones.
+ */
 export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #checker: Checker;
   readonly #collector: Collector;
-  /** A job of its own, because a copy of the cluster counts on being noticed soon. */
+  /**
+   * The watch is a separate job, so that a long check or collection cannot delay it. A copy of the cluster relies on being noticed soon.
+   */
   readonly #watch = new BackgroundJob();
-  /** These two never run together: a check would miss the objects that a collection removes. */
+  /** The check and the collection never run together, because the check would report the objects that the collection deletes as missing. */
   readonly #check = new BackgroundJob();
   readonly #collection = new BackgroundJob();
   #watchDueMs = 0;
   #watchFailure: string | null = null;
-  /** Restore points up to this barrier lack a repair; null once there is a later one. */
+  /** The barrier at the time of the last repair. Points up to it may still be damaged. Null once a later barrier is completed. */
   #repairedAt: number | null = null;
-  /** A check reads the newest uploads, so restore points up to this barrier may need objects that it has not read. */
+  /**
+   * The barrier at the time of the last full check. A check reads only the newest uploads, so points up to this barrier may need objects
+   * that it has not read. Null once a later barrier is completed.
+   */
   #verifiedAt: number | null = null;
 
   constructor(options: UpkeepOptions) {
